@@ -32,12 +32,10 @@ import Testing
                 try await group.waitForAll()
             }
         }
-        let port = ":" + String(cluster.clientPorts[0], radix: 16, uppercase: true)
-        let connections = try String(contentsOfFile: "/proc/net/tcp", encoding: .utf8)
-            .split(separator: "\n").map { $0.split(separator: " ") }
-            // The address of the other side, and ESTABLISHED.
-            .count(where: { $0.count > 3 && $0[2].hasSuffix(port) && $0[3] == "01" })
-        #expect(connections > 0 && connections <= 16)
+        let metrics = try cluster.client(0).request("GET", "/metrics").text
+        let connections = try #require(metrics.firstMatch(of: /\nkvd_client_connections (\d+)/)?.1)
+        // The one that asks is among them.
+        #expect((2...17).contains(try #require(Int(connections))))
     }
 
     @Test func valuesComeBack() async throws {
