@@ -81,7 +81,12 @@ extension Simulator {
                 coverage.count(.leadershipTransferred)
             }
             host.needsTurn()
-        default: host.process?.driver.replaceSnapshot()
+        default:
+            if random.chance(percent: 30) {
+                host.loseNewestSnapshot()
+            } else {
+                host.process?.driver.replaceSnapshot()
+            }
         }
     }
 

@@ -185,6 +185,7 @@ extension Host: NodeIO {
             // make the record durable. So it counts from its own batch on.
             submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
             simulator.coverage.count(.snapshotInstalled)
+            if simulator.crashes, simulator.diskRandom.chance(percent: 5) { crashWhileInstalling() }
         case .snapshotSaved(let saved):
             simulator.coverage.count(.snapshotSaved)
             simulator.trace.note(simulator.now) {

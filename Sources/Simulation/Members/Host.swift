@@ -177,6 +177,33 @@ final class Host {
         if (try? storage.kind(of: path)) != nil { storage.loseFile(path) }
     }
 
+    /// Deletes the newest snapshot, unless a start would need it. The next follower that needs a
+    /// snapshot has to wait for a new one.
+    func loseNewestSnapshot() {
+        guard let snapshots = process?.files.snapshots, let names = try? snapshots.list(),
+            names.count > 1, names[1].index >= written.baseIndex
+        else { return }
+        storage.loseFile(snapshots.path(of: names[0]))
+        simulator.trace.note(simulator.now) { "\(id) loses its snapshot at \(names[0].index)" }
+    }
+
+    /// Ticks before the log has a leader's snapshot, and is killed soon after. What a tick notes in
+    /// the data dir must not be ahead of the log.
+    func crashWhileInstalling() {
+        let action = { [self] in
+            ticksWithoutLeader += 1
+            process?.driver.tick()
+        }
+        simulator.schedule(.timer(slot, incarnation, action), after: 0)
+        let delay = simulator.diskRandom.between(1, 3 * Simulation.millisecond)
+        let end = { [self] in
+            simulator.coverage.count(.processKilled)
+            kill()
+            restartLater()
+        }
+        simulator.schedule(.timer(slot, incarnation, end), after: delay)
+    }
+
     /// The member was removed from the cluster.
     func leave() {
         end("removed from its cluster")
