@@ -1,9 +1,9 @@
 internal import Foundation
 internal import Synchronization
 
-/// Which members there are, and which of them requests go to first.
+/// Tracks the known endpoints and which of them to try first.
 ///
-/// All requests go to one member as long as it answers. So a client reads what it wrote.
+/// All requests go to one member as long as it answers, so a client reads its own writes.
 final class EndpointSelector: Sendable {
     private struct State {
         var endpoints: [String]
@@ -11,7 +11,7 @@ final class EndpointSelector: Sendable {
         var askedAt: ContinuousClock.Instant?
     }
 
-    /// The configured ones. They stay, whatever the cluster advertises.
+    /// These endpoints are kept even if the cluster does not advertise them.
     private let configured: [String]
     private let state: Mutex<State>
 
@@ -33,7 +33,7 @@ final class EndpointSelector: Sendable {
         state = Mutex(State(endpoints: normalized))
     }
 
-    /// Without a slash at the end; nil if it is no URL of a server.
+    /// Returns the URL without trailing slashes; nil if it is not a valid server URL.
     private static func normalized(_ text: String) -> String? {
         guard let url = URL(string: text), let host = url.host, !host.isEmpty,
             url.scheme == "http" || url.scheme == "https", url.query == nil, url.user == nil
@@ -45,21 +45,21 @@ final class EndpointSelector: Sendable {
 
     var all: [String] { state.withLock { $0.endpoints } }
 
-    /// All of them, the preferred one first.
+    /// All endpoints, the preferred one first.
     var inOrder: [String] {
         state.withLock { state in
             Array(state.endpoints[state.preferred...] + state.endpoints[..<state.preferred])
         }
     }
 
-    /// Sends the next requests here first.
+    /// Makes `endpoint` the first one that requests try.
     func prefer(_ endpoint: String) {
         state.withLock { state in
             if let index = state.endpoints.firstIndex(of: endpoint) { state.preferred = index }
         }
     }
 
-    /// Sends the next requests elsewhere first, unless they already go elsewhere.
+    /// Moves on to the next endpoint if `endpoint` is the preferred one.
     func avoid(_ endpoint: String) {
         state.withLock { state in
             guard state.endpoints[state.preferred] == endpoint else { return }
@@ -67,7 +67,7 @@ final class EndpointSelector: Sendable {
         }
     }
 
-    /// Returns whether the members should be asked for now, and counts as asking.
+    /// Returns whether the member list is due for a refresh. If so, restarts the interval.
     func isDue(every interval: Duration) -> Bool {
         let now = ContinuousClock.now
         return state.withLock { state in
@@ -77,10 +77,10 @@ final class EndpointSelector: Sendable {
         }
     }
 
-    /// Takes the client URLs that the cluster advertises.
+    /// Records the client URLs that the cluster advertises.
     ///
-    /// Only those with a scheme that is configured: a password that was meant for `https` does not
-    /// go to `http`.
+    /// Ignores URLs whose scheme no configured endpoint has, so that a password meant for `https`
+    /// is never sent over `http`.
     func learn(_ urls: [String]) {
         let schemes = Set(configured.map { $0.prefix { $0 != ":" } })
         let known = urls.compactMap(Self.normalized)

@@ -18,7 +18,7 @@ public struct EtcdError: Error, Equatable, Sendable, Codable, CustomStringConver
         public static let invalidIndex = Code(rawValue: 203)
         public static let invalidField = Code(rawValue: 209)
         public static let invalidForm = Code(rawValue: 210)
-        /// The cluster did not agree in time. A write may still happen.
+        /// The cluster did not reach consensus in time. A write may still be applied.
         public static let raftInternal = Code(rawValue: 300)
         /// The history does not go back to the index that a watch asked for.
         public static let eventIndexCleared = Code(rawValue: 401)
@@ -28,7 +28,7 @@ public struct EtcdError: Error, Equatable, Sendable, Codable, CustomStringConver
     public let message: String
     /// The path, or the comparison, that failed.
     public let cause: String
-    /// The index of the store; 0 if the request was refused before it was looked at.
+    /// The store's index; 0 if the request was refused before it reached the store.
     public let index: UInt64
 
     public init(code: Code, message: String, cause: String = "", index: UInt64 = 0) {
@@ -48,6 +48,6 @@ public struct EtcdError: Error, Equatable, Sendable, Codable, CustomStringConver
         index = try fields.decodeIfPresent(UInt64.self, forKey: .index) ?? 0
     }
 
-    /// As etcdctl prints it.
+    /// The error in etcdctl's format.
     public var description: String { "\(code.rawValue): \(message) (\(cause)) [\(index)]" }
 }

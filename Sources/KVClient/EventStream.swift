@@ -1,25 +1,25 @@
 /// One connection of a ``Watch``: lines of JSON, each an event.
 struct EventStream {
     let endpoint: String
-    /// The store's index when it began.
+    /// The store's index when the stream began.
     let beginning: UInt64
-    /// Whether it has only events after `beginning`, although earlier ones were wanted: etcd.
+    /// Whether the stream omits requested events up to `beginning`, as it does with etcd.
     let skipsHistory: Bool
-    /// Whether the last wait was so long that everything under way must have arrived.
+    /// Whether the last wait was long enough for all in-flight events to arrive.
     private(set) var wasQuiet = false
 
-    /// Nil if a proxy passes an answer on only when it is whole. Then there are only long polls.
+    /// Nil if a proxy buffers whole responses. The watch then uses only long polls.
     private let stream: HTTPStream?
     private let client: KVClient
     private var lines = LineSplitter()
 
     private static let quietTime = Duration.seconds(5)
-    /// A server begins a stream at once.
+    /// Short, because a server sends the headers of a stream immediately.
     private static let beginningTimeMax = Duration.seconds(2)
 
     var isHeldBack: Bool { stream == nil }
 
-    /// Opens it at the first member that answers.
+    /// Opens a stream to the first member that answers.
     static func open(_ watch: KVClient.Watch, after: UInt64?) async throws(WatchInterruption)
         -> EventStream
     {
@@ -53,7 +53,7 @@ struct EventStream {
                 headerTimeout: min(Self.beginningTimeMax, client.configuration.answerTimeout))
         } catch {
             guard error.kind == .timedOut else { throw Self.interruption(error, endpoint) }
-            // A member that does not answer at all throws here.
+            // Throws if the member does not answer at all.
             _ = try await Self.index(watch, endpoint)
             (self.endpoint, beginning, skipsHistory, self.stream) = (endpoint, start, true, nil)
             return
@@ -70,7 +70,7 @@ struct EventStream {
         self.stream = stream
     }
 
-    /// The store's index at a member. A read of something that is not there tells it, too.
+    /// Returns the store's index at a member. A read of a missing key also reports it.
     private static func index(
         _ watch: KVClient.Watch, _ endpoint: String
     ) async throws(WatchInterruption) -> UInt64 {
@@ -80,7 +80,7 @@ struct EventStream {
             let answer = try await client.transport.send(
                 client.keys("GET", key).http(endpoint, client.configuration.credentials),
                 headerTimeout: client.configuration.answerTimeout)
-            // Without an index it was refused, and so is the watch.
+            // A missing index means that the read was refused. The watch will be refused too.
             return answer.headers["X-Etcd-Index"].flatMap { UInt64($0) } ?? 0
         } catch {
             throw interruption(error, endpoint)
@@ -102,7 +102,7 @@ struct EventStream {
             defer { wasQuiet = ContinuousClock.now - waitsSince >= Self.quietTime }
             do throws(TransportError) {
                 guard let chunk = try await stream?.next() else { return nil }
-                // A watch may outlive all members that there were at its beginning.
+                // A watch may outlive all the members that existed when it started.
                 client.learnMembersIfDue()
                 lines.append(chunk)
             } catch {
@@ -111,7 +111,7 @@ struct EventStream {
         }
     }
 
-    /// The first event after an index, from the history or as soon as it happens.
+    /// Returns the first event after an index. Waits for it if the history has none.
     func poll(
         _ watch: KVClient.Watch, after: UInt64
     ) async throws(WatchInterruption) -> KeysResponse {
@@ -142,8 +142,8 @@ struct EventStream {
         return request
     }
 
-    /// Only kvd has this route. Asked each time, as the member at this address may have been
-    /// replaced.
+    /// Probes a route that only kvd has. The result is not cached, because the member at this
+    /// address may be replaced.
     private static func isKvd(
         _ client: KVClient, _ endpoint: String
     ) async throws(WatchInterruption) -> Bool {

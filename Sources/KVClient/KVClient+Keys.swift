@@ -1,15 +1,14 @@
 extension KVClient {
-    /// Reads a key, or a directory with what is directly in it, sorted.
+    /// Reads a key, or a directory with its direct children sorted by key.
     ///
-    /// - Parameter quorum: whether to read the latest value. Without it a member answers from what
-    /// it
-    ///   has, which may be a moment old.
+    /// - Parameter quorum: whether the read must return the latest value. If false, a member
+    ///   answers from its local state, which may be slightly stale.
     public func get(_ key: String, quorum: Bool = false) async throws(KVClientError) -> KeysResponse
     {
         try await read(key, recursive: false, quorum: quorum)
     }
 
-    /// The value of a key; nil if there is no such key.
+    /// Returns the value of a key; nil if the key does not exist.
     public func value(
         of key: String, quorum: Bool = false
     ) async throws(KVClientError) -> String? {
@@ -39,9 +38,10 @@ extension KVClient {
         return try await perform(request).response
     }
 
-    /// Writes a key, whatever was there.
+    /// Creates a key or overwrites it.
     ///
-    /// - Parameter ttl: after which the key is deleted, in whole seconds; nil: never.
+    /// - Parameter ttl: the time until the key expires, rounded up to whole seconds; nil if it
+    ///   never expires.
     @discardableResult
     public func set(
         _ key: String, to value: String, ttl: Duration? = nil
@@ -65,7 +65,7 @@ extension KVClient {
         try await put(key, value, ttl) { $0.add("prevExist", "true") }
     }
 
-    /// Writes a key if it is still as `expected`. Throws ``EtcdError/Code/compareFailed`` if not.
+    /// Writes a key if it matches `expected`. Throws ``EtcdError/Code/compareFailed`` otherwise.
     @discardableResult
     public func compareAndSwap(
         _ key: String, _ expected: Comparison, to value: String, ttl: Duration? = nil
@@ -73,7 +73,7 @@ extension KVClient {
         try await put(key, value, ttl) { expected.add(to: &$0) }
     }
 
-    /// Gives a key a new TTL and keeps its value. Watches are not told.
+    /// Gives a key a new TTL and keeps its value. Watches are not notified.
     @discardableResult
     public func refresh(
         _ key: String, ttl: Duration, if expected: Comparison? = nil
@@ -95,9 +95,9 @@ extension KVClient {
         return try await perform(request).response
     }
 
-    /// Makes a directory, and those above it that are missing.
+    /// Creates a directory and any missing parent directories.
     ///
-    /// - Parameter replacesKey: whether it may take the place of a key.
+    /// - Parameter replacesKey: whether the directory may replace an existing key.
     @discardableResult
     public func createDirectory(
         _ path: String, ttl: Duration? = nil, replacesKey: Bool = false
@@ -108,7 +108,7 @@ extension KVClient {
         }
     }
 
-    /// Gives a directory, with everything in it, a new TTL; nil: it stays for ever.
+    /// Sets the TTL of a directory, which expires with all its contents. Nil removes the TTL.
     @discardableResult
     public func updateDirectory(
         _ path: String, ttl: Duration?
@@ -121,8 +121,8 @@ extension KVClient {
 
     /// Deletes a key.
     ///
-    /// - Parameter expected: what the key must be for it, or ``EtcdError/Code/compareFailed`` is
-    /// thrown.
+    /// - Parameter expected: a condition that the key must meet. The call throws
+    ///   ``EtcdError/Code/compareFailed`` if it does not.
     @discardableResult
     public func delete(
         _ key: String, if expected: Comparison? = nil
@@ -132,7 +132,7 @@ extension KVClient {
         return try await perform(request).response
     }
 
-    /// Deletes an empty directory, or one with everything in it.
+    /// Deletes a directory. It must be empty unless `recursive` is true.
     @discardableResult
     public func deleteDirectory(
         _ path: String, recursive: Bool = false
@@ -165,11 +165,11 @@ extension KVClient {
 }
 
 extension KVClient {
-    /// What a key must be for a write to happen.
+    /// A condition that a key must meet for a write to succeed.
     public enum Comparison: Sendable, Hashable {
-        /// It has this value, which must not be empty.
+        /// The key has this value, which must not be empty.
         case value(String)
-        /// It was last written at this index: ``Node/modifiedIndex``.
+        /// The key's ``Node/modifiedIndex`` equals this index.
         case modifiedIndex(UInt64)
 
         func add(to fields: inout FormFields) {
@@ -205,7 +205,7 @@ extension KVClient {
             return .refused(status: answer.status, message: body.message)
         }
         guard answer.status != 404 else { return notEtcd() }
-        // kvd says in plain text when a TLS port was sent plain HTTP.
+        // kvd answers with a plain-text error when a TLS port receives plain HTTP.
         let isText = answer.headers["Content-Type"]?.hasPrefix("text/plain") == true
         let text = isText ? String(decoding: answer.body.prefix(200), as: UTF8.self) : ""
         return .refused(status: answer.status, message: text)

@@ -1,18 +1,18 @@
 internal import Foundation
 
 extension KVClient {
-    /// The members of the cluster, by id.
+    /// Returns the members of the cluster, sorted by id.
     public func listMembers() async throws(KVClientError) -> [Member] {
         struct Body: Decodable { var members: [Member] }
         return try await decoded(Body.self, APIRequest(path: "/v2/members")).members
     }
 
-    /// The member that leads; nil during an election.
+    /// Returns the leader; nil during an election.
     public func leader() async throws(KVClientError) -> Member? {
         do throws(KVClientError) {
             return try await decoded(Member.self, APIRequest(path: "/v2/members/leader"))
         } catch {
-            // Each member answers 503 then.
+            // During an election every member answers 503.
             if case .unreachable(let failures) = error,
                 failures.contains(where: { $0.reason == "During election" })
             {
@@ -24,8 +24,8 @@ extension KVClient {
 
     /// Adds a member, which then has to be started with these peer URLs.
     ///
-    /// Add one at a time, and start it before the next: in an etcd it counts for the majority at
-    /// once.
+    /// Start each new member before you add the next, because etcd counts it towards the quorum
+    /// immediately.
     @discardableResult
     public func addMember(peerURLs: [String]) async throws(KVClientError) -> Member {
         try await decoded(Member.self, try changing("POST", "", PeerURLs(peerURLs: peerURLs)))

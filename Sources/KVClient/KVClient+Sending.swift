@@ -3,10 +3,10 @@ internal import Foundation
 /// A request to whichever member answers.
 struct APIRequest: Sendable {
     var method = "GET"
-    /// Percent-encoded, from `/v2` on.
+    /// The percent-encoded path, including the `/v2` prefix.
     var path: String
     var query = FormFields()
-    /// More of the query, ready to be sent.
+    /// Additional query parameters, already percent-encoded.
     var encodedQuery = ""
     var form: FormFields?
     var json: [UInt8]?
@@ -61,7 +61,7 @@ extension KVClient {
                 members.prefer(endpoint)
                 return outcome
             }
-            // A member without a leader. Another one may be on the side of the majority.
+            // This member has no leader. Another one may be in the majority partition.
             members.avoid(endpoint)
             guard !request.isWrite else { return outcome }
             failures.append(EndpointFailure(endpoint, Self.problem(outcome)))
@@ -69,7 +69,7 @@ extension KVClient {
         throw .unreachable(failures)
     }
 
-    /// What an answer of status 500 or more says.
+    /// Returns the error text of an answer with status 500 or above.
     static func problem(_ answer: HTTPAnswer) -> String {
         if let error = JSON.decode(EtcdError.self, answer.body) { return "\(error)" }
         let message = JSON.decode(RefusalBody.self, answer.body)?.message
@@ -78,11 +78,12 @@ extension KVClient {
 
     func learnMembersIfDue() {
         guard configuration.learnsMembers, members.isDue(every: .seconds(60)) else { return }
-        // Beside the request, which need not wait for it. If it fails, the next one is in a minute.
+        // Runs in the background, so the request does not wait. A failed refresh is retried after a
+        // minute.
         Task { [weak self] in try? await self?.refreshEndpoints() }
     }
 
-    /// Asks the cluster for its members' client URLs, and uses them from here on.
+    /// Fetches the members' client URLs from the cluster and uses them for later requests.
     public func refreshEndpoints() async throws(KVClientError) {
         members.learn(try await listMembers().flatMap(\.clientURLs))
     }

@@ -1,9 +1,9 @@
 extension KVClient {
-    /// What `/version` says.
+    /// The versions that `/version` reports.
     public struct Version: Equatable, Sendable, Decodable {
         /// The version of etcd whose API the member serves.
         public let server: String
-        /// The lowest version of all members, which the cluster keeps to.
+        /// The cluster's version, which is the lowest version of any member.
         public let cluster: String
 
         private enum CodingKeys: String, CodingKey {
@@ -12,7 +12,7 @@ extension KVClient {
         }
     }
 
-    /// How one kvd sees itself and its cluster.
+    /// The status of one kvd member and its view of the cluster.
     public struct Status: Equatable, Sendable, Decodable {
         public let member: String
         public let name: String
@@ -21,14 +21,14 @@ extension KVClient {
         public let term: UInt64
         public let raftIndex: UInt64
         public let storeIndex: UInt64
-        /// Empty when all is well.
+        /// Empty if the member reports no problems.
         public let problems: [Problem]
 
         public struct Problem: Equatable, Sendable, Codable {
             public let name: String
             public let since: String
             public let problem: String
-            /// What to do about it.
+            /// Advice on how to fix the problem.
             public let help: String
         }
     }
@@ -37,9 +37,9 @@ extension KVClient {
         try await decoded(Version.self, APIRequest(path: "/version"))
     }
 
-    /// Whether a member serves and knows a leader.
+    /// Returns whether a member serves requests and knows a leader.
     ///
-    /// - Parameter endpoint: its client URL. Nil: whether any member does.
+    /// - Parameter endpoint: the member's client URL. If nil, checks whether any member is healthy.
     public func isHealthy(_ endpoint: String? = nil) async -> Bool {
         for url in endpoint.map({ [$0] }) ?? members.inOrder {
             if let answer = try? await ask(url, "/health"), answer.status == 200 { return true }
@@ -47,10 +47,10 @@ extension KVClient {
         return false
     }
 
-    /// What a kvd says of itself. An etcd has no such route: ``KVClientError/notEtcd(_:)`` is
-    /// thrown.
+    /// Returns the status of a kvd member. Throws ``KVClientError/notEtcd(_:)`` if the member is an
+    /// etcd, which has no status route.
     ///
-    /// - Parameter endpoint: its client URL.
+    /// - Parameter endpoint: the member's client URL.
     public func status(of endpoint: String) async throws(KVClientError) -> Status {
         let answer: HTTPAnswer
         do throws(TransportError) { answer = try await ask(endpoint, "/v2/status") } catch {
@@ -63,7 +63,7 @@ extension KVClient {
         return status
     }
 
-    /// Asks one member, and no other instead.
+    /// Sends a GET to one member, without failover.
     package func ask(
         _ endpoint: String, _ path: String
     ) async throws(TransportError) -> HTTPAnswer {
@@ -73,7 +73,7 @@ extension KVClient {
 }
 
 extension KVClient {
-    /// Opens a large answer of whichever member gives one.
+    /// Streams a large response from the first member that provides it.
     package func download(_ path: String) async throws(KVClientError) -> HTTPStream {
         var failures: [EndpointFailure] = []
         for endpoint in members.inOrder {

@@ -5,7 +5,7 @@ extension KVClient {
         public let roles: [String]
     }
 
-    /// What a role may read and write: keys, or prefixes that end in `*`.
+    /// A role and its read and write permissions. Each is a key, or a prefix that ends in `*`.
     public struct Role: Equatable, Sendable {
         public let name: String
         public let readable: [String]
@@ -77,7 +77,7 @@ extension KVClient {
         try await expectSuccess(APIRequest("DELETE", path: Self.path("roles", name)))
     }
 
-    /// Lets a role read or write more.
+    /// Adds read or write permissions to a role.
     public func grant(
         read: [String] = [], write: [String] = [], to role: String
     ) async throws(KVClientError) {

@@ -2,17 +2,17 @@ internal import Foundation
 
 /// A client of the etcd v2 API, as kvd and etcd 2.x serve it.
 ///
-/// It knows several members and turns to the next one when one does not answer. It may be used by
-/// many tasks at once. It closes its connections when the last reference to it is gone.
+/// The client fails over to the next member when one does not answer. It is safe to use from
+/// concurrent tasks. It closes its connections when it is deinitialized.
 public final class KVClient: Sendable {
     public let configuration: Configuration
     let transport: HTTPTransport
     let members: EndpointSelector
 
-    /// Connects to nothing yet: the first request does.
+    /// Creates a client, which connects on its first request.
     ///
-    /// Throws ``KVClientError/configuration(_:)`` for an endpoint that is no URL and for
-    /// certificates that cannot be read.
+    /// Throws ``KVClientError/configuration(_:)`` if an endpoint is not a valid URL or a
+    /// certificate cannot be read.
     public init(_ configuration: Configuration = Configuration()) throws(KVClientError) {
         self.configuration = configuration
         members = try EndpointSelector(configuration.endpoints)
@@ -25,33 +25,33 @@ public final class KVClient: Sendable {
         }
     }
 
-    /// A client of these members, such as `["http://10.0.0.1:2379"]`, with the usual settings.
+    /// Creates a client with default settings for endpoints such as `["http://10.0.0.1:2379"]`.
     public convenience init(endpoints: [String]) throws(KVClientError) {
         try self.init(Configuration(endpoints: endpoints))
     }
 
-    /// The members that requests go to: the configured ones, and those that the cluster named.
+    /// The client URLs in use: the configured ones and those that the cluster advertises.
     public var endpoints: [String] { members.all }
 }
 
 extension KVClient {
     public struct Configuration: Sendable {
-        /// Client URLs of members. One is enough to start with; the cluster names the others.
+        /// Client URLs of members. One is enough, because the cluster advertises the others.
         public var endpoints: [String]
-        /// For a cluster that has auth turned on.
+        /// The user to authenticate as if the cluster has auth enabled.
         public var credentials: Credentials?
-        /// For endpoints that begin with `https`.
+        /// The certificates and key for `https` endpoints.
         public var tls = TLSFiles()
         /// How long one member may take to accept a connection.
         public var connectTimeout = Duration.seconds(2)
         /// How long one member may take to begin its answer. A member that has lost its leader
-        /// answers after 7 s. Watches wait for ever.
+        /// answers after 7 s. Watches wait for events indefinitely.
         public var answerTimeout = Duration.seconds(10)
         /// Whether to ask the cluster for its members, at the first request and once a minute.
         ///
-        /// Turn it off where the advertised client URLs cannot be reached from here.
+        /// Turn it off if the client cannot reach the advertised client URLs.
         public var learnsMembers = true
-        /// Is shown each request before it goes out.
+        /// Called with each request before it is sent.
         package var observer: HTTPTransport.Observer?
 
         public init(
@@ -62,7 +62,7 @@ extension KVClient {
         }
     }
 
-    /// A user of the cluster, and the password.
+    /// A user name and its password.
     public struct Credentials: Sendable, Hashable {
         public var user: String
         public var password: String

@@ -2,14 +2,15 @@
 public enum KVClientError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The keys API refused the request. ``EtcdError/code`` says why.
     case etcd(EtcdError)
-    /// The members, users or roles API refused the request. It has no codes, only HTTP's status.
+    /// The members, users or roles API refused the request. These APIs report an HTTP status
+    /// instead of an error code.
     case refused(status: Int, message: String)
     /// No member could be reached, so nothing was done.
     case unreachable([EndpointFailure])
-    /// The connection was lost while a write was on its way. It may have been done or not: read the
-    /// key before you repeat a write that must not happen twice.
+    /// The connection was lost during a write, which may or may not have been applied. Read the key
+    /// before you retry a write that must not happen twice.
     case outcomeUnknown(EndpointFailure)
-    /// The answer is none that kvd or etcd gives. Check that the URL is that of a client port.
+    /// The answer is not a valid kvd or etcd response. Check that the URL points to a client port.
     case notEtcd(EndpointFailure)
     /// The configuration cannot be used.
     case configuration(String)
@@ -36,7 +37,7 @@ public enum KVClientError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What went wrong with one member.
+/// The reason why a request to one member failed.
 public struct EndpointFailure: Equatable, Sendable, CustomStringConvertible {
     public let endpoint: String
     public let reason: String

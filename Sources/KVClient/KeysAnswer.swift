@@ -1,19 +1,19 @@
-/// An answer of the keys API with nothing left out or added, for programs that print it.
+/// An unmodified answer of the keys API, for programs that print it.
 package struct KeysAnswer: Sendable {
     package let action: String
     package let node: KVClient.Node
     package let previousNode: KVClient.Node?
-    /// 0 if the answer does not say.
+    /// 0 if the answer has no index header.
     package let storeIndex: UInt64
 
-    /// Nil if the body is none of the keys API.
+    /// Returns nil if the body is not a keys API response.
     package init?(_ answer: HTTPAnswer) {
         guard let body = JSON.decode(KeysBody.self, answer.body) else { return nil }
         (action, node, previousNode) = (body.action.rawValue, body.node, body.prevNode)
         storeIndex = answer.headers["X-Etcd-Index"].flatMap { UInt64($0) } ?? 0
     }
 
-    /// The text of an error; nil if the body is no JSON object.
+    /// Returns the text of an error; nil if the body is not a JSON object.
     package static func error(_ body: [UInt8]) -> String? {
         struct Lenient: Decodable {
             var errorCode: Int?

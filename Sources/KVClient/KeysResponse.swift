@@ -1,6 +1,6 @@
-/// What the keys API answered, and what a watch reports: an action and the node it was done to.
+/// A response of the keys API, or a change that a watch reports: an action and the affected node.
 public struct KeysResponse: Equatable, Sendable {
-    /// etcd's word for what was done.
+    /// etcd's name for the operation.
     public struct Action: RawRepresentable, Hashable, Sendable, Codable {
         public let rawValue: String
         public init(rawValue: String) { self.rawValue = rawValue }
@@ -19,10 +19,10 @@ public struct KeysResponse: Equatable, Sendable {
     public var node: KVClient.Node
     /// The node before the change; nil if there was none, and for reads.
     public var previousNode: KVClient.Node?
-    /// The store's index: of the write, or of the moment that a read shows.
+    /// The store's index at which the write was applied or the read was served.
     public var storeIndex: UInt64
 
-    /// Whether the node is gone.
+    /// Whether the node was deleted or has expired.
     public var isRemoval: Bool {
         [.delete, .compareAndDelete, .expire].contains(action)
     }
@@ -36,11 +36,11 @@ public struct KeysResponse: Equatable, Sendable {
     }
 }
 
-/// The body that it comes as.
+/// The JSON body of a keys API response.
 struct KeysBody: Decodable {
     var action: KeysResponse.Action
     var node: KVClient.Node
     var prevNode: KVClient.Node?
-    /// Only of kvd: what to add to the query for the next page.
+    /// The query parameters that request the next page. Only kvd sends them.
     var next: String?
 }

@@ -1,8 +1,8 @@
-/// Cuts a body that arrives in pieces into lines.
+/// Splits a streamed body into lines.
 struct LineSplitter {
     private var bytes: [UInt8] = []
     private var start = 0
-    /// Before here there is no newline.
+    /// The unread bytes before this offset contain no newline.
     private var searched = 0
 
     mutating func append(_ chunk: [UInt8]) {

@@ -1,26 +1,26 @@
 public import Foundation
 
 extension KVClient {
-    /// A key or a directory, as of some moment.
+    /// A snapshot of a key or a directory.
     public struct Node: Equatable, Sendable {
-        /// Its path, which begins with `/`. The root's is `/`.
+        /// The node's path, which begins with `/`. The root's path is `/`.
         public var key: String
-        /// Nil for a directory, and for a key that the answer says has been deleted.
+        /// The key's value; nil for a directory or a deleted key.
         public var value: String?
         public var isDirectory: Bool
-        /// What a listing shows of a directory.
+        /// The entries of a directory, if the response lists them.
         public var children: [Node]
-        /// The store's index when it was made.
+        /// The store's index when the node was created.
         public var createdIndex: UInt64
-        /// The store's index when it was last written. Compare with it to write only over what you
-        /// read.
+        /// The store's index when the node was last written. Use it in a compare-and-swap to write
+        /// only if the node has not changed since you read it.
         public var modifiedIndex: UInt64
-        /// The seconds that are left, rounded up; nil if it does not expire.
+        /// The remaining TTL in seconds, rounded up; nil if the node does not expire.
         public var secondsToLive: Int64?
-        /// The same moment, as the server wrote it.
+        /// The expiration time, exactly as the server sent it.
         package var expirationText: String?
 
-        /// When it expires; nil if it does not.
+        /// The expiration time; nil if the node does not expire.
         public var expiration: Date? { expirationText.flatMap(Timestamp.date) }
 
         public init(

@@ -1,5 +1,5 @@
 extension KVClient {
-    /// The entries of a directory in pages, sorted by key. All pages show the same moment.
+    /// Lists a directory in pages, sorted by key. All pages show the same version of the store.
     ///
     /// kvd sends one page at a time. etcd sends everything at once, which comes as a single page.
     ///
@@ -22,7 +22,7 @@ public struct NodePages: AsyncSequence, Sendable {
 
     public struct AsyncIterator: AsyncIteratorProtocol {
         let pages: NodePages
-        /// What the last page said to ask for next; nil before the first one.
+        /// The query for the next page, taken from the last response; nil before the first page.
         private var following: String?
         private var isAtEnd = false
 

@@ -1,11 +1,11 @@
-/// Text as it stands in URLs and forms.
+/// Percent-encoding for URLs and forms.
 package enum PercentEncoding {
-    /// A path. Slashes stay, everything that is not plain is encoded, invalid UTF-8 too.
+    /// Encodes a path. Keeps slashes, and escapes all unsafe bytes including invalid UTF-8.
     package static func path(_ bytes: some Sequence<UInt8>) -> String {
         encode(bytes) { isPlain($0) || pathBytes.contains($0) }
     }
 
-    /// A path without empty, `.` and `..` elements, as servers want it. A slash at its end stays.
+    /// Resolves empty, `.` and `..` path elements, as servers expect. Keeps a trailing slash.
     package static func canonicalPath(_ path: [UInt8]) -> [UInt8] {
         let slash = UInt8(ascii: "/")
         var elements: [ArraySlice<UInt8>] = []
@@ -21,7 +21,7 @@ package enum PercentEncoding {
         return path.last == slash ? joined + [slash] : joined
     }
 
-    /// A name or a value of a query or a form.
+    /// Encodes a name or a value for a query or a form.
     package static func field(_ bytes: some Sequence<UInt8>) -> String {
         encode(bytes) { isPlain($0) || $0 == space }.replacing(" ", with: "+")
     }

@@ -1,4 +1,4 @@
-/// Why a TLS connection did not come about, as far as there is something to be done about it.
+/// The causes of a failed TLS handshake that a user can fix.
 package enum TLSProblem: String, Sendable {
     case noTLS = "the server does not speak TLS: the URL may begin with http"
     case untrusted = "the server's certificate comes from no trusted authority"
@@ -13,7 +13,7 @@ package enum TLSProblem: String, Sendable {
         ("BAD_CERTIFICATE", .refusedCertificate),
     ]
 
-    /// Finds it in the text of an error of BoringSSL, which has no better place for it.
+    /// Matches the text of a BoringSSL error, which exposes the cause in no other way.
     init?(_ text: String) {
         guard let mark = Self.marks.first(where: { text.contains($0.text) }) else { return nil }
         self = mark.problem

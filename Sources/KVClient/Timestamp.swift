@@ -1,8 +1,8 @@
 internal import Foundation
 
-/// Moments in RFC 3339, as the API writes them: `2026-11-23T10:14:27.416034679Z`.
+/// Parses the API's RFC 3339 timestamps, such as `2026-11-23T10:14:27.416034679Z`.
 enum Timestamp {
-    /// Nil if `text` is none.
+    /// Returns nil if `text` is not a valid timestamp.
     static func date(_ text: String) -> Date? {
         let pattern = /(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(\.\d{1,9})?(Z|[+-]\d\d:\d\d)/
         guard let match = text.wholeMatch(of: pattern) else { return nil }

@@ -1,22 +1,22 @@
-/// What a ``Watch`` reports.
+/// An event that a ``Watch`` reports.
 public enum WatchEvent: Equatable, Sendable {
     /// A key or a directory was written or removed.
     case change(KeysResponse)
-    /// Changes may have been missed: the history of the store no longer has them. Read what you
-    /// watch again. The watch goes on with the changes after `index`.
+    /// Changes may have been missed, because the store's history no longer has them. Read the
+    /// watched keys again. The watch continues with the changes after the index `through`.
     case missed(through: UInt64)
 }
 
 extension KVClient {
     /// Reports the changes of a key, or of everything below a directory, in order and each once.
     ///
-    /// It goes on by itself after a lost connection, with another member if need be, from where it
-    /// was. It ends when its task is cancelled, and throws if the cluster refuses it or if no
-    /// member can be reached at the beginning.
+    /// After a lost connection the watch resumes where it stopped, on another member if necessary.
+    /// It ends when its task is cancelled. It throws if the cluster refuses it, or if no member is
+    /// reachable when it starts.
     ///
-    /// - Parameters:
-    ///   - index: report what changed after it, from the store's history. Give the
-    ///     ``KeysResponse/storeIndex`` of a read to miss nothing. Nil: what changes from here on.
+    /// - Parameter index: the watch reports changes after this index, starting with the store's
+    ///   history. Pass the ``KeysResponse/storeIndex`` of a read to miss nothing. If nil, the watch
+    ///   reports only future changes.
     public func watch(_ key: String, recursive: Bool = false, after index: UInt64? = nil) -> Watch {
         Watch(client: self, key: key, isRecursive: recursive, after: index)
     }
@@ -35,21 +35,21 @@ extension KVClient {
 
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
 
-        /// A stream of live events, and before it what the history has.
+        /// Yields events from the history, then live events.
         ///
-        ///     history   ──▶ events up to `liveFrom`, one request each      (etcd only)
-        ///     stream    ──▶ events after `liveFrom`
+        ///     history   ──▶ events up to `gapEnd`, one request each      (etcd only)
+        ///     stream    ──▶ events after `gapEnd`
         ///
-        /// kvd's stream begins with the history by itself. etcd's falls silent after the first
-        /// event from the history. So the stream is opened without an index there, and long polls
-        /// fill the gap up to its beginning. Behind a proxy that holds the stream back, such as
-        /// etcd's own, the gap has no end.
+        /// kvd's stream includes the history. etcd's stream stalls after the first event from the
+        /// history. With etcd the stream is therefore opened without an index, and long polls fill
+        /// the gap before its start. Behind a proxy that buffers the stream, such as etcd's own,
+        /// all events come from long polls.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let watch: Watch
-            /// Everything up to here has been reported; nil: no connection has come about yet.
+            /// All events up to this index have been reported; nil if the start is not yet known.
             private var reported: UInt64?
             private var stream: EventStream?
-            /// The index at which the stream begins, as long as the history before it is not read.
+            /// The index at which the stream begins; nil if no earlier history remains to be read.
             private var gapEnd: UInt64?
             private var hasConnected = false
             private var pause = Duration.zero
@@ -74,8 +74,8 @@ extension KVClient {
                             reported = index
                             return .missed(through: index)
                         case .lost(let reason):
-                            // At the beginning a wrong address is likelier than a cluster that
-                            // restarts.
+                            // On the first attempt, a wrong address is more likely than a restart
+                            // of the cluster.
                             guard hasConnected else { throw reason }
                             try? await Task.sleep(for: pause)
                             pause = Swift.min(Swift.max(pause * 2, .milliseconds(20)), .seconds(1))
@@ -109,7 +109,7 @@ extension KVClient {
                     let past = try await stream?.poll(watch, after: after)
                 else { return nil }
                 if past.node.modifiedIndex <= end { return past }
-                // The gap had no more. The stream has this event, too.
+                // The gap has no more events. The stream also delivers this one.
                 gapEnd = nil
                 return nil
             }
@@ -121,7 +121,7 @@ extension KVClient {
             }
 
             private mutating func disconnect() {
-                // A stream that was quiet for so long had nothing left to tell from before it.
+                // After a long silence, no events from before the stream's start are outstanding.
                 if let stream, stream.wasQuiet {
                     reported = Swift.max(reported ?? 0, stream.beginning)
                 }
@@ -131,11 +131,11 @@ extension KVClient {
     }
 }
 
-/// Why a watch cannot go on as it is.
+/// The reason why a watch was interrupted.
 enum WatchInterruption: Error {
-    /// It may go on with another connection.
+    /// The watch can resume on another connection.
     case lost(KVClientError)
-    /// The history begins later than where it was to go on. The store is at this index.
+    /// The history no longer reaches back to the resume point. `index` is the store's index.
     case cleared(index: UInt64)
     case refused(KVClientError)
     case cancelled

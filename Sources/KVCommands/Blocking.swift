@@ -1,13 +1,13 @@
 internal import Dispatch
 internal import Synchronization
 
-/// For callers that cannot wait in the way of tasks.
+/// Lets synchronous code call async functions.
 enum Blocking {
     private final class Box<Value: Sendable>: Sendable {
         let value = Mutex<Value?>(nil)
     }
 
-    /// Waits for a task on this thread, which must not be one that tasks run on.
+    /// Blocks this thread until `body` returns. Must not be called on the cooperative thread pool.
     static func wait<Value: Sendable>(_ body: @escaping @Sendable () async -> Value) -> Value? {
         let (box, done) = (Box<Value>(), DispatchSemaphore(value: 0))
         Task.detached {

@@ -1,8 +1,8 @@
 internal import Foundation
 internal import Glibc
 
-/// A program that is started with this process's streams, in its process group: it has the
-/// terminal, and an interrupt from there reaches it.
+/// A child process that inherits the standard streams and the process group. It can use the
+/// terminal and receives its interrupts.
 struct ChildProcess: Sendable {
     struct Failed: Error, CustomStringConvertible {
         let program: String
@@ -20,7 +20,7 @@ struct ChildProcess: Sendable {
 
     /// - Parameters:
     ///   - command: the program, found on `PATH`, and its arguments.
-    ///   - adding: to the environment, in place of what has the same name there.
+    ///   - adding: environment variables, which override inherited ones of the same name.
     static func start(
         _ command: [String], adding: [(name: String, value: String)] = []
     ) throws(Failed) -> ChildProcess {
@@ -32,7 +32,7 @@ struct ChildProcess: Sendable {
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
-        // What this process ignores, the program need not.
+        // The child must not inherit ignored signals.
         var defaults = sigset_t()
         sigemptyset(&defaults)
         for signal in [SIGPIPE, SIGINT, SIGQUIT, SIGTERM] { sigaddset(&defaults, signal) }
@@ -55,8 +55,8 @@ struct ChildProcess: Sendable {
             .map { "\($0.key)=\($0.value)" }
     }
 
-    /// Waits for its end. Returns its exit code, or 128 and the signal that ended it, as a shell
-    /// does.
+    /// Waits for the child to exit. Returns its exit code, or 128 plus the signal number, as a
+    /// shell does.
     @discardableResult
     func wait() -> Int32 {
         var status: Int32 = 0
@@ -65,7 +65,7 @@ struct ChildProcess: Sendable {
         return signal == 0 ? (status >> 8) & 0xff : 128 + signal
     }
 
-    /// Waits on a thread of its own, so that other tasks go on.
+    /// Waits on a separate thread, so that other tasks keep running.
     func end() async -> Int32 {
         await withCheckedContinuation { continuation in
             Threads.detach { continuation.resume(returning: wait()) }

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Ends the command with this exit code. What there was to say has been said.
+/// Ends the command with this exit code. Any message has already been printed.
 struct Exit: Error, Equatable {
     let code: Int32
     init(_ code: Int32) { self.code = code }
@@ -36,7 +36,7 @@ enum Console {
             let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
             if count < 0, errno == EINTR { continue }
             guard count > 0 else {
-                // The reader is gone. SIGPIPE, which is ignored, would end with this status.
+                // The pipe is closed. Exit with the status that SIGPIPE would cause.
                 if errno == EPIPE { exit(141) }
                 return
             }
@@ -44,14 +44,14 @@ enum Console {
         }
     }
 
-    /// Standard input to its end.
+    /// Reads all of standard input.
     static func readAll() -> [UInt8] {
         var bytes: [UInt8] = []
         while let piece = read(upTo: 65_536) { bytes += piece }
         return bytes
     }
 
-    /// One line without its end; nil at the end of the input. Reads no byte behind it.
+    /// Reads one line without its newline; nil at the end of the input. Does not read ahead.
     static func readLine() -> [UInt8]? {
         var line: [UInt8] = []
         while let byte = read(upTo: 1)?.first {

@@ -1,14 +1,14 @@
-/// What `kvctl` does. The executable only calls `KVCommands.run`.
+/// The implementation of `kvctl`. The executable only calls `KVCommands.run`.
 ///
 ///     Etcdctl/     called `etcdctl`: etcdctl 2.3.8, to the byte
 ///     Today/       called `kvctl`: the same commands in plain columns, and more of them
 ///     Console      standard output and error, exit codes
 ///
-/// The two share the transport of `KVClient`, and nothing of how they speak.
+/// The two modes share the transport of `KVClient`, but none of their syntax or output.
 package enum KVCommands {
     /// Runs the command line of this process to its end, and returns the exit code.
     package static func run(_ arguments: [CommandWord]) async -> Int32 {
-        // A reader that goes away is told by write itself.
+        // `write` reports a closed pipe with EPIPE.
         Console.ignoreBrokenPipes()
         let program = arguments.first?.text ?? "kvctl"
         let name = program.split(separator: "/").last ?? "kvctl"
@@ -19,8 +19,7 @@ package enum KVCommands {
     }
 }
 
-/// A word of a command line. It need not be valid UTF-8, and a value that is not is stored as it
-/// is.
+/// A command-line argument as raw bytes, so that a value with invalid UTF-8 is stored unchanged.
 package struct CommandWord: Equatable, Sendable, ExpressibleByStringLiteral {
     package let bytes: [UInt8]
 

@@ -1,5 +1,5 @@
 internal import KVClient
 
-// The module and its main type have the same name, so these cannot be told apart by the module's.
+// The module and its main type share a name, so the module name cannot disambiguate these types.
 typealias Node = KVClient.Node
 typealias Member = KVClient.Member

@@ -3,7 +3,7 @@ import KVClient
 import ProcessSupport
 import Testing
 
-/// The examples of the documentation compile: each one stands in `Examples.swift`, too.
+/// Checks that each example in the documentation is also in `Examples.swift`, so that it compiles.
 @Suite(.ownThreads) struct ExampleTests {
     @Test func examplesAreThoseThatCompile() throws {
         let root = ProcessSupport.packageFolder

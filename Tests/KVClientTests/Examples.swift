@@ -1,6 +1,6 @@
 import KVClient
 
-/// What the documentation shows.
+/// The code examples of the documentation.
 enum Examples {
     static func begin() async throws -> String? {
         let client = try KVClient(endpoints: ["http://127.0.0.1:2379"])

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Tests of a suite with this trait go on while other tests block the threads that tasks share.
+/// Keeps a suite's tests running while other tests block the cooperative thread pool.
 struct OwnThreads: SuiteTrait, TestTrait, TestScoping {
     static let executor = QueueExecutor()
 

@@ -6,7 +6,7 @@ import Testing
 
 /// Encoding and decoding, without a server.
 @Suite struct TextTests {
-    /// Bytes that mean something to one of the readers, more often than not.
+    /// Returns random bytes, biased towards characters that are special to the parsers.
     private func bytes(_ random: inout SplitMix64) -> [UInt8] {
         let marks = Array("%/?&=+ ;#\n\"\\{}[]:,0123456789abcT-Z.".utf8)
         return (0..<Int.random(in: 0..<40, using: &random)).map { _ in
@@ -44,7 +44,7 @@ import Testing
         return result
     }
 
-    /// However a body arrives, its lines are the same.
+    /// The lines do not depend on how the body is split into chunks.
     @Test func linesInPieces() {
         var random = SplitMix64(seed: 2)
         for _ in 0..<1000 {
@@ -78,7 +78,7 @@ import Testing
         for _ in 0..<2000 { _ = Timestamp.date(String(decoding: bytes(&random), as: UTF8.self)) }
     }
 
-    /// Whatever a server sends, it is an answer or it is none.
+    /// Decoding a corrupted answer succeeds or returns nil. It never crashes.
     @Test func answersOfAnyBytes() {
         let whole = Array(
             #"{"action":"set","node":{"key":"/a","value":"1","modifiedIndex":4,"createdIndex":4}}"#

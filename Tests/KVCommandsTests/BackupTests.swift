@@ -2,12 +2,12 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// `etcdctl backup` of a running member, started again as a cluster of its own.
+/// Backs up a running member with `etcdctl backup` and starts the copy as a new cluster.
 @Suite(.serialized) struct BackupTests {
     private static let etcd23 = ProcessInfo.processInfo.environment["ETCD_23_BIN"]
         .map { URL(fileURLWithPath: $0) }
 
-    /// Any pair of kvd and etcd 2.3.8, where there is one.
+    /// Covers all pairs of kvd and etcd 2.3.8. Pairs with etcd run only if it is available.
     @Test(arguments: [(false, false), (true, false), (false, true), (true, true)])
     func aBackupStarts(_ isFromEtcd: Bool, _ isToEtcd: Bool) throws {
         let kvd = ProcessSupport.executable("kvd")

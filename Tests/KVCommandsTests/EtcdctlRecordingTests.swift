@@ -2,8 +2,8 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// What the real etcdctl 2.3.8 printed against a real etcd 2.3.8, and kvctl against kvd under the
-/// same name has to print as well: standard output, standard error and exit codes, byte for byte.
+/// Replays recordings of etcdctl 2.3.8 against etcd 2.3.8. kvctl, invoked as `etcdctl` against kvd,
+/// must produce the same standard output, standard error and exit codes, byte for byte.
 ///
 /// `KVD_REWRITE=1` records anew. `ETCD_23_BIN` and `ETCDCTL_23_BIN` name the originals.
 @Suite(.serialized) struct EtcdctlRecordingTests {
@@ -12,7 +12,7 @@ import Testing
     private static let names = [
         "help", "flags", "keys", "addresses", "requests", "watches", "members", "users", "files",
     ]
-    /// Of kvctl only.
+    /// Recordings that apply only to kvctl.
     private static let additions = ["more"]
 
     private static func program(_ variable: String) -> URL? {

@@ -1,7 +1,7 @@
 import Foundation
 import ProcessSupport
 
-/// `kvctl` against a cluster, as a user types it.
+/// Runs `kvctl` command lines against a cluster.
 struct KvctlSession {
     struct Result {
         var status: Int32
@@ -9,7 +9,7 @@ struct KvctlSession {
         var errors: String
     }
 
-    /// For members that find no fault with the disk of a machine that tests keep busy.
+    /// Long timeouts, so that members do not report a slow disk on a busy test machine.
     static let calm = ["--heartbeat-interval", "1000", "--election-timeout", "5000"]
 
     let endpoints: String
@@ -23,7 +23,7 @@ struct KvctlSession {
             withDestinationPath: ProcessSupport.executable("kvctl").path)
     }
 
-    /// Starts a line for bash. Its streams are the files `NAME.out` and `NAME.err`.
+    /// Starts a bash command line. Its output goes to the files `NAME.out` and `NAME.err`.
     func start(_ line: String, name: String) throws -> Process {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/bin/bash")

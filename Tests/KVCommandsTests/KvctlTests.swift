@@ -2,7 +2,7 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// The commands of kvctl by its own name, each a real process against a real member.
+/// Tests kvctl's native commands. Each runs as a real process against a real member.
 @Suite(.serialized) struct KvctlTests {
     private let cluster: KvdCluster
     private let kvctl: KvctlSession
@@ -52,7 +52,7 @@ import Testing
             try kvctl.run("kvctl nosuch").errors
                 == "kvctl: there is no command nosuch. See kvctl --help\n")
         try expect("kvctl nosuch", "", status: 2)
-        // As in etcdctl 3.
+        // These aliases match etcdctl 3.
         try expect("kvctl put /j y; kvctl del /j", "")
         let json = try kvctl.run("kvctl set /j x; kvctl get -o json /j")
         #expect(json.output.contains(#""key":"/j""#) && json.output.contains(#""value":"x""#))
@@ -72,7 +72,7 @@ import Testing
         try expect("kvctl import all; kvctl export /a | cut -c1-40 | diff - <(cut -c1-40 all)", "")
         let again = try kvctl.run("kvctl import < all")
         #expect(again.errors.hasPrefix("0 made, 1 changed, 2 as they were"))
-        // Side by side, but the last line with a key counts.
+        // Keys are written concurrently, but the last line for each key wins.
         let many = (0..<300).map { #"{"key":"/many/\#($0 % 150)","value":"\#($0)"}"# }
         try many.joined(separator: "\n").write(
             toFile: kvctl.folder.path("many"), atomically: true, encoding: .utf8)
@@ -121,7 +121,7 @@ import Testing
         defer { watch.terminate() }
         try expect("kvctl set /w/a 1; kvctl set /w/b 2", "")
         try waitUntil("two changes") { kvctl.read("watch.out") == "set /w/a 1\nset /w/b 2\n" }
-        // The member goes and comes back.
+        // The watch survives a restart of the member.
         cluster.killNine(0)
         try cluster.start(0)
         try cluster.waitReady()

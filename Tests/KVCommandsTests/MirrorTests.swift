@@ -2,10 +2,10 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// A store that is copied while clients write to it.
+/// Mirrors a store while clients write to it.
 @Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
 struct MirrorTests {
-    /// Writes, deletes and keys that expire, by several writers at once; ends with `end`.
+    /// Runs concurrent writers that set keys, delete keys and set TTLs.
     private func load(_ port: Int, count: Int) {
         DispatchQueue.concurrentPerform(iterations: 4) { writer in
             guard let client = try? LoopbackHTTP(port: port) else { return }
@@ -71,7 +71,7 @@ struct MirrorTests {
         var last = ""
         do {
             try waitUntil("no difference", within: .seconds(60)) {
-                // Renewed for as long as this takes, which watches are not told.
+                // Keep refreshing the key while waiting. Watches do not report refreshes.
                 _ = try source.client(0).request(
                     "PUT", "/v2/keys/session", form: "ttl=4&refresh=true&prevExist=true")
                 last = try differences(kvctl, to)

@@ -10,7 +10,7 @@ import Testing
         var output: String?
     }
 
-    /// `sh` blocks have a command a line; in `console` blocks it stands behind `$ `.
+    /// `sh` blocks have one command per line. In `console` blocks, commands follow `$ `.
     private func steps(_ page: String) -> [Step] {
         var (steps, kind, isSkipped) = ([Step](), "", false)
         for line in page.split(separator: "\n", omittingEmptySubsequences: false) {
@@ -29,7 +29,7 @@ import Testing
         return steps
     }
 
-    /// Numbers, ids and the width of columns may be others, and `…` stands for anything.
+    /// Numbers, ids and column widths may differ, and `…` matches anything.
     private func pattern(_ text: String) -> String {
         text.replacing(/\b[0-9a-f]{12,16}\b/, with: "ID").replacing(/[0-9]+/, with: "0")
             .replacing(#/ +/#, with: " ").trimmingCharacters(in: .whitespacesAndNewlines)

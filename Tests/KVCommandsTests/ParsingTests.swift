@@ -113,7 +113,7 @@ import Testing
         )
     }
 
-    /// No bytes on a command line stop the program.
+    /// Arbitrary bytes on the command line do not crash the program.
     @Test func anyBytes() {
         var random = SplitMix64(seed: 7)
         let marks = Array("-=+:/%. _0x1hms\"'\\[]@?#".utf8)

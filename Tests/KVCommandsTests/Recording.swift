@@ -39,7 +39,7 @@ struct Recording {
     }
 }
 
-/// A server of one member, and a folder in which `etcdctl` is one program or another.
+/// A single-member cluster, and a folder in which `etcdctl` runs the program under test.
 final class RecordingSession {
     private let cluster: KvdCluster
     private let folder: TemporaryFolder
@@ -63,7 +63,7 @@ final class RecordingSession {
             "OTHER": "http://\(unused[1])", "DATA": cluster.folder.path("m1.etcd"),
             "SERVER": server.path, "BASH_ENV": folder.path("functions"),
         ]
-        // The usual second for an answer is not enough on a machine that tests keep busy.
+        // The default timeout of one second is too short on a busy test machine.
         let program = "exec -a etcdctl '\(etcdctl.path)' --timeout 1m --total-timeout 1m \"$@\""
         _ = FileManager.default.createFile(
             atPath: folder.path("etcdctl"), contents: Data("#!/bin/bash\n\(program)\n".utf8),
@@ -75,7 +75,7 @@ final class RecordingSession {
         try GoldenWarmUp(port: cluster.clientPorts[0]).reach(index: 20)
     }
 
-    /// `watched`: waits until a watch that was started in the background is there.
+    /// `watched` waits until the server has registered a watch started in the background.
     private static let functions = """
         watched() {
             until curl -s "$CLIENT/v2/stats/store" | grep -q '"watchers":[1-9]'; do :; done
@@ -110,7 +110,7 @@ final class RecordingSession {
         for name in names { text = text.replacing(name.own, with: name.common) }
         text = text.replacing(/\b[0-9a-f]{14,16}\b/, with: "ID")
             .replacing(/"expiration":"[^"]*"/, with: "\"expiration\":\"TIME\"")
-            // 500 seconds, some of which are over.
+            // Normalizes a TTL of 500 seconds that has partly elapsed.
             .replacing(/\b4[89]\d\b/, with: "500")
             .replacing(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}/, with: "TIME")
         guard !text.isEmpty else { return [] }

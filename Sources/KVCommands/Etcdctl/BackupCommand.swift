@@ -5,10 +5,10 @@ internal import RaftModel
 internal import Storage
 internal import StorageIO
 
-/// `backup`: a copy of a data dir of kvd or etcd 2, which both open with `--force-new-cluster`.
+/// `backup` copies a data dir of kvd or etcd 2. Both can open the copy with `--force-new-cluster`.
 ///
-/// As with etcdctl the copy has a member id and a cluster id of its own, so that it cannot be taken
-/// for the member that it was made from.
+/// As with etcdctl, the copy gets new member and cluster ids, so that it cannot be mistaken for the
+/// original member.
 enum BackupCommand {
     static func run(_ context: EtcdctlContext) async throws {
         let (source, target) = (context.own.text("data-dir"), context.own.text("backup-dir"))
@@ -35,7 +35,7 @@ enum BackupCommand {
             (export.directory, export.target) = (source.isEmpty ? "." : source, new)
             export.walDirectory = givenWAL.isEmpty ? nil : givenWAL
             _ = try export.run(PosixStorage(), Output { _ in .written }, Progress(nil))
-            // The log comes last, because etcd takes a dir without a log for empty.
+            // The log comes last, because etcd treats a dir without a log as empty.
             try move(path(new, "member/snap"), to: snap)
             try makeDirectories(targetWAL)
             try BackupLog(PosixStorage(), exported: path(new, "member/wal")).finish(in: targetWAL)
@@ -70,14 +70,14 @@ enum BackupCommand {
         return Exit(1)
     }
 
-    /// Makes a directory, and those that it is in.
+    /// Creates a directory and its missing parents.
     private static func makeDirectories(_ path: String) throws(DumpError) {
         var directory = path.hasPrefix("/") ? "/" : ""
         for name in path.split(separator: "/") {
             if !directory.isEmpty, directory != "/" { directory += "/" }
             directory += name
             guard mkdir(directory, 0o700) != 0 else { continue }
-            // A file may have the name.
+            // The existing entry may be a file.
             if errno == EEXIST, access(directory + "/.", F_OK) == 0 { continue }
             let code = errno == EEXIST ? ENOTDIR : errno
             throw DumpError("mkdir \(directory): \(String(cString: strerror(code)).lowercased())")

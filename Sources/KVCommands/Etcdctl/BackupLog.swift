@@ -4,10 +4,10 @@ internal import RaftModel
 internal import Storage
 internal import StorageIO
 
-/// The log of an exported data dir, which gets ids of its own.
+/// Rewrites the log of an exported data dir with new ids.
 ///
-/// Its frames are as `WALFormat` draws them, without padding. The checksums roll over all records,
-/// so each one behind the ids is written anew.
+/// The frames follow `WALFormat`, without padding. The checksum rolls over all records, so every
+/// record after the ids is rewritten.
 struct BackupLog<Files: FileStorage> {
     private let storage: Files
     private let directory: String
@@ -38,7 +38,7 @@ struct BackupLog<Files: FileStorage> {
         }
     }
 
-    /// The log with other ids; nil if a frame is broken.
+    /// Returns the log with its ids replaced; nil if a frame is malformed.
     static func replace(_ metadata: WALMetadata, in bytes: [UInt8]) -> [UInt8]? {
         var result: [UInt8] = []
         result.reserveCapacity(bytes.count + 32)

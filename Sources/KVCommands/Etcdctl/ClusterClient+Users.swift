@@ -27,8 +27,8 @@ extension ClusterClient {
                 roles = names
             } else {
                 let whole = try fields.decodeIfPresent([RoleBody].self, forKey: .roles) ?? []
-                // etcdctl reads the list twice, and keeps an empty name for each role from the
-                // first time. They show as spaces.
+                // etcdctl decodes the list twice, and the first pass leaves an empty name for each
+                // role. These names print as spaces.
                 roles = whole.map { _ in "" } + whole.map { $0.role ?? "" }
             }
         }
@@ -66,9 +66,9 @@ extension ClusterClient {
         try decode(RoleBody.self, try await auth("GET", .roles, name, nil, 200, until: deadline))
     }
 
-    /// A request about one user or role, or about the switch if `name` is nil.
+    /// Sends a request about one user or role.
     ///
-    /// - Parameter body: JSON; nil: none.
+    /// - Parameter body: the JSON body; nil if there is none.
     @discardableResult
     func auth(
         _ method: String, _ kind: AuthKind, _ name: String, _ body: String?, _ statuses: Int...,

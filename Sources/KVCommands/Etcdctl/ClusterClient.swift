@@ -1,16 +1,16 @@
 internal import Foundation
 internal import KVClient
 
-/// A request as etcdctl makes it: what `--debug` shows of it is part of the output.
+/// A request in etcdctl's exact form, which matters because `--debug` prints it.
 struct ClusterRequest: Sendable {
     var method: String
-    /// Not encoded, from `/v2` on.
+    /// The unencoded path, including the `/v2` prefix.
     var path: [UInt8]
     /// Sorted by name, as Go writes them.
     var query: [(name: String, value: [UInt8])] = []
     var body: String?
     var contentType: String?
-    /// It may take as long as it likes.
+    /// A watch has no timeout.
     var isWatch = false
 
     init(_ method: String, _ path: String) { (self.method, self.path) = (method, Array(path.utf8)) }
@@ -24,12 +24,12 @@ struct ClusterRequest: Sendable {
     }
 }
 
-/// The cluster as etcd 2.3's client for Go sees it: one member is asked, and each of the others
-/// once if that one fails, whatever the request is.
+/// Mimics etcd 2.3's Go client. It tries one member, and on failure each of the others once, for
+/// any kind of request.
 final class ClusterClient {
     struct Settings {
         var endpoints: [GoURL] = []
-        /// For one member to begin its answer.
+        /// How long one member may take to begin its answer.
         var timeout = Duration.seconds(1)
         var credentials: KVClient.Credentials?
         var showsCurl = false
@@ -58,7 +58,7 @@ final class ClusterClient {
         (endpoints, pinned) = (urls.shuffled(), 0)
     }
 
-    /// - Parameter deadline: for the whole command; nil: none.
+    /// - Parameter deadline: the deadline of the whole command; nil if there is none.
     func perform(
         _ request: ClusterRequest, until deadline: ContinuousClock.Instant?
     ) async throws(ClusterFailure) -> HTTPAnswer {

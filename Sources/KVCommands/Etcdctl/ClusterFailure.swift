@@ -1,10 +1,10 @@
 internal import Glibc
 internal import KVClient
 
-/// An error in the words of etcd 2.3's client for Go.
+/// An error with the same text as in etcd 2.3's Go client.
 struct ClusterFailure: Error, Equatable, CustomStringConvertible {
     var description: String
-    /// What went wrong with each endpoint, for an error that is about all of them.
+    /// The error of each endpoint, if all of them failed.
     var details: [String] = []
     /// Whether no server could be reached at all, which has an exit code of its own.
     var isConnectionError = false
@@ -28,7 +28,7 @@ struct ClusterFailure: Error, Equatable, CustomStringConvertible {
         return failure
     }
 
-    /// - Parameter endpoint: that the request went to.
+    /// - Parameter endpoint: the endpoint that the request was sent to.
     init(_ error: TransportError, _ endpoint: GoURL) {
         let host = String(endpoint.address)
         let port = endpoint.scheme == "https" ? "443" : "80"
@@ -50,7 +50,7 @@ struct ClusterFailure: Error, Equatable, CustomStringConvertible {
             // A server that refuses the client's certificate says so after the handshake.
             self.init(Self.handshake(error, host))
         case .lost where error.description == TransportError.noHTTP:
-            // The alert of a server that expects TLS, which is what this nearly always is.
+            // The cause is nearly always an alert from a server that expects TLS.
             self.init(
                 "net/http: HTTP/1.x transport connection broken: malformed HTTP response "
                     + #""\x15\x03\x01\x00\x02\x02""#)

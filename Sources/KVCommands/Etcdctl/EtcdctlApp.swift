@@ -3,7 +3,7 @@
 ///     etcdctl [global flags] COMMAND [flags] ARGUMENTS
 ///     etcdctl [global flags] GROUP [flags] COMMAND [flags] ARGUMENTS
 ///
-/// A wrong flag shows the help on standard output and ends with 0, as scripts of 2.3 know it.
+/// An invalid flag prints the help on standard output and exits with 0, as scripts for 2.3 expect.
 struct EtcdctlApp {
     private let program: String
 
@@ -28,7 +28,7 @@ struct EtcdctlApp {
             do { try await run(global.arguments, at: level, global) } catch let exit as Exit {
                 return exit.code
             } catch {
-                // Commands about members, users and roles leave their errors to this line.
+                // Errors of the member, user and role commands are printed here.
                 Console.error("\(error)")
                 return 1
             }
@@ -82,8 +82,8 @@ struct EtcdctlApp {
         }
     }
 
-    /// The words behind the command, as etcdctl's parser sees them: everything from the first flag
-    /// on comes before what stood in front of it. So `set /a --ttl 5 x` sets the key `x`.
+    /// Reorders a command's words as etcdctl's parser does: the first flag and all later words move
+    /// to the front. So `set /a --ttl 5 x` sets the key `x`.
     private static func flagsFirst(_ words: [CommandWord]) -> [CommandWord] {
         let end = words.firstIndex(of: "--") ?? words.count
         let dash = UInt8(ascii: "-")

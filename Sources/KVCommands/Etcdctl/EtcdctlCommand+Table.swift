@@ -44,7 +44,7 @@ extension EtcdctlCommand {
     private static let afterIndex = GoFlag(
         "after-index", kind: .number("0"), usage: "watch after the given index")
 
-    /// In the order of the help.
+    /// All commands, in the order in which the help lists them.
     static let all = files + keys + watches + groups
 
     private static let files: [EtcdctlCommand] = [

@@ -1,10 +1,10 @@
-/// A command of etcdctl 2.3.8: its words in the help, its flags, and what it does.
+/// A command of etcdctl 2.3.8, with its help text, flags and action.
 struct EtcdctlCommand: Sendable {
     typealias Action = @Sendable (EtcdctlContext) async throws -> Void
 
     var names: [String]
     var usage: String
-    /// Empty: `[arguments...]`.
+    /// If empty, the help shows `[arguments...]`.
     var arguments = ""
     var description = ""
     var flags: [GoFlag] = []
@@ -20,21 +20,21 @@ struct EtcdctlCommand: Sendable {
         (self.subcommands, self.action) = (subcommands, action)
     }
 
-    /// It is in every list of commands, and acts on the list that it is in.
+    /// Every list of commands includes `help`, which describes that list.
     static let help = EtcdctlCommand(
         "help", "h", usage: "Shows a list of commands or help for one command",
         arguments: "[command]")
 }
 
-/// What a command is run with.
+/// The parsed flags and arguments of a command.
 struct EtcdctlContext: Sendable {
     /// Flags before the command.
     let global: GoFlagSet
-    /// Flags behind it, and its arguments.
+    /// Flags and arguments after the command.
     let own: GoFlagSet
 
     var arguments: [CommandWord] { own.arguments }
-    /// When a command that is given its whole time now has to end.
+    /// The deadline that `--total-timeout` sets for a command that starts now.
     var deadline: ContinuousClock.Instant {
         ContinuousClock.now + global.duration("total-timeout")
     }
@@ -44,7 +44,7 @@ struct EtcdctlContext: Sendable {
         return Exit(code)
     }
 
-    /// As etcdctl reports errors of the keys API, of addresses and of the cluster.
+    /// Prints a keys API, address or cluster error in etcdctl's format.
     func fail(_ failure: ClusterFailure, code: Int32) -> Exit {
         Console.error("Error:  \(failure)")
         if !failure.details.isEmpty {

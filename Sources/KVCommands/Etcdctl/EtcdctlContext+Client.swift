@@ -2,7 +2,7 @@ internal import Glibc
 internal import KVClient
 
 extension EtcdctlContext {
-    /// A client of the cluster, which has been asked for its members unless `--no-sync` is given.
+    /// Returns a client. Fetches the member list first, unless `--no-sync` is given.
     func client() async throws -> ClusterClient {
         let client = try unsyncedClient(showsEndpoints: false)
         let isVerbose = global.bool("debug")
@@ -50,7 +50,7 @@ extension EtcdctlContext {
         do throws(ClusterFailure) {
             let members = try await client.listMembers(until: deadline)
             let urls = members.flatMap(\.clientURLs)
-            // An endpoint that works stays the one that is used.
+            // Keep the working endpoint if the list has not changed.
             if urls.sorted() != client.endpointTexts.sorted() { try client.use(urls) }
         } catch {
             if error == .noEndpoints {
@@ -65,8 +65,8 @@ extension EtcdctlContext {
                 throw fail(error, code: 4)
             }
             if error.isConnectionError { throw fail(error, code: 2) }
-            // etcdctl looks for an etcd 0.4 now. What answers, but is none, leaves it without an
-            // address.
+            // etcdctl next probes for etcd 0.4. If a different server answers, etcdctl is left
+            // without an endpoint.
             if let failure = await oldClusterFailure(client) {
                 throw fail(failure, code: failure.isConnectionError ? 2 : 4)
             }
@@ -118,7 +118,7 @@ extension EtcdctlContext {
         }
         var urls: [GoURL] = []
         for text in texts {
-            // Go 1.8 and later refuse `127.0.0.1:2379`. The etcdctl that was released takes it.
+            // Go 1.8 and later reject `127.0.0.1:2379`, but the released etcdctl accepts it.
             let isAddress = text.first?.isNumber ?? false
             do throws(GoURL.Invalid) {
                 var url = try GoURL(parsing: isAddress ? "http://" + text : text)
@@ -151,7 +151,7 @@ extension EtcdctlContext {
             }
             (files.certificate, files.key) = (certificate, key)
         }
-        // A file without certificates is no error: no server is trusted then.
+        // A file without certificates is not an error. The client then trusts no server.
         if !authorities.isEmpty { files.trustedAuthorities = authorities }
         let limit = global.duration("total-timeout")
         do throws(TransportError) {

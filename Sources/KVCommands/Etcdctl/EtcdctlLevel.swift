@@ -3,7 +3,7 @@ struct EtcdctlLevel {
     static let version = "2.3.8"
 
     let name: String
-    /// How the help calls it: the program as it was called.
+    /// The name shown in the help, based on how the program was invoked.
     let helpName: String
     let usage: String
     let commands: [EtcdctlCommand]
@@ -67,7 +67,7 @@ struct EtcdctlLevel {
         guard let command = command(name) else {
             return Console.print("No help topic for '\(name)'")
         }
-        // The help command of the first level has no name there.
+        // etcdctl prints no name for the top-level help command.
         let isNameless = !isGroup && command.names == EtcdctlCommand.help.names
         let helpName = isNameless ? "" : "\(helpName) \(command.names[0])"
         var text = "NAME:\n   \(helpName) - \(command.usage)\n\nUSAGE:\n   \(helpName)"

@@ -9,7 +9,7 @@ struct GoFlag: Sendable {
     }
 
     let names: [String]
-    /// Another name, of etcdctl 3 with `ETCDCTL_API=2`. The help does not show it.
+    /// An alias that etcdctl 3 accepts with `ETCDCTL_API=2`. The help does not show it.
     let laterName: String?
     let kind: Kind
     let usage: String
@@ -21,7 +21,7 @@ struct GoFlag: Sendable {
     static let help = GoFlag("help", "h", usage: "show help")
     static let version = GoFlag("version", "v", usage: "print the version")
 
-    /// How the help shows it, up to its usage.
+    /// The flag's line in the help, without the usage text.
     var summary: String {
         let prefixed = names.map { ($0.count == 1 ? "-" : "--") + $0 }
         let joined = prefixed.joined(separator: ", ")
@@ -44,15 +44,15 @@ struct GoFlag: Sendable {
     }
 }
 
-/// A command line that has been read as Go's `flag` package reads it.
+/// A command line parsed by the rules of Go's `flag` package.
 ///
-/// One or two dashes are the same. The first word that is no flag ends the flags, and so does `--`,
+/// One and two dashes are equivalent. Flags end at the first word that is not a flag, or at `--`,
 /// which is dropped.
 struct GoFlagSet {
     private let flags: [GoFlag]
     private var values: [String: [CommandWord]] = [:]
     private(set) var arguments: [CommandWord] = []
-    /// Whether something was wrong. What came before it counts.
+    /// Whether parsing stopped at an error. The flags before the error still apply.
     private(set) var isBroken = false
 
     init(_ flags: [GoFlag], parsing words: [CommandWord]) {

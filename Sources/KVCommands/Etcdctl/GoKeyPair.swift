@@ -2,7 +2,7 @@ internal import Foundation
 
 /// A certificate and its key, as Go's `crypto/tls` reads them.
 enum GoKeyPair {
-    /// What Go says of files that hold other things; nil if they hold a certificate and a key.
+    /// Returns Go's error text for invalid files; nil if they hold a certificate and a key.
     static func problem(certificate: String, key: String) -> String? {
         let (certificates, keys) = (blocks(of: certificate), blocks(of: key))
         if !certificates.contains("CERTIFICATE") {

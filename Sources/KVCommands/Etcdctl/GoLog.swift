@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Lines as etcdctl logs them, with the local time.
+/// Writes log lines in etcdctl's format, with the local time.
 enum GoLog {
     static func print(_ text: String) {
         var now = timespec()

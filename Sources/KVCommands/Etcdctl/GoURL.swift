@@ -1,6 +1,6 @@
 internal import KVClient
 
-/// A URL as Go's `net/url` reads and writes it, as far as endpoints need.
+/// The subset of Go's `net/url` that is needed to parse and print endpoints.
 struct GoURL: Equatable, Sendable {
     struct Invalid: Error, Equatable, CustomStringConvertible {
         let description: String
@@ -11,11 +11,12 @@ struct GoURL: Equatable, Sendable {
     }
 
     var scheme = ""
-    /// What follows `scheme:` if that is no slash: `localhost:2379` has the scheme `localhost`.
+    /// The text after `scheme:`, unless it begins with a slash. For example, `localhost:2379` has
+    /// the scheme `localhost`.
     var opaque = ""
-    /// With the port.
+    /// Includes the port.
     var host = ""
-    /// Not encoded.
+    /// Not percent-encoded.
     var path: [UInt8] = []
     var query = ""
 
@@ -50,7 +51,7 @@ struct GoURL: Equatable, Sendable {
         path = try Self.decoded(rest, of: text)
     }
 
-    /// Where the colon behind a scheme is; nil if the URL has none.
+    /// Returns the index of the colon after the scheme; nil if the URL has no scheme.
     private static func schemeEnd(_ text: Substring) -> String.Index? {
         for index in text.indices {
             switch text[index] {
@@ -103,7 +104,7 @@ struct GoURL: Equatable, Sendable {
         return UInt8(String(decoding: digits, as: UTF8.self), radix: 16)
     }
 
-    /// - Parameter url: what the path is a part of, for the error.
+    /// - Parameter url: the whole URL, for the error message.
     private static func decoded(_ path: Substring, of url: String) throws(Invalid) -> [UInt8] {
         var bytes: [UInt8] = []
         var rest = Array(path.utf8)[...]

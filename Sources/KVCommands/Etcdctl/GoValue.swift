@@ -8,7 +8,7 @@ enum GoValue {
         }
     }
 
-    /// With the prefixes of Go's literals: `0x1f`, `0b1`, `0o17`, `017`, `1_000`.
+    /// Parses an integer in Go's literal syntax: `0x1f`, `0b1`, `0o17`, `017`, `1_000`.
     static func integer(_ text: String) -> Int? {
         var digits = text[...]
         let isNegative = digits.hasPrefix("-")
@@ -22,7 +22,7 @@ enum GoValue {
             (radix, digits) = (8, digits.dropFirst())
         }
         if digits.contains("_") {
-            // Between digits, or behind a prefix.
+            // An underscore is valid only between digits or after a prefix.
             guard !digits.hasSuffix("_"), !digits.contains("__"),
                 radix != 10 || !digits.hasPrefix("_")
             else { return nil }
@@ -33,7 +33,7 @@ enum GoValue {
         return Int((isNegative ? "-" : "") + digits, radix: radix)
     }
 
-    /// `1h2m3.5s`, `300ms`, `-1s`, `0`.
+    /// Parses durations such as `1h2m3.5s`, `300ms`, `-1s` and `0`.
     static func duration(_ text: String) -> Duration? {
         var rest = text[...]
         let isNegative = rest.hasPrefix("-")

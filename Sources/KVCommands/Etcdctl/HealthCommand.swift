@@ -6,7 +6,7 @@ enum HealthCommand {
     static func run(_ context: EtcdctlContext) async throws {
         let isEndless = context.own.bool("forever")
         if isEndless { Console.endWellOnInterrupt() }
-        // Unlike the other commands it reports certificates as the cluster's errors.
+        // Unlike the other commands, this one reports certificate errors as cluster errors.
         do throws(ClusterFailure) { _ = try context.transport() } catch {
             throw context.fail(error, code: 4)
         }
@@ -26,7 +26,7 @@ enum HealthCommand {
         }
     }
 
-    /// Says how the member is, and returns whether it is healthy.
+    /// Prints the member's health and returns whether it is healthy.
     private static func check(_ member: Member, _ client: ClusterClient) async -> Bool {
         guard !member.clientURLs.isEmpty else {
             Console.print(
@@ -60,7 +60,7 @@ enum HealthCommand {
     ) async throws(ClusterFailure) -> HTTPAnswer {
         let request = HTTPRequest("GET", url + "/health")
         do throws(TransportError) {
-            // etcdctl waits for ever for a member that has stopped in the middle.
+            // etcdctl has no timeout here and hangs on a stalled member.
             return try await client.transport.send(request, headerTimeout: .seconds(30))
         } catch {
             let endpoint = (try? GoURL(parsing: url)) ?? client.endpoints[0]
@@ -69,7 +69,7 @@ enum HealthCommand {
         }
     }
 
-    /// `{"health": "true"}`, or without the inner quotes. Nil: the body is neither.
+    /// Parses `{"health": "true"}` or `{"health": true}`. Returns nil for an invalid body.
     private static func verdict(_ body: [UInt8]) -> Bool? {
         struct Text: Decodable { var health: String? }
         struct Flag: Decodable { var health: Bool? }

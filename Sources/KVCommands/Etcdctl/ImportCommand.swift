@@ -6,7 +6,7 @@ enum ImportCommand {
     private struct Key: Sendable {
         var path: String
         var value: String
-        /// 0: it does not expire.
+        /// 0 if the key does not expire.
         var ttl: Int
     }
 
@@ -66,7 +66,7 @@ enum ImportCommand {
     }
 }
 
-/// The store of etcd 0.4 as it wrote it to its snapshots.
+/// The snapshot format of etcd 0.4.
 private struct OldSnapshot: Decodable {
     final class Node: Decodable {
         let value: String?

@@ -17,7 +17,7 @@ struct KeyAction {
     mutating func ask(_ name: String, _ value: String) { query.append((name, Array(value.utf8))) }
     mutating func ask(_ name: String, _ value: Bool) { ask(name, "\(value)") }
 
-    /// A negative index is sent as Go's conversion makes it: a very large one.
+    /// A negative index wraps around to a very large one, as in Go.
     mutating func ask(_ name: String, index: Int) {
         if index != 0 { ask(name, "\(UInt64(bitPattern: Int64(index)))") }
     }

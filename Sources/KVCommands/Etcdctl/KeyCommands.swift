@@ -1,8 +1,8 @@
 internal import KVClient
 
-/// `get`, `set` and their like.
+/// `get`, `set` and the other key commands.
 ///
-/// As in etcdctl the cluster is asked for its members first, and then the arguments are looked at.
+/// As in etcdctl, they fetch the member list before they validate their arguments.
 enum KeyCommands {
     static func get(_ context: EtcdctlContext) async throws {
         let client = try await context.client()
@@ -66,7 +66,7 @@ enum KeyCommands {
         try await perform(action, client, context).show(context.global.text("output"))
     }
 
-    /// - Parameter exists: whether it has to; nil: either will do.
+    /// - Parameter exists: the value of `prevExist`; nil if the directory may or may not exist.
     static func makeDirectory(_ context: EtcdctlContext, exists: String?) async throws {
         let client = try await context.client()
         var action = KeyAction("PUT", try key(context))

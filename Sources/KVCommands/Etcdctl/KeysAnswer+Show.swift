@@ -6,7 +6,7 @@ extension KVClient.Node {
 }
 
 extension KeysAnswer {
-    /// Prints it in one of the formats of `--output`.
+    /// Prints the answer in one of the formats of `--output`.
     func show(_ format: String) {
         switch format {
         case "simple":
@@ -38,7 +38,7 @@ extension KeysAnswer {
             + "\"prevNode\":\(previous)}"
     }
 
-    /// Other fields and another order than the server's: those of the client for Go.
+    /// Uses the fields and field order of the Go client, which differ from the server's.
     private static func json(_ node: Node) -> String {
         var text = "{\"key\":\(GoText.json(node.printedKey))"
         if node.isDirectory { text += ",\"dir\":true" }

@@ -1,11 +1,11 @@
 internal import Foundation
 internal import Glibc
 
-/// Asks for a password as etcdctl does: the prompt on standard output, `stty` for the silence.
+/// Asks for a password as etcdctl does: prompts on standard output and disables echo with `stty`.
 ///
-/// So what `stty` says of a standard input that is no terminal is on standard error here, too.
+/// If standard input is not a terminal, `stty` prints an error on standard error, as with etcdctl.
 enum Password {
-    /// Without a terminal it only reads the line.
+    /// Reads the line without a prompt if standard input is not a terminal.
     static func askQuietly(_ prompt: String) -> String {
         isatty(STDIN_FILENO) == 1 ? ask(prompt) : line()
     }

@@ -11,7 +11,7 @@ struct ServiceAnswer: Equatable {
 
     private static let serviceType = 33
 
-    /// Asks for the SRV records of a name; nil if it is none.
+    /// Builds a query for the SRV records of a name; nil if the name is invalid.
     static func question(_ name: String, id: UInt16) -> [UInt8]? {
         var bytes: [UInt8] = [UInt8(id >> 8), UInt8(id & 0xFF), 1, 0, 0, 1, 0, 0, 0, 0, 0, 0]
         for label in name.split(separator: ".") {
@@ -31,7 +31,7 @@ struct ServiceAnswer: Equatable {
         }
     }
 
-    /// Nil if `bytes` are no answer to the question with this id, or broken.
+    /// Returns nil if `bytes` are malformed or do not answer the query with this id.
     init?(_ bytes: [UInt8], id: UInt16) {
         var reader = Reader(bytes: bytes)
         guard reader.number() == Int(id), let flags = reader.number(), flags & 0x8000 != 0,
@@ -49,7 +49,7 @@ struct ServiceAnswer: Equatable {
                 guard let priority = reader.number(), let weight = reader.number(),
                     let port = reader.number(), let host = reader.name()
                 else { return nil }
-                // The root says that there is no such service.
+                // The target "." means that the service is not available.
                 if host != "." {
                     targets.append(
                         Target(priority: priority, weight: weight, port: port, host: host))
@@ -74,10 +74,10 @@ struct ServiceAnswer: Equatable {
             return Int(bytes[place]) << 8 | Int(bytes[place + 1])
         }
 
-        /// With a dot at its end, as Go prints it.
+        /// Reads a name. The result has a trailing dot, as Go prints it.
         mutating func name() -> String? {
             var (text, position, end) = ("", place, Int?.none)
-            // A name that refers to itself would never end.
+            // The loop is bounded, because compression pointers can form a cycle.
             for _ in 0..<128 {
                 guard position < bytes.count else { return nil }
                 let length = Int(bytes[position])

@@ -17,7 +17,7 @@ enum ServiceRecords {
         return urls
     }
 
-    /// An error's text follows the name in Go's error.
+    /// The text of a thrown error is the part that follows the name in Go's message.
     private static func lookUp(_ name: String) throws(ClusterFailure) -> [ServiceAnswer.Target] {
         var last = ClusterFailure(": no such host")
         for server in servers {
@@ -40,7 +40,7 @@ enum ServiceRecords {
         throw last
     }
 
-    /// Those of `/etc/resolv.conf` with an IPv4 address.
+    /// The IPv4 name servers in `/etc/resolv.conf`.
     static var servers: [String] {
         let text = (try? String(contentsOfFile: "/etc/resolv.conf", encoding: .utf8)) ?? ""
         let named = text.split(separator: "\n").compactMap { line -> String? in
@@ -69,7 +69,7 @@ enum ServiceRecords {
             throw ClusterFailure("dial udp: address \(server): no suitable address found")
         }
         var size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        // Connected, so that only this server can answer.
+        // A connected socket accepts answers only from this server.
         let isConnected = withUnsafePointer(to: &address) { address in
             address.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 connect(socket, $0, size) == 0

@@ -57,11 +57,11 @@ enum WatchCommands {
         ]
     }
 
-    /// One long poll after the other, each from behind the last event.
+    /// A series of long polls, each of which resumes after the last event.
     private struct Waiting {
         let key: CommandWord
         let isRecursive: Bool
-        /// 0: from now on.
+        /// 0 to watch only future changes.
         var index: Int
 
         init(_ key: CommandWord, _ isRecursive: Bool, after: Int) {

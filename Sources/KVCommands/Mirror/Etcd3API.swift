@@ -13,7 +13,7 @@ final class Etcd3API: Sendable {
     /// `/v3`, or `/v3beta` with etcd 3.3.
     private let path: String
 
-    /// Asks a server for its version, which decides on the path.
+    /// Asks a server for its version, which determines the API path.
     init(
         _ endpoints: [String], _ tls: TLSFiles, _ credentials: KVClient.Credentials?
     ) async throws {
@@ -99,7 +99,7 @@ final class Etcd3API: Sendable {
         token.withLock { $0 = body.token }
     }
 
-    /// Asks one server after the other, until one answers that is not in trouble itself.
+    /// Tries the servers in order until one answers without a server error.
     private func post(
         _ name: String, _ fields: [String: Field]
     ) async throws(MirrorError) -> HTTPAnswer {

@@ -4,8 +4,8 @@ internal import Synchronization
 
 /// An etcd 3 as the target of a mirror, by its JSON API. TTLs become leases, one for each key.
 ///
-/// etcd 3 has no directories: a directory is only the slash in its keys' names, and an empty one is
-/// nothing.
+/// etcd 3 has no directories. A directory exists only as a prefix of its keys, so empty ones are
+/// not mirrored.
 final class Etcd3Target: MirrorTarget {
     private struct Lease { var id: String; var ttl: Int64 }
 
@@ -24,8 +24,8 @@ final class Etcd3Target: MirrorTarget {
         var nodes: [String: MirroredNode] = [:]
         for kv in answer.kvs ?? [] {
             let key = String(decoding: kv.key, as: UTF8.self)
-            // The lease is another run's, and how long it has left does not matter: it gets a new
-            // one.
+            // The lease belongs to an earlier run. Its remaining time does not matter, because the
+            // key gets a new lease.
             nodes[key] = MirroredNode(
                 value: String(decoding: kv.value ?? Data(), as: UTF8.self),
                 ttl: kv.lease == nil ? nil : 0)
@@ -56,13 +56,12 @@ final class Etcd3Target: MirrorTarget {
             return try await api.call("lease/keepalive", ["ID": .text(old.id)])
         }
         let new = try await lease(ttl, for: key)
-        // The value stays: it may be newer than the one that came with the TTL.
+        // Keep the target's value, which may be newer than the one read with the TTL.
         try await api.call(
             "kv/put", ["key": .bytes(key), "lease": .text(new), "ignore_value": .flag(true)])
         try await retire(old, of: key, expires: true)
     }
 
-    /// A new lease for a key.
     private func lease(_ ttl: Int64, for key: String) async throws(MirrorError) -> String {
         struct Answer: Decodable { var ID: String }
         let answer = try await api.call("lease/grant", ["TTL": .text("\(ttl)")], Answer.self)
@@ -70,11 +69,11 @@ final class Etcd3Target: MirrorTarget {
         return answer.ID
     }
 
-    /// A lease without its key is of no use.
+    /// Revokes a lease that its key no longer uses.
     private func retire(_ lease: Lease?, of key: String, expires: Bool) async throws(MirrorError) {
         if !expires { leases.withLock { $0[key] = nil } }
         guard let lease else { return }
-        // It may have expired by itself.
+        // The lease may have expired already.
         do throws(MirrorError) {
             try await api.call("lease/revoke", ["ID": .text(lease.id)])
         } catch {
@@ -82,7 +81,7 @@ final class Etcd3Target: MirrorTarget {
         }
     }
 
-    /// The first key below a directory, and the first one behind all of them: `0` comes after `/`.
+    /// Returns the range of all keys below a directory. It ends at `0`, the byte after `/`.
     private static func range(below directory: String) -> [String: Etcd3API.Field] {
         var path = directory
         while path.hasSuffix("/") { path.removeLast() }

@@ -1,18 +1,18 @@
 internal import KVClient
 
-/// Changes that can be made side by side.
+/// Changes that can be applied concurrently.
 ///
-/// Of several changes of one key only the last one is made. A change of a directory is about all
-/// keys below it, so it is a batch of its own.
+/// Only the last change of each key is applied. A change of a directory affects all keys below it,
+/// so it gets its own batch.
 struct MirrorBatch: Sendable {
     enum Change: Equatable, Sendable {
         case put(MirroredNode)
-        /// Another time to live, and the value that is there.
+        /// Sets a new TTL and keeps the existing value.
         case renew(MirroredNode)
         case remove(isDirectory: Bool)
 
         init(_ response: KeysResponse) {
-            // etcd 2 does not say of an expired directory that it was one, but of what it was.
+            // When a directory expires, etcd 2 sets `dir` only on the previous node.
             let isDirectory =
                 response.node.isDirectory || response.previousNode?.isDirectory == true
             self =
@@ -33,7 +33,7 @@ struct MirrorBatch: Sendable {
 
     static let countMax = 1000
 
-    /// Takes a change, unless it has to wait for the next batch.
+    /// Adds a change. Returns false if it has to wait for the next batch.
     mutating func add(_ key: String, _ change: Change) -> Bool {
         guard !isSealed, changes.count < Self.countMax else { return false }
         if change.concernsDirectory {

@@ -14,12 +14,12 @@ struct MirrorRun: Sendable {
     let source: KVClient
     let target: any MirrorTarget
     let directory: String
-    /// Whether to remove what only the target has.
+    /// Whether to remove keys that exist only on the target.
     let prunes: Bool
 
     private var writer: MirrorWriter { MirrorWriter(target: target) }
 
-    /// - Parameter follows: whether to go on after the copy.
+    /// - Parameter follows: whether to keep mirroring changes after the copy.
     func run(follows: Bool) async throws {
         var mirrored: Set<String> = []
         let sessions = MirroredSessions()
@@ -29,8 +29,8 @@ struct MirrorRun: Sendable {
         }
         while !Task.isCancelled {
             let pending = PendingChanges()
-            // The watch begins first: the history of a busy etcd is shorter than a copy takes. And
-            // it is read at once, whatever the target does: a slow reader would lose it.
+            // Start the watch first, because a busy etcd's history may not cover the duration of
+            // the copy. Read it independently of the target, because a slow reader loses events.
             let watch = source.watch(directory, recursive: true, after: try await index())
             let reading = Task {
                 defer { pending.finish() }
@@ -49,7 +49,8 @@ struct MirrorRun: Sendable {
         }
     }
 
-    /// The source's index now, by reading something small that is probably not there.
+    /// Returns the source's current index. Reads a key that is unlikely to exist, to keep the
+    /// answer small.
     private func index() async throws -> UInt64 {
         let path = directory + (directory.hasSuffix("/") ? "" : "/") + "_kvctl"
         do throws(KVClientError) {
@@ -75,10 +76,10 @@ struct MirrorRun: Sendable {
         let extra = there.keys.filter { wanted[$0] == nil }
         let removed = extra.filter { prunes || mirrored.contains($0) }
         let different = wanted.filter { key, node in
-            // The time that is left is never the same.
+            // Nodes with a TTL are always written, because their remaining times never match.
             node.ttl != nil || there[key] != node
         }
-        // A removed directory takes what is below it along, and may have to make room for a key.
+        // Removals come first: they are recursive, and a key may replace a removed directory.
         for key in removed.sorted() {
             let isDirectory = there[key]?.value == nil
             try await writer.write([(key, .remove(isDirectory: isDirectory))])
@@ -94,7 +95,7 @@ struct MirrorRun: Sendable {
         return tree.storeIndex
     }
 
-    /// A directory that is not there is an empty one.
+    /// Treats a missing directory as empty.
     private func tree() async throws(KVClientError) -> KeysResponse {
         do throws(KVClientError) { return try await source.tree(directory, quorum: true) } catch {
             guard error.code == .keyNotFound, case .etcd(let refusal) = error else { throw error }
@@ -117,7 +118,7 @@ struct MirrorRun: Sendable {
 
     // MARK: - The changes
 
-    /// Returns when there are no more.
+    /// Writes pending changes until `pending` is finished.
     private func write(
         _ pending: PendingChanges, _ mirrored: inout Set<String>, _ sessions: MirroredSessions
     ) async throws {
@@ -137,13 +138,13 @@ struct MirrorRun: Sendable {
         }
     }
 
-    /// etcd's history tells of hidden keys, its listings do not. They are copied by name only.
+    /// Hidden keys appear in etcd's history but not in its listings. They are copied only if the
+    /// mirrored path names them.
     private func isHidden(_ key: String) -> Bool {
         key.dropFirst(directory.count).split(separator: "/").contains { $0.hasPrefix("_") }
     }
 
-    /// A renewed TTL is told to no watch. So keys that expire are looked at when half their time is
-    /// up.
+    /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
     private func renew(_ sessions: MirroredSessions, _ pending: PendingChanges) async {
         while !Task.isCancelled {
             for key in sessions.due() {
@@ -156,7 +157,7 @@ struct MirrorRun: Sendable {
         }
     }
 
-    /// Waits for a source that cannot be reached.
+    /// Reads the tree, retrying while the source is unreachable.
     private func patientTree() async throws -> KeysResponse {
         while true {
             do throws(KVClientError) { return try await tree() } catch {

@@ -4,29 +4,29 @@ internal import KVClient
 struct MirroredNode: Equatable, Sendable {
     /// Nil for a directory.
     var value: String?
-    /// The seconds that are left; nil if it does not expire.
+    /// The remaining TTL in seconds; nil if the node does not expire.
     var ttl: Int64?
 
     init(value: String?, ttl: Int64? = nil) { (self.value, self.ttl) = (value, ttl) }
 
     init(_ node: Node) {
-        // The time may be up at the source whose next message says so.
+        // The TTL may have run out already. The source's next event then reports the expiry.
         self.init(
             value: node.isDirectory ? nil : node.value ?? "",
             ttl: node.secondsToLive.map { max(1, $0) })
     }
 }
 
-/// Where a mirror writes.
+/// The store that a mirror writes to.
 protocol MirrorTarget: Sendable {
-    /// Whether a directory is something by itself there.
+    /// Whether the target stores directories as nodes.
     var hasDirectories: Bool { get }
     /// Everything below a directory, by key.
     func contents(of directory: String) async throws(MirrorError) -> [String: MirroredNode]
     func put(_ key: String, _ node: MirroredNode) async throws(MirrorError)
-    /// Removes a key, or a directory with all below it. It need not be there.
+    /// Removes a key, or a directory with its contents. A missing node is not an error.
     func remove(_ key: String, isDirectory: Bool) async throws(MirrorError)
-    /// Gives it another time to live, and keeps its value.
+    /// Gives a key a new TTL and keeps its value.
     func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError)
 }
 
@@ -34,7 +34,7 @@ protocol MirrorTarget: Sendable {
 enum MirrorError: Error, CustomStringConvertible {
     /// The target did not answer in time. The change can be repeated.
     case unavailable(String)
-    /// Something is in its way that another change of the same moment removes.
+    /// The change is blocked by a conflict that another change of the same batch resolves.
     case obstructed(String)
     case refused(String)
 

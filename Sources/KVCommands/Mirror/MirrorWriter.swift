@@ -1,6 +1,6 @@
 internal import KVClient
 
-/// Makes changes on the target: many at once, each until it is done.
+/// Applies changes to the target concurrently, and retries each until it succeeds.
 struct MirrorWriter: Sendable {
     let target: any MirrorTarget
 
@@ -13,7 +13,7 @@ struct MirrorWriter: Sendable {
         while !left.isEmpty {
             attempt += 1
             let obstructed = try await writeOnce(left)
-            // What stood in the way is gone now, if the changes are those of one source.
+            // If all changes come from one source, this pass has resolved the conflicts.
             guard obstructed.count < left.count || attempt < 3 else {
                 throw Failure("\(obstructed[0].change.key): \(obstructed[0].reason)")
             }
@@ -41,7 +41,7 @@ struct MirrorWriter: Sendable {
         }
     }
 
-    /// Returns why it cannot be done yet; nil: it is done.
+    /// Returns nil if the change was applied, or else the conflict that blocks it.
     private func write(
         _ change: (key: String, value: MirrorBatch.Change)
     ) async throws -> Obstructed? {
@@ -52,7 +52,7 @@ struct MirrorWriter: Sendable {
                 case .put(let node): try await target.put(change.key, node)
                 case .renew(let node):
                     do throws(MirrorError) { try await target.renew(change.key, node) } catch {
-                        // It may be gone by now. That is another change.
+                        // The key may have been removed. A separate change handles that.
                         guard case .unavailable = error else { return nil }
                         throw error
                     }

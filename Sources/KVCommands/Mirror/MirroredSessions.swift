@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// The mirrored keys that expire, and when to see whether the source has renewed them.
+/// Tracks the mirrored keys with a TTL, and when to check the source for a refresh.
 final class MirroredSessions: Sendable {
     private let dueAt = Mutex<[String: ContinuousClock.Instant]>([:])
 
@@ -16,8 +16,8 @@ final class MirroredSessions: Sendable {
 
     func forget(_ key: String) { dueAt.withLock { $0[key] = nil } }
 
-    /// Those whose time has come. Each is asked for again only after it was noted again, or in a
-    /// second.
+    /// Returns the keys that are due for a check. Each is due again in a second, unless `note`
+    /// reschedules it.
     func due() -> [String] {
         let now = ContinuousClock.now
         return dueAt.withLock { dueAt in

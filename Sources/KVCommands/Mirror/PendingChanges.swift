@@ -22,7 +22,7 @@ final class PendingChanges: Sendable {
 
     func renew(_ key: String, _ node: MirroredNode) { wake { $0.renewals[key] = node } }
 
-    /// Drops the changes up to an index, and those that come late.
+    /// Drops the changes up to an index, including those that arrive later.
     func skip(through index: UInt64) {
         state.withLock { state in
             state.skippedThrough = index
@@ -43,7 +43,7 @@ final class PendingChanges: Sendable {
         waiter?.resume()
     }
 
-    /// Everything that can be written at once; waits until there is something. Nil: no more will
+    /// Waits for changes and returns those that can be written concurrently; nil if no more will
     /// come.
     func next() async -> MirrorBatch? {
         while true {

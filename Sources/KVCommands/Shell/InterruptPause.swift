@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Leaves interrupts from the terminal to a child.
+/// Ignores SIGINT for a while, so that an interrupt from the terminal affects only the child.
 enum InterruptPause {
     static func during(_ body: () -> Void) {
         let before = signal(SIGINT, SIG_IGN)

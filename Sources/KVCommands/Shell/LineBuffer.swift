@@ -1,4 +1,4 @@
-/// A line that is being typed, and the place in it.
+/// The line being edited and its cursor position.
 struct LineBuffer: Equatable {
     private(set) var characters: [Character] = []
     private(set) var cursor = 0
@@ -41,7 +41,7 @@ struct LineBuffer: Equatable {
         cursor = 0
     }
 
-    /// The word before the cursor, with the spaces behind it.
+    /// Deletes the word before the cursor and the spaces after that word.
     mutating func deleteWord() {
         var start = cursor
         while start > 0, characters[start - 1] == " " { start -= 1 }

@@ -3,7 +3,7 @@ internal import Glibc
 
 /// Reads lines from a terminal, with the usual keys, history and completion.
 final class LineEditor {
-    /// What the word before the cursor may become.
+    /// Returns the completions for the word before the cursor.
     typealias Completer = (_ line: String) async -> [String]
 
     private var history: [String]
@@ -12,7 +12,7 @@ final class LineEditor {
 
     private static let historyMax = 1000
 
-    /// - Parameter historyPath: kept from one session to the next; nil: nowhere.
+    /// - Parameter historyPath: the file that keeps the history; nil if it is not saved.
     init(historyPath: String?, complete: @escaping Completer) {
         (self.historyPath, self.complete) = (historyPath, complete)
         let text = historyPath.flatMap { try? String(contentsOfFile: $0, encoding: .utf8) }
@@ -88,7 +88,7 @@ final class LineEditor {
         history.removeFirst(max(0, history.count - Self.historyMax))
         guard let historyPath else { return }
         let data = Data((history.joined(separator: "\n") + "\n").utf8)
-        // Values may be secrets.
+        // Only the owner may read the file, because values may be secrets.
         _ = FileManager.default.createFile(
             atPath: historyPath, contents: data, attributes: [.posixPermissions: 0o600])
     }

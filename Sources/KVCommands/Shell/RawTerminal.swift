@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// A terminal that hands over each key at once, until it is restored.
+/// Puts the terminal in raw mode until `restore` is called.
 struct RawTerminal {
     enum Key: Equatable {
         case text(String)
@@ -12,7 +12,7 @@ struct RawTerminal {
 
     private var before = termios()
 
-    /// Nil if standard input is no terminal.
+    /// Returns nil if standard input is not a terminal.
     init?() {
         guard tcgetattr(STDIN_FILENO, &before) == 0 else { return nil }
         var raw = before
@@ -62,7 +62,7 @@ struct RawTerminal {
         case UInt8(ascii: "H"): return .home
         case UInt8(ascii: "F"): return .last
         case UInt8(ascii: "0")...UInt8(ascii: "9"):
-            // Such as 3~ for delete: what comes up to the tilde belongs to it.
+            // The escape sequence ends with a tilde, as in `3~` for delete.
             var last = byte
             while let next = nextByte(), next != UInt8(ascii: "~") { last = next }
             guard last == byte else { return .other }

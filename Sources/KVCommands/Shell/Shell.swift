@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import Foundation
 
-/// What `kvctl` is without a command on a terminal.
+/// The interactive shell that `kvctl` starts on a terminal if no command is given.
 struct Shell {
     private static let commands = (Kvctl.commandNames + ["exit"]).sorted()
 
@@ -23,7 +23,7 @@ struct Shell {
             guard let first = words.first else { continue }
             if first == "exit" || first == "quit" { return 0 }
             editor.remember(line)
-            // Each command is a process of its own, so that an interrupt ends only that.
+            // Each command runs in its own process, so that an interrupt does not end the shell.
             guard let program = Bundle.main.executablePath,
                 let child = try? ChildProcess.start([program] + words)
             else { return 1 }

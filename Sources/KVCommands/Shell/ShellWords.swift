@@ -1,4 +1,4 @@
-/// Words of a line, as a shell splits them: quotes and backslashes, nothing else.
+/// Splits a line into words as a shell does. Supports only quotes and backslashes.
 enum ShellWords {
     /// Nil if a quote is not closed.
     static func split(_ line: String) -> [String]? {

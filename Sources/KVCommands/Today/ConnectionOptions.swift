@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import KVClient
 
-/// Which cluster a command talks to, and how what it says is printed.
+/// The options that select the cluster and the output format.
 struct ConnectionOptions: ParsableArguments {
     @Option(
         name: [.long, .customShort("e")],
@@ -29,13 +29,13 @@ struct ConnectionOptions: ParsableArguments {
     @Flag(help: "Print each request as a line for curl on standard error, too.")
     var curl = false
 
-    /// These options in a line of usage, where they would hide those of the command.
+    /// The text of these options in a usage line, where they would crowd out the command's own.
     static let usage = """
         [--endpoints <urls>] [--user <user>] [--ca-file <ca-file>] [--cert-file <cert-file>] \
         [--key-file <key-file>] [--output <output>] [--curl]
         """
 
-    /// - Parameter learnsMembers: for commands that run for long, and outlive a member.
+    /// - Parameter learnsMembers: true for long-running commands, which may outlive a member.
     func client(learnsMembers: Bool = false) throws -> KVClient {
         var configuration = KVClient.Configuration(endpoints: endpointList)
         configuration.learnsMembers = learnsMembers
@@ -57,7 +57,7 @@ struct ConnectionOptions: ParsableArguments {
         return Self.urls(text)
     }
 
-    /// A host and a port will do where the scheme is `http`.
+    /// Splits a list of URLs. The scheme defaults to `http`.
     static func urls(_ text: String) -> [String] {
         text.split(separator: ",").map { $0.contains("://") ? String($0) : "http://\($0)" }
     }

@@ -1,6 +1,6 @@
 internal import KVClient
 
-/// A request as a line for a shell. The password is not in it: curl asks for it.
+/// Formats a request as a curl command. The password is omitted, so curl prompts for it.
 struct CurlLine: Sendable {
     let tls: TLSFiles
     let user: String?
@@ -13,7 +13,7 @@ struct CurlLine: Sendable {
         if let path = tls.certificate { words += ["--cert", path] }
         if let path = tls.key { words += ["--key", path] }
         for header in request.headers where header.name == "Content-Type" {
-            // What curl sends by itself needs no word.
+            // curl sends this content type by default.
             guard header.value != "application/x-www-form-urlencoded" else { continue }
             words += ["-H", "\(header.name): \(header.value)"]
         }

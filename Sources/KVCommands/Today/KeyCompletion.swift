@@ -11,7 +11,7 @@ enum KeyCompletion {
         return Blocking.wait { await candidates(prefix, client) } ?? []
     }
 
-    /// The keys that `typed` may become, directories with a slash behind them.
+    /// Returns the completions of `typed`. Directories get a trailing slash.
     static func candidates(_ typed: String, _ client: KVClient) async -> [String] {
         let path = typed.hasPrefix("/") ? typed : "/" + typed
         let directory = path[...(path.lastIndex(of: "/") ?? path.startIndex)]

@@ -1,19 +1,19 @@
 internal import KVClient
 
-/// Writes what an export has into a store.
+/// Writes exported nodes to a store.
 struct KeyImport: Sendable {
     enum Outcome { case made, changed, same }
 
     let client: KVClient
-    /// Only finds out what would be written.
+    /// Whether to report the outcomes without writing anything.
     let isDryRun: Bool
 
     private static let parallelMax = 64
 
-    /// Groups of nodes that can be written side by side.
+    /// Splits nodes into groups whose nodes can be written concurrently.
     ///
-    /// A directory is a group of its own, as it comes before what is in it. Of two nodes with the
-    /// same key the last one stays.
+    /// Each directory gets its own group, because it must be written before its contents. If two
+    /// nodes have the same key, the last one wins.
     static func groups(_ nodes: [ExportedNode]) -> [[ExportedNode]] {
         var groups: [[ExportedNode]] = []
         var keys: Set<String> = []
@@ -29,7 +29,7 @@ struct KeyImport: Sendable {
         return groups
     }
 
-    /// Writes a group. Returns what became of each node.
+    /// Writes a group. Returns the outcome for each node.
     func write(_ group: [ExportedNode]) async throws -> [Outcome] {
         try await withThrowingTaskGroup(of: (Int, Outcome).self) { tasks in
             for (place, node) in group.enumerated() {

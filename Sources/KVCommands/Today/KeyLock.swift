@@ -6,7 +6,7 @@ struct KeyLock: Sendable {
     let client: KVClient
     let key: String
     let ttl: Duration
-    /// Tells this holder from all others.
+    /// Uniquely identifies this holder.
     private let identity: String
 
     init(client: KVClient, name: String, ttl: Duration) {
@@ -24,7 +24,7 @@ struct KeyLock: Sendable {
             } catch {
                 switch error {
                 case .etcd(let refusal) where refusal.code == .keyExists:
-                    // An attempt whose answer was lost may have been the one that made it.
+                    // An earlier attempt whose answer was lost may have created the key.
                     if let node = try? await client.get(key, quorum: true).node,
                         node.value == identity
                     {
@@ -53,7 +53,7 @@ struct KeyLock: Sendable {
         return value.flatMap { $0 }?.split(separator: " ").first.map(String.init)
     }
 
-    /// Renews it until the task is cancelled. Returns whether the lock was lost before that.
+    /// Renews the lock until the task is cancelled. Returns whether the lock was lost first.
     func renewUntilLost() async -> Bool {
         var expires = ContinuousClock.now + ttl
         while true {
@@ -71,6 +71,6 @@ struct KeyLock: Sendable {
         }
     }
 
-    /// If this fails the TTL does it.
+    /// Ignores errors, because the TTL releases the lock eventually.
     func release() async { _ = try? await client.delete(key, if: .value(identity)) }
 }

@@ -30,7 +30,7 @@ extension Kvctl {
             let file = try storage.open(path, for: .replacing)
             defer { try? storage.remove(path) }
             let piece = [UInt8](repeating: 0x6b, count: 4096)
-            // As kvd does, so that a sync need not change the file's size.
+            // Preallocate as kvd does, so that a sync need not change the file's size.
             try file.preallocate(sizeBytes: piece.count * count)
             try file.sync()
             var times: [Duration] = []
@@ -45,7 +45,7 @@ extension Kvctl {
     }
 }
 
-/// What the times of syncs mean for a member.
+/// Rates a disk's suitability for a member by its sync latencies.
 struct DiskVerdict {
     private let median: Duration
     private let percentile99: Duration

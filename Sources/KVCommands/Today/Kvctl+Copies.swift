@@ -8,7 +8,7 @@ struct ExportedNode: Codable, Equatable {
     /// Nil for a directory.
     var value: String?
     var dir: Bool?
-    /// The seconds that were left.
+    /// The remaining TTL in seconds at the time of the export.
     var ttl: Int64?
 
     init(_ node: Node) {
@@ -109,8 +109,8 @@ extension Kvctl {
 }
 
 extension KVClient.Node {
-    /// Everything below it, and whether each one must be written to be there again: a directory
-    /// that has something in it is made by that.
+    /// All descendants, each with whether an import must write it explicitly. Writing a key
+    /// implicitly creates its parent directories.
     fileprivate var descendantsWithEmptyMarks: [(Node, Bool)] {
         children.flatMap { child in
             let isNeeded =

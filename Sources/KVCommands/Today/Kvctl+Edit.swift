@@ -22,7 +22,7 @@ extension Kvctl {
             let old = before?.value ?? ""
             try write(old.hasSuffix("\n") ? old : old + "\n", to: file)
             var new = try await textAfterEditing(file)
-            // Editors end the last line, also where the value did not.
+            // Editors add a final newline even if the value had none.
             if !old.hasSuffix("\n"), new.hasSuffix("\n") { new.removeLast() }
             guard new != old || before == nil else {
                 try? FileManager.default.removeItem(at: file)

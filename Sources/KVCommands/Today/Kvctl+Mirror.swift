@@ -79,7 +79,7 @@ extension Kvctl {
     }
 }
 
-/// How the store that is not that of `--endpoints` is talked to.
+/// Connection options for the second store, which `--endpoints` does not name.
 struct OtherStoreOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A user there, or USER:PASSWORD.", valueName: "user"))
     var otherUser: String?

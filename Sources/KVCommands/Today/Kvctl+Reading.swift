@@ -45,7 +45,7 @@ extension Kvctl {
             try show(root.isDirectory ? root.descendants : [root])
         }
 
-        /// A large directory comes in pieces, so that the first keys are there at once.
+        /// Lists a directory in pages, so that the first keys of a large one appear immediately.
         private func showPages(_ client: KVClient) async throws {
             guard connection.output == .plain, !long else {
                 let node = try await client.get(directory).node
@@ -57,7 +57,7 @@ extension Kvctl {
                 Console.print(page.map(\.displayName).joined(separator: "\n"))
             }
             guard isEmpty else { return }
-            // It may be a key.
+            // The path may be a key instead of an empty directory.
             let node = try await client.get(directory).node
             if !node.isDirectory { Console.print(node.key) }
         }
@@ -131,6 +131,6 @@ extension KVClient.Node {
         return node
     }
 
-    /// Everything below it, each directory before what is in it.
+    /// All descendants, each directory before its contents.
     var descendants: [Node] { children.flatMap { [$0.withoutChildren] + $0.descendants } }
 }

@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import KVClient
 
-/// What a role is given, or what is taken from it.
+/// The permissions to grant to a role or revoke from it.
 struct PatternOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

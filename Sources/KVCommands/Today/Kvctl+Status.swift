@@ -15,7 +15,7 @@ extension Kvctl {
                 for member in members { group.addTask { await MemberReport(member, client) } }
                 return await group.reduce(into: [MemberReport]()) { $0.append($1) }
             }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
-            // A kvd reports a member that has not started, too.
+            // Other kvd members also report an unstarted member. Avoid listing it twice.
             let problems = reports.flatMap { report in
                 let isKnown = reports.contains { other in
                     other.id != report.id && other.problems.contains { $0.contains(report.id) }
@@ -84,7 +84,7 @@ extension Kvctl {
             _ client: KVClient, _ endpoint: String, _ path: String
         ) async -> String? {
             var times: [Duration] = []
-            // The first one also opens the connection.
+            // The first request is not counted, because it also opens the connection.
             for attempt in 0...count {
                 let start = ContinuousClock.now
                 guard let answer = try? await client.ask(endpoint, path), answer.status < 500 else {

@@ -39,7 +39,7 @@ extension Kvctl {
     }
 }
 
-/// What to watch, and from when on.
+/// The key to watch and the index to start from.
 struct WatchArguments: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key or the directory.", completion: KeyCompletion.kind)
@@ -49,7 +49,7 @@ struct WatchArguments: ParsableArguments {
     @Option(help: ArgumentHelp("Begin with what changed after this index.", valueName: "index"))
     var after: UInt64?
 
-    /// - Parameter command: what is run for each change; nil: each is printed.
+    /// - Parameter command: the command to run for each change; nil to print the changes.
     func follow(_ command: [String]?, isOnce: Bool) async throws {
         let watch = try connection.client(learnsMembers: true)
             .watch(key, recursive: recursive, after: after)
@@ -60,7 +60,7 @@ struct WatchArguments: ParsableArguments {
 
 /// Prints changes, or runs a command for each.
 struct WatchFollower {
-    /// Nil: each change is printed.
+    /// Nil to print the changes.
     var command: [String]?
     var output: OutputFormat
     var isOnce: Bool

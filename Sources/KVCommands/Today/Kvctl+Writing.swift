@@ -126,7 +126,7 @@ extension Kvctl {
 }
 
 extension DirectoryArguments {
-    /// Does something to the directory, and reports it.
+    /// Applies `change` to the directory and reports the result.
     fileprivate func report(
         _ change: (KVClient, String) async throws -> KeysResponse
     ) async throws {
@@ -135,13 +135,13 @@ extension DirectoryArguments {
 }
 
 extension ConnectionOptions {
-    /// A write that went well says nothing, unless JSON is wanted.
+    /// A successful write prints nothing, unless the output format is JSON.
     func report(_ response: KeysResponse) throws {
         if output == .json { try JSONOutput.show(ChangeOutput(response)) }
     }
 }
 
-/// A change as JSON, in the words of the API.
+/// A change as JSON, with the API's field names.
 struct ChangeOutput: Encodable {
     var action: KeysResponse.Action
     var node: Node

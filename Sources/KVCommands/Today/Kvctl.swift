@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import KVClient
 internal import ServerSettings
 
-/// `kvctl` by its own name.
+/// The root command when the program is invoked as `kvctl`.
 struct Kvctl: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvctl",
@@ -46,7 +46,7 @@ struct Kvctl: AsyncParsableCommand {
 
     /// Runs one command line, and returns the exit code.
     ///
-    /// On the main actor, which may wait for tasks: completions do.
+    /// Runs on the main actor, because completions block their thread while they wait for a task.
     @MainActor static func run(_ words: [String]) async -> Int32 {
         if words.isEmpty, Console.isTerminal { return await Shell().run() }
         do {
@@ -84,7 +84,7 @@ struct Kvctl: AsyncParsableCommand {
     }
 }
 
-/// Why a command did not do what it was asked for, and what helps.
+/// A command's error, with advice on how to fix it.
 struct Failure: Error, Equatable, CustomStringConvertible {
     var description: String
     var isUsage = false

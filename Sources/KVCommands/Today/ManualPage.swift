@@ -1,6 +1,6 @@
 internal import Foundation
 
-/// The manual page, in the language of `man`, from what the argument parser knows of the commands.
+/// Generates the man page from the argument parser's description of the commands.
 struct ManualPage {
     private struct Tool: Decodable { var command: Command }
 
@@ -103,7 +103,7 @@ struct ManualPage {
             .map { $0.isEmpty ? ".PP" : escaped(String($0)) }
     }
 
-    /// Dashes that can be copied, and no line that `man` takes for a request.
+    /// Escapes text so that dashes can be copied and `man` does not read a line as a request.
     private static func escaped(_ text: String) -> String {
         let escaped = text.replacing("\\", with: "\\e").replacing("-", with: "\\-")
         return escaped.hasPrefix(".") || escaped.hasPrefix("'") ? "\\&" + escaped : escaped

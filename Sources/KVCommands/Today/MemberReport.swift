@@ -1,7 +1,7 @@
 internal import Foundation
 internal import KVClient
 
-/// One member as it answers now.
+/// The current state of one member, as the member reports it.
 struct MemberReport: Encodable, Sendable {
     enum State: String, Encodable { case leader, follower, unhealthy, unreachable, unstarted }
 
@@ -12,7 +12,7 @@ struct MemberReport: Encodable, Sendable {
     var term: UInt64?
     var raftIndex: UInt64?
     var storeIndex: UInt64?
-    /// Sentences.
+    /// Each problem is written in full sentences.
     var problems: [String] = []
 
     init(_ member: Member, _ client: KVClient) async {

@@ -1,4 +1,4 @@
-/// A bar on standard error, if that is a terminal and it takes long enough to be worth one.
+/// A progress bar on standard error. It appears only on a terminal, and only for slow operations.
 final class ProgressLine {
     private let total: Int
     private var done = 0

@@ -1,14 +1,12 @@
 internal import ArgumentParser
 internal import KVClient
 
-/// A cluster, and a key in it.
 struct KeyArguments: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
 }
 
-/// A cluster, and what to write where.
 struct WriteArguments: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key.", completion: KeyCompletion.kind)
@@ -27,14 +25,13 @@ struct WriteArguments: ParsableArguments {
     }
 }
 
-/// A cluster, and a directory in it.
 struct DirectoryArguments: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The directory.", completion: KeyCompletion.kind)
     var path: String
 }
 
-/// A cluster, and one of its users or roles.
+/// The arguments of a command about one user or role.
 struct NameArguments: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The name.")
@@ -54,7 +51,7 @@ struct TTLOption: ParsableArguments {
     }
 }
 
-/// What a key has to be for a write to happen.
+/// The condition that a key must meet for a write to succeed.
 struct ComparisonOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Only if it has this value.", valueName: "value"))
     var ifValue: String?

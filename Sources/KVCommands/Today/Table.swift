@@ -1,4 +1,4 @@
-/// Columns of text, as wide as what is in them.
+/// A text table whose columns are sized to their contents.
 struct Table {
     private var rows: [[String]]
 
@@ -8,7 +8,7 @@ struct Table {
 
     var isEmpty: Bool { rows.count == 1 }
 
-    /// - Parameter isColored: the header stands out.
+    /// - Parameter isColored: whether to highlight the header.
     func text(isColored: Bool = Console.showsColor) -> String {
         let widths = (rows.first ?? []).indices.map { column in
             rows.map { $0[column].count }.max() ?? 0
