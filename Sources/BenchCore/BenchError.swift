@@ -16,7 +16,7 @@ package struct BenchError: Error, CustomStringConvertible {
     }
 
     package let code: Code
-    /// What to do, in one sentence.
+    /// One sentence on how to fix the problem.
     package let advice: String
 
     package init(_ code: Code, advice: String) {

@@ -1,6 +1,6 @@
 package import KeyStore
 
-/// What a client port computes for a request to a key, without a server. For micro-benchmarks.
+/// Runs the client port's processing of a key request without a server, for micro-benchmarks.
 package struct RequestWork: ~Copyable {
     private var path = ByteWriter()
     private var parameters = ByteWriter()

@@ -1,4 +1,4 @@
-/// What a Content-Type means for the body of a request.
+/// The parsed Content-Type of a request.
 ///
 /// The rules and texts are those of Go's `mime.ParseMediaType`, whose errors clients see.
 /// Source: `reference/client-api.md` §2.
@@ -10,7 +10,7 @@ package struct MediaType: Equatable {
     /// The error's text, if the header cannot be read.
     package var problem: String?
 
-    /// What a request without the header has.
+    /// The media type of a request without the header.
     package static let absent = MediaType(isForm: false)
     private static let form = "application/x-www-form-urlencoded"
     private static let json = "application/json"

@@ -16,9 +16,9 @@ package struct UsualRequest {
 
     package enum Reading {
         case request(UsualRequest)
-        /// A head that may become a usual one.
+        /// The head is incomplete, but usual so far.
         case incomplete
-        /// Such a request, but with a body that has not arrived or is large. It has so many bytes.
+        /// A usual request of `bytesCount` bytes whose body is large or has not arrived.
         case long(bytesCount: Int)
         case unusual
     }
@@ -62,7 +62,7 @@ package struct UsualRequest {
     }
 }
 
-/// What a head says, and where. All offsets count from its first byte.
+/// The parsed fields of a request head and their offsets, counted from its first byte.
 private struct HeadScan {
     enum Result { case complete, incomplete, unusual }
 
@@ -78,7 +78,7 @@ private struct HeadScan {
     private(set) var end = 0
 
     private static let version: StaticString = " HTTP/1.1"
-    /// As long as the longest method with its space.
+    /// The length of the longest method plus its space.
     private static let methodBytesMax = 7
 
     init(_ bytes: UnsafeRawBufferPointer) {
@@ -149,7 +149,7 @@ private struct HeadScan {
             }
             return value.isCaseInsensitively("keep-alive") && keepsAlive
         case 14 where name.isCaseInsensitively("content-length"):
-            // So few digits cannot overflow.
+            // Nine digits cannot overflow.
             guard facts.bodyBytesCount == nil, (1...9).contains(value.count),
                 value.allSatisfy({ $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") })
             else { return false }
@@ -160,7 +160,7 @@ private struct HeadScan {
         return true
     }
 
-    /// What to do if the next line is not there: `rest` has no line end, or a wrong one.
+    /// Returns the result for a line whose terminator in `rest` is missing or invalid.
     private static func without(line rest: UnsafeRawBufferPointer) -> Result {
         HeadReader.first(UInt8(ascii: "\n"), in: rest) == nil ? .incomplete : .unusual
     }

@@ -5,7 +5,7 @@ package struct Command {
         case put, post, delete
         /// A read that goes through the log.
         case quorumGet
-        /// Tells the leader's time, so that keys expire.
+        /// Carries the leader's time, so that keys expire.
         case sync
     }
 
@@ -23,7 +23,7 @@ package struct Command {
     package var expiration: Int64 = 0
     package var isRefresh = false
     package var isRecursive = false
-    /// Of `sync` only: the leader's time in unix nanoseconds.
+    /// The leader's time in unix nanoseconds. Only `sync` uses it.
     package var time: Int64 = 0
 
     package init(_ method: Method, path: UnsafeRawBufferPointer) {

@@ -1,4 +1,4 @@
-/// What a write did to its node.
+/// The operation that a write performed on its node.
 package enum Action: UInt8, Sendable, CaseIterable {
     case set = 1
     case create, update, compareAndSwap, delete, compareAndDelete, expire

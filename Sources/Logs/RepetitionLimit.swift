@@ -33,7 +33,7 @@ package final class RepetitionLimit: Sendable {
         }
     }
 
-    /// What to write after a line was passed in.
+    /// Tells the caller of `take` which lines to write.
     struct Decision {
         /// The line's own omissions, or nil if the line is left out.
         var omission: Omission?

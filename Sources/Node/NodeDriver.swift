@@ -50,9 +50,9 @@ package final class NodeDriver<IO: NodeIO> {
 
     // MARK: Peers
 
-    /// What other members have told since the start.
+    /// The abilities that other members have announced since this member started.
     var abilities: [MemberID: PeerAbilities] = [:]
-    /// Members that told that they are kvds, since the start or before it.
+    /// Members that have identified themselves as kvds, in this run or an earlier one.
     var knownKvds: Set<MemberID>
     /// The members in the data dir's note.
     var notedKvds: Set<MemberID>

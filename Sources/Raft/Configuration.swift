@@ -90,7 +90,7 @@ extension Raft {
             batchedProposals: false)
     }
 
-    /// What a starting member finds on its disk. Empty for a member that joins.
+    /// The state that a starting member reads from disk. Empty for a member that joins.
     public struct RestoredState: Sendable {
         /// `commit` is at most the log's last index.
         public var hardState: HardState

@@ -1,6 +1,6 @@
 import RaftModel
 
-/// What a leader knows about a member's log. Other roles only use `id` and `isVoter`.
+/// A leader's view of a member's log. Other roles only use `id` and `isVoter`.
 ///
 ///              ┌────────── accepted ──────────┐
 ///              │                              ▼

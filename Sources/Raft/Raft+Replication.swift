@@ -122,7 +122,7 @@ extension Raft {
 }
 
 extension Raft {
-    /// What a leader knows about a member, for statistics.
+    /// A leader's view of a member, for statistics.
     public struct MemberStatus: Equatable, Sendable {
         public enum Mode: Sendable {
             case probe
@@ -140,7 +140,7 @@ extension Raft {
         public var isRecentlyActive: Bool
     }
 
-    /// In ascending order of ids. Only on a leader is more than the membership meaningful.
+    /// Sorted by id. Fields other than the membership are meaningful only on a leader.
     public var memberStatuses: [MemberStatus] {
         members.all.map { member in
             MemberStatus(

@@ -2,7 +2,7 @@ import RaftModel
 import Storage
 import StorageIO
 
-/// What may happen next.
+/// An event that the simulator can schedule.
 ///
 /// The first number of most cases is a host's slot, the second its incarnation: an event that was
 /// scheduled before a crash does not reach the process that starts after it.
@@ -26,7 +26,7 @@ enum SimulatorEvent {
     case transfer(SnapshotTransfer)
     /// The whole snapshot file has arrived.
     case transferEnds(SnapshotTransfer)
-    /// The sender learns what became of its snapshot.
+    /// The sender learns the result of its snapshot transfer.
     case transferred(Int, UInt32, MemberID, succeeded: Bool)
     /// The host is ready for a clean stop.
     case stop(Int, UInt32, startingAfter: Int64)
@@ -43,7 +43,7 @@ enum SimulatorEvent {
     case answer(Int, UInt32, Reply)
     case timeout(Int, UInt32)
     case watcher(Int)
-    /// A member sends a stream the next part of the past.
+    /// A member sends a stream the next part of the history.
     case watchPast(Int, UInt32, watch: UInt64, from: UInt64)
     case operate
     case longRead

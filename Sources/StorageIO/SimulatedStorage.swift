@@ -47,7 +47,7 @@ public final class SimulatedStorage: FileStorage {
         }
     }
 
-    /// What survives a crash of what was not synced.
+    /// Selects which unsynced changes survive a crash.
     public enum Survivors: Sendable {
         /// A random part of the sectors and names, and a random size.
         case any

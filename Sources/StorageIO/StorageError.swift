@@ -61,7 +61,7 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
         return "\(text) (\(name))"
     }
 
-    /// What the operator can do, as one imperative sentence.
+    /// Advice for the operator, as one imperative sentence.
     public var advice: String {
         switch code {
         case _ where isLocked:

@@ -4,7 +4,7 @@ internal import NIOSSL
 
 /// The fields of a certificate, for checks and messages. BoringSSL decides whether to trust it.
 struct CertificateFacts: Sendable {
-    /// What a certificate may be used for.
+    /// A purpose that a certificate may be used for.
     enum Use {
         case server, client
     }

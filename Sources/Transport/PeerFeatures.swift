@@ -1,5 +1,5 @@
-/// What a member supports beyond etcd 2.3. kvd lists it in a header of its requests and answers on
-/// the peer port. etcd neither sends the header nor reads it.
+/// The features that a member supports beyond etcd 2.3. kvd lists them in a header of its requests
+/// and answers on the peer port. etcd neither sends the header nor reads it.
 ///
 ///     X-Kvd-Features: prevote,checkquorum,readindex,transfer,batch,snapshots,newcomers
 ///

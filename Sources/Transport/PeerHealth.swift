@@ -46,7 +46,7 @@ package struct PeerHealth: Equatable, Sendable {
     }
 }
 
-/// What a member says of itself.
+/// The status that a member reports about itself.
 package struct PeerStatus: Equatable, Sendable {
     /// A valid document.
     package let json: [UInt8]

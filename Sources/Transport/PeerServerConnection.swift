@@ -37,11 +37,11 @@ enum PeerServerConnection: ~Copyable {
         var keepsAlive: Bool
     }
 
-    /// What to do with a request, by its head.
+    /// The handling of a request, chosen from its head.
     enum Plan {
         case message(PeerCaller)
         case snapshot(SnapshotRequest)
-        /// Asks how much of the snapshot of this identity is here.
+        /// Asks how much of the snapshot with this identity has been received.
         case snapshotOffset(String)
         case stream(StreamRequest)
         case probing(wantsStatus: Bool)
@@ -180,13 +180,13 @@ enum PeerServerConnection: ~Copyable {
         return .tooLong(rules)
     }
 
-    /// The input is no HTTP.
+    /// Handles input that is not valid HTTP.
     mutating func failed() -> Action {
         self = .closed
         return .answer(Answer(response: .error(.badRequest, "400 Bad Request"), closes: true))
     }
 
-    /// The body of a `decode` action has been decoded; nil if it is no message.
+    /// Takes the result of a `decode` action. `message` is nil if the body is invalid.
     mutating func decoded(
         _ message: Message?, _ rules: Rules, standing: (MemberID) -> PeerStanding
     ) -> Action {

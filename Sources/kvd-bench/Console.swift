@@ -20,7 +20,8 @@ enum Console {
     }
 }
 
-/// What the suite does at the moment: one line of a terminal, or a line every ten seconds.
+/// Shows the suite's current step. Updates one line on a terminal, and otherwise prints a line
+/// every ten seconds.
 struct SuiteProgress {
     let expectedSeconds: Int
     private let start = MonotonicClock.now()

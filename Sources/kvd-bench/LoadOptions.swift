@@ -9,7 +9,7 @@ struct PreloadOptions: ParsableArguments {
     var preload = true
 }
 
-/// What all loads share.
+/// The options that all loads share.
 struct LoadOptions: ParsableArguments {
     @Argument(help: "Client URLs; connections are spread over them.")
     var urls: [String] = ["http://127.0.0.1:2379"]
@@ -55,7 +55,8 @@ struct LoadOptions: ParsableArguments {
         }
     }
 
-    /// Runs and prints; throws `ExitCode` if nothing succeeded or nothing could begin.
+    /// Runs the load and prints the results. Throws `ExitCode` if the load cannot start or no
+    /// request succeeds.
     func run(
         _ kind: BenchPlan.Kind, preload: Bool = false,
         adjust: (inout BenchPlan) -> Void = { _ in }
@@ -109,7 +110,7 @@ struct LoadOptions: ParsableArguments {
         return plan
     }
 
-    /// Bounded to a day, and no less than nothing, before it becomes an integer.
+    /// Clamps the value to between zero and one day before converting it to an integer.
     private func seconds(_ value: Double) -> Duration {
         .nanoseconds(Int64(min(max(value, 0), 86_400) * 1e9))
     }

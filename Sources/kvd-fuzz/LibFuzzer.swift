@@ -5,8 +5,8 @@ import Glibc
     import ArgumentParser
 #endif
 
-/// LLVM's libFuzzer, which prefers inputs that lead to where none has been. Built in by
-/// `swift build --sanitize fuzzer -Xswiftc -DLIBFUZZER`, which `Scripts/fuzz` does.
+/// LLVM's libFuzzer, which prefers inputs that reach new code. `Scripts/fuzz` links it in with
+/// `swift build --sanitize fuzzer -Xswiftc -DLIBFUZZER`.
 enum LibFuzzer {
     #if LIBFUZZER
         static let isBuiltIn = true
@@ -14,7 +14,7 @@ enum LibFuzzer {
         static let isBuiltIn = false
     #endif
 
-    /// What libFuzzer's C calls work with. There is one run in a process, on one thread.
+    /// The state for libFuzzer's C callbacks. A process has one run, on one thread.
     private struct Session {
         var check: (UnsafeRawBufferPointer) throws -> Void
         var atEnd: () -> Void
@@ -24,8 +24,8 @@ enum LibFuzzer {
 
     static var isRunning: Bool { session != nil }
 
-    /// Runs until libFuzzer has had enough, or a promise was broken. It ends the process itself;
-    /// `atEnd` is called before.
+    /// Runs until libFuzzer reaches its limit or a check fails. Then calls `atEnd` and exits the
+    /// process.
     static func run(
         _ words: [String], _ mutator: FuzzMutator, atEnd: @escaping () -> Void,
         _ check: @escaping (UnsafeRawBufferPointer) throws -> Void
@@ -55,7 +55,8 @@ enum LibFuzzer {
         return 0
     }
 
-    /// Half of the wounds are libFuzzer's, half are ours; checksums are put right as ours are.
+    /// Uses libFuzzer for half of the mutations and `FuzzMutator` for the rest. `FuzzMutator`
+    /// repairs checksums in both cases.
     fileprivate static func mutate(
         _ bytes: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int, _ draw: UInt32,
         _ mutateAsItsOwn: (UnsafeMutablePointer<UInt8>, Int, Int) -> Int
@@ -92,7 +93,7 @@ enum LibFuzzer {
         LibFuzzer.mutate(bytes, count, capacity, draw) { mutateAsItsOwn($0, $1, $2) }
     }
 
-    /// libFuzzer comes with a `main`, which is the one that is linked; it calls this first.
+    /// The executable uses libFuzzer's `main`, which calls this function first.
     @_cdecl("LLVMFuzzerInitialize")
     public func initialize(
         _ argc: UnsafeMutablePointer<Int32>,
@@ -103,7 +104,7 @@ enum LibFuzzer {
         exit(0)
     }
 
-    /// That `main` asks for it.
+    /// libFuzzer's `main` requires this symbol.
     @_cdecl("LLVMFuzzerTestOneInput")
     public func take(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
         LibFuzzer.take(bytes, count)

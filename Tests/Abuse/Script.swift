@@ -2,7 +2,7 @@
 package struct Script: Sendable {
     package enum Port: Sendable { case client, peer }
 
-    /// What happens after everything was sent.
+    /// The connection's behaviour after everything was sent.
     package enum Ending: Sendable {
         /// The connection stays open until kvd closes it or the scenario ends.
         case stays

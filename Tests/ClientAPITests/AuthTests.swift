@@ -6,9 +6,8 @@ import NIOCore
 import RaftModel
 import Testing
 
-/// Checks of credentials and rights, over loopback sockets. The answers are in the recorded
-/// exchanges
-/// (`GoldenTests`); here is what they do not show.
+/// Tests credentials and permissions over loopback sockets. Covers the behaviour that the recorded
+/// exchanges of `GoldenTests` do not show.
 @Suite struct AuthTests {
     /// `Authorization` headers: `name:password`.
     private static let root = "Authorization: Basic cm9vdDpyb290\r\n"  // root:root
@@ -91,10 +90,10 @@ import Testing
         #expect(try watcher.chunk() == nil)
     }
 
-    /// Nothing of a connection overtakes a request whose password is being hashed.
+    /// Later requests on a connection do not overtake one whose password is being hashed.
     @Test func pipelinedRequestsKeepTheirOrder() throws {
         try withAuth { node, client in
-            // The second one's credentials are known already: it could go at once.
+            // The second request's credentials are cached, so it could run immediately.
             try client.send(Self.put("/v2/keys/b/x", "0", Self.root))
             #expect(try client.response().status == 201)
             try client.send(
@@ -116,7 +115,7 @@ import Testing
         }
     }
 
-    /// A change of users between writes of one connection has its place among them.
+    /// A change of users is applied in order with the other writes of its connection.
     @Test func changesOfUsersKeepTheirOrderToo() throws {
         try withAuth { node, client in
             try client.send(
@@ -148,7 +147,7 @@ import Testing
                 Self.text("GET", "/v2/keys/b/?wait=true&recursive=true&stream=true", Self.root))
             #expect(try roots.head().status == 200)
 
-            // A change that takes nothing from bob lets them be.
+            // A change that revokes none of bob's permissions leaves his watches open.
             try change(
                 client, "PUT", "/v2/auth/users/bob", Self.root,
                 body: #"{"user":"bob","grant":["another"]}"#)
@@ -185,7 +184,7 @@ import Testing
         }
     }
 
-    /// Their owner is unknown.
+    /// Watches opened before auth was enabled have no known user.
     @Test func watchesOfBeforeEndWhenAuthIsSwitchedOn() throws {
         try withAuth { node, client in
             try change(client, "DELETE", "/v2/auth/enable", Self.root)
@@ -200,7 +199,7 @@ import Testing
         }
     }
 
-    /// Guessing is slowed down; who is known already does not notice.
+    /// Password guesses are throttled. Cached credentials are not affected.
     @Test func guessesAreLimited() throws {
         try withAuth { node, client in
             try client.send(Self.text("GET", "/v2/keys/b/x", Self.bob))
@@ -221,7 +220,7 @@ import Testing
                             + "\n")
                 }
                 #expect(statuses.last == 429)
-                // A few may have been forgotten meanwhile.
+                // A few of the counted failures may have expired meanwhile.
                 #expect(statuses.count > 10 && statuses.dropLast().allSatisfy { $0 == 401 })
                 statuses = []
             }
@@ -316,7 +315,7 @@ import Testing
         }
     }
 
-    /// What a foreign data dir may have.
+    /// A data dir written by another program may contain unreadable auth entries.
     @Test func entriesThatCannotBeReadAreNamed() throws {
         try withAuth { node, client in
             func put(_ path: String, _ value: String) throws {

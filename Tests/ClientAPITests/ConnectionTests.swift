@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClientAPI
 
-/// The two machines of a connection, without a channel.
+/// Tests the two state machines of a connection without a channel.
 @Suite struct RequestIntakeTests {
     private func head(
         _ method: HTTPMethod, _ headers: [(String, String)] = [("Host", "h")],
@@ -57,7 +57,7 @@ import Testing
         _ = intake.received(body(1))
         _ = intake.received(body(100))
         let request = submitted(intake.received(.end(nil)))
-        // The 100 bytes more are over any limit that the rest was within.
+        // The extra 100 bytes put the body over its limit in every case.
         #expect(request?.isBodyTooLarge == true)
         #expect(request?.body == nil)
 
@@ -120,7 +120,7 @@ import Testing
         return .request(ClientRequest(head: RequestHead(head), facts: HeadFacts(headers)))
     }
 
-    /// What `next` says, as a short word.
+    /// Returns the result of `next` as a short string.
     private func next(_ order: inout RequestOrder) -> String {
         switch order.next() {
         case .wait: "wait"
@@ -231,7 +231,7 @@ import Testing
         #expect(all(&order) == ["malformed 1", "wait"])
         order.sent()
         #expect(all(&order) == ["linger"])
-        // What still comes is read and dropped.
+        // Further input is read and dropped.
         #expect(order.wantsInput)
     }
 
@@ -257,7 +257,7 @@ import Testing
         #expect(all(&order) == ["wait"])
         order.sent()
         #expect(all(&order) == ["continue", "wait"])
-        // The body came without it: nothing is owed any more.
+        // If the body arrives first, `100 Continue` is not sent.
         order.expectContinue()
         submit([.PUT], to: &order)
         #expect(all(&order) == ["PUT 1", "wait"])

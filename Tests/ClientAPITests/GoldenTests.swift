@@ -17,7 +17,7 @@ import Testing
         #expect(Set(try Self.scenarios.get().map(\.name)).count == 88)
     }
 
-    /// What the flags of a recorded server come to here.
+    /// The settings that correspond to the flags of a recorded server.
     private struct Flags {
         var origins: Set<String> = []
         var isStrict = false

@@ -11,7 +11,7 @@ import Testing
         #expect(delay.tick(now: 1_500, interval: 100) == nil)
     }
 
-    /// Who does not lead sends none, and begins anew when it does.
+    /// Only a leader sends heartbeats. The measurement restarts when a member becomes leader.
     @Test func onlyALeaderIsLate() {
         var delay = HeartbeatDelay()
         #expect(delay.tick(now: 0, interval: 100) == nil)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClientAPI
 
-/// What the client port refuses, and that it goes on serving others meanwhile.
+/// Tests that the client port enforces its limits and keeps serving other clients.
 @Suite(.timeLimit(.minutes(2))) struct LimitTests {
     private func withNode(
         _ limit: (inout ClientServerConfiguration) -> Void, _ body: (SingleNode) throws -> Void
@@ -49,7 +49,7 @@ import Testing
             let chunked = try client.response()
             #expect(chunked.status == 413)
             #expect(cause(chunked).contains("more than 2000 bytes"))
-            // Nothing of it was written, and the connection goes on.
+            // The refused value was not written, and the connection stays open.
             let read = try client.request("GET", "/v2/keys/a")
             #expect(read.text.contains("\"value\":\"\(value)\""))
         }
@@ -137,7 +137,7 @@ import Testing
                 #expect(try client.request("GET", "/version").status == 200)
                 idle.append(client)
             }
-            // The oldest went, the newest are there.
+            // The oldest connections were closed, and the newest are still open.
             #expect(idle[0].endsWithin(milliseconds: 10_000))
             #expect(try idle[39].request("GET", "/version").status == 200)
         }
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    /// Neither a watch nor a connection between two requests is in a hurry.
+    /// Request timeouts apply neither to a watch nor to a connection between requests.
     @Test func whoWaitsIsLeftAlone() throws {
         try withNode {
             ($0.connections.headTimeout, $0.connections.bodyPauseMax) = (
@@ -200,7 +200,7 @@ import Testing
             #expect(try idle.request("GET", "/version").status == 200)
             try watcher.send("GET /v2/keys/w?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
             #expect(try watcher.head().status == 200)
-            // Longer than two looks of the patrol: one that was begun later has been ended.
+            // Two later connections time out in turn, which proves that two timeout sweeps ran.
             let slow = try RawClient(port: node.port)
             try slow.send("GET")
             #expect(try slow.response().status == 408)
@@ -212,7 +212,7 @@ import Testing
         }
     }
 
-    /// What comes after a long silence has not been coming since before it.
+    /// The port's clock advances while idle, so idle time does not count against the next request.
     @Test func timeGoesOnWithoutRequests() throws {
         try withNode { _ in
         } _: { node in
@@ -236,7 +236,7 @@ import Testing
                 return page.contains("kvd_client_answers_cut_total 1")
             }
             #expect(client.endsWithin(milliseconds: 10_000))
-            // The requests came at once, but not all answers were made.
+            // The requests arrived together, but the server did not process all of them.
             let reads = try node.onLoop { engine, _ in engine.store.statistics.getsSuccess }
             #expect(reads < 20)
         }
@@ -254,7 +254,8 @@ import Testing
             let response = try client.response()
             #expect(response.status == 400, "\(response.statusLine)")
             #expect(response["Connection"] == "close")
-            // One answer, and the end: what lies behind it was not read as a request.
+            // The connection closes after one answer. The remaining bytes were not read as a
+            // request.
             #expect(try client.rest().isEmpty)
             #expect(
                 try RawClient(port: node.port).request("GET", "/v2/keys/smuggled").status == 404)

@@ -4,10 +4,10 @@ import Testing
 
 @testable import ClientAPI
 
-/// What one connection's requests cost the others. The loop is turned by hand: what has been
-/// answered between two turns is what another client would have waited for.
+/// Tests how much one connection's requests delay the others. The tests advance the loop manually.
+/// The answers produced between two turns measure how long another client would wait.
 @Suite struct LoopShareTests {
-    /// A member on a loop that stands still.
+    /// A member on an event loop that only the test advances.
     private final class Member {
         let loop = EmbeddedEventLoop()
         private let node: SingleNodeLoop
@@ -15,14 +15,14 @@ import Testing
         init() throws {
             node = SingleNodeLoop(loop, port: 1, ClientServerConfiguration())
             node.tick()
-            // Until it leads.
+            // Advance until the member is the leader.
             for _ in 0..<100 { loop.advanceTime(by: .milliseconds(20)) }
         }
 
-        /// One more turn, if something is to be done in it.
+        /// Runs one more turn if work is pending.
         func turn() { loop.advanceTime(by: DeferredConnections.pause) }
 
-        /// - Parameter sendTime: passes whenever something is sent to it.
+        /// - Parameter sendTime: the virtual time that each send to this client takes.
         func client(sendTime: TimeAmount = .zero) throws -> Client {
             try Client(#require(node.port.home), loop, sendTime)
         }
@@ -142,7 +142,7 @@ import Testing
                 (sent, turns) = (sent + more, turns + 1)
             }
             #expect(sent > 2 * size)
-            // Who hangs up gets it all before.
+            // With `Connection: close`, the whole answer is sent before the connection closes.
             try heavy.send(
                 "GET /v2/keys/large HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
             sent = 0
@@ -154,7 +154,7 @@ import Testing
         }
     }
 
-    /// Small answers too: it is their number that costs.
+    /// Small answers are also spread over turns, because many of them are expensive.
     @Test func soAreManySmallRequests() throws {
         try withMember(valueBytes: 1) { member in
             let heavy = try member.client()
@@ -171,7 +171,7 @@ import Testing
         }
     }
 
-    /// Sending takes time, too: telling the next ones may not be due when it is over.
+    /// Sending takes time, which must not make the next batch of notifications due immediately.
     @Test func manyWatchersAreToldAPortionATurn() throws {
         try withMember(valueBytes: 1) { member in
             let watchers = try (0..<100).map { _ in
@@ -192,14 +192,14 @@ import Testing
                 let more = try watchers.map { try $0.eventsCount() }.reduce(0, +)
                 #expect((1...40).contains(more))
                 told += more
-                // Sending took the time of the pause, and more.
+                // Sending took longer than the pause.
                 member.loop.advanceTime(by: .milliseconds(2))
             }
             #expect(told == 100)
         }
     }
 
-    /// Clients that ask one thing at a time, all at once.
+    /// Many concurrent clients each send one request at a time.
     @Test func manyWhoAskForMuchTakeTurns() throws {
         try withMember(valueBytes: 256 << 10) { member in
             let crowd = try (0..<20).map { _ in try member.client() }
@@ -207,7 +207,7 @@ import Testing
             func answersCount() throws -> Int {
                 try crowd.map { try $0.answersCount() }.reduce(0, +)
             }
-            // Nothing is known of them yet.
+            // The server does not know yet that these clients are expensive.
             for client in crowd { try client.get("large") }
             #expect(try answersCount() == crowd.count)
             member.turn()

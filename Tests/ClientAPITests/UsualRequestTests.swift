@@ -6,7 +6,7 @@ import NIOHTTP1
 import Testing
 
 @Suite struct UsualRequestTests {
-    /// What `UsualRequest` makes of `text`, as a short word.
+    /// Returns the result of parsing `text` with `UsualRequest`, as a short string.
     private func reading(
         _ text: String, _ limits: ConnectionLimits = ConnectionLimits(), bodyBytesMax: Int = 100
     ) -> String {
@@ -94,7 +94,7 @@ import Testing
         #expect(reading("GET /" + String(repeating: "a", count: 20_000)) == "unusual")
     }
 
-    /// After a request whose end it knows, the decoder gives way again.
+    /// After a request of known length, the decoder hands back to the fast path.
     @Test func decoderAndReaderTakeTurns() throws {
         let long = String(repeating: "x", count: 3000)
         let put = "PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 3000\r\n\r\n" + long

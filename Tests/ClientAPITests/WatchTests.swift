@@ -20,7 +20,7 @@ import Testing
         "GET \(target) HTTP/\(version)\r\nHost: h\r\n\r\n"
     }
 
-    /// Waits until the store has so many watchers.
+    /// Waits until the store has `count` watchers.
     private func waitForWatchers(_ count: UInt64, _ node: SingleNode) throws {
         for _ in 0..<100_000 {
             let watchers = try node.onLoop { engine, _ in engine.store.statistics.watchers }
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// They are told in portions; each of them still sees everything once and in order.
+    /// Watchers are notified in batches. Each still gets every event once and in order.
     @Test func manyWatchersAreToldInTurn() throws {
         try withNode { node, writer in
             let watchers = try (0..<300).map { n in
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    /// Who waits for its turn when the member stops is told before the end.
+    /// A stopping member delivers queued notifications before it ends the watches.
     @Test func theEndWaitsForThoseThatAreToBeTold() throws {
         let node = try SingleNode(on: MultiThreadedEventLoopGroup.singleton.next())
         try Readiness.wait(node.port)
@@ -151,8 +151,8 @@ import Testing
         }
     }
 
-    /// A whole answer without an event would be one: clients raise, or take it for the end. One
-    /// that breaks off sends them to another member.
+    /// Clients treat a complete answer without an event as an error or as the end of the watch. A
+    /// truncated answer makes them fail over to another member.
     @Test func stoppingCutsWatchesOff() throws {
         try withNode { node, _ in
             var watchers: [RawClient] = []
@@ -174,7 +174,7 @@ import Testing
         }
     }
 
-    /// The body of HTTP/1.0 ends where the connection does, so it must not end as if all were well.
+    /// An HTTP/1.0 body ends with the connection, so a clean close would look like success.
     @Test func stoppingResetsWatchesOfHTTP10() throws {
         try withNode { node, _ in
             let watcher = try RawClient(port: node.port)
@@ -202,7 +202,8 @@ import Testing
         }
     }
 
-    /// Far more than a portion and than the sockets' buffers take, and writes in the middle of it.
+    /// The history far exceeds one batch and the socket buffers, and writes arrive while it is
+    /// sent.
     @Test func aLongPastIsToldWithoutGapOrRepeat() throws {
         try withNode { node, writer in
             let value = String(repeating: "v", count: 32 << 10)
@@ -232,7 +233,7 @@ import Testing
         }
     }
 
-    /// What a slow stream was still to be told is gone: it ends with an error that says so.
+    /// A slow stream ends with an error if the history drops events that it has not received.
     @Test func aPastThatIsDroppedMeanwhileEndsTheStream() throws {
         try withNode { node, writer in
             let value = String(repeating: "v", count: 256 << 10)
@@ -244,7 +245,7 @@ import Testing
             let watcher = try RawClient(port: node.port)
             try watcher.send(get("/v2/keys/p?wait=true&stream=true&waitIndex=\(index)"))
             _ = try watcher.head()
-            // This member's history has room for a thousand.
+            // This member's history holds 1,000 events.
             for n in 0..<1000 {
                 _ = try writer.request("PUT", "/v2/keys/p", form: "value=\(n)")
             }
@@ -256,7 +257,7 @@ import Testing
         }
     }
 
-    /// What may wait for it is more than what may wait of a pipeline's answers.
+    /// A stream may have more unsent bytes than the limit for pipelined answers.
     @Test func aStreamMayBeBehind() throws {
         var configuration = ClientServerConfiguration()
         (configuration.pipelinedBytesMax, configuration.unsentBytesMax) = (1024, 64 << 20)
@@ -265,7 +266,7 @@ import Testing
             let slow = try RawClient(port: node.port)
             try slow.send(get("/v2/keys/big?wait=true&stream=true"))
             _ = try slow.head()
-            // More than the sockets' own buffers take.
+            // The data exceeds the socket buffers.
             let value = String(repeating: "v", count: 1 << 20)
             for _ in 0..<20 {
                 #expect(
@@ -282,7 +283,7 @@ import Testing
             let slow = try RawClient(port: node.port)
             try slow.send(get("/v2/keys/big?wait=true&stream=true"))
             _ = try slow.head()
-            // Far more than the sockets' own buffers take.
+            // The data far exceeds the socket buffers.
             let value = String(repeating: "v", count: 1 << 20)
             var rounds = 0
             while try node.onLoop({ engine, _ in engine.store.statistics.watchers }) > 0 {

@@ -12,7 +12,7 @@ final class Browser {
     private var received: [UInt8] = []
     private var requestsCount = 0
     private var session: String?
-    /// What the page has reported: exceptions, and violations of its policy.
+    /// The exceptions and policy violations that the page has reported.
     private(set) var complaints: [String] = []
 
     init(_ executable: URL) throws {
@@ -59,7 +59,7 @@ final class Browser {
         return (answer["result"] as? [String: Any])?["value"]
     }
 
-    /// Returns what a visitor can read.
+    /// Returns the visible text of an element.
     func text(_ selector: String = "body") throws -> String {
         try value("document.querySelector('\(selector)')?.innerText ?? ''") as? String ?? ""
     }
@@ -139,7 +139,7 @@ final class Browser {
         case "Runtime.exceptionThrown": complaints.append("\(parameters)")
         case "Log.entryAdded":
             let entry = parameters["entry"] as? [String: Any] ?? [:]
-            // Answers that are no success are expected.
+            // HTTP error responses are expected.
             if entry["source"] as? String != "network" { complaints.append("\(entry)") }
         default: break
         }

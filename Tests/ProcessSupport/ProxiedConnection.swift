@@ -15,7 +15,7 @@ final class ProxiedConnection {
     /// From the caller to the target, and back.
     private var forth = Pump()
     private var back = Pump()
-    /// Of a snapshot: its place in `LinkTable.Content.transferredBytes`.
+    /// The index in `LinkTable.Content.transferredBytes`; nil unless this is a snapshot transfer.
     private var transferNumber: Int?
 
     /// The connection is closed if the first request has a longer head.
@@ -98,7 +98,7 @@ final class ProxiedConnection {
         guard isForwarding, back.write(near, backRule, now) else { return close() }
     }
 
-    /// Takes the caller's id from its first request, and a fault if that brings a snapshot.
+    /// Reads the caller's id from its first request. Takes a fault if the request is a snapshot.
     private func name(_ content: LinkTable.Content) {
         let text = String(decoding: forth.waitingBytes, as: UTF8.self)
         guard let end = text.range(of: "\r\n\r\n") else {
@@ -131,7 +131,7 @@ struct Pump {
     private(set) var queuedBytes = 0
     private(set) var hasEnded = false
     var fault = TransferFault.none
-    /// What a throttled link may still send, and when that was counted.
+    /// The bytes that a throttled link may still send, as of `allowanceAt`.
     private var allowance = 0
     private var allowanceAt: Int64 = 0
 

@@ -2,8 +2,7 @@ internal import KVServer
 internal import KeyStore
 internal import NIOCore
 
-/// What one turn of the engine brought for the clients of one thread, in the order in which they
-/// get it.
+/// The results of one engine turn for the clients of one thread, in delivery order.
 ///
 /// `@unchecked Sendable`: an `Outcome` contains immutable values only.
 struct ClientDelivery: @unchecked Sendable {
@@ -22,7 +21,7 @@ struct ClientDelivery: @unchecked Sendable {
 /// Watches that cannot go on, because a snapshot replaced the state and they missed events.
 struct EndedWatches: Sendable {
     var watchers: [WatcherID]
-    /// The number of the new state.
+    /// The oldest index in the history of the new state.
     var oldestIndex: UInt64
     var storeIndex: UInt64
 }
@@ -31,9 +30,9 @@ struct EndedWatches: Sendable {
 struct ClientThread {
     let server: NIOLoopBoundBox<ClientServer>
     let activity: ClientActivity
-    /// The part of `activity` that the engine knows.
+    /// The counts of `activity` that the engine has already read.
     var countsSeen = ClientActivity.Counts()
-    /// What the turn has brought so far.
+    /// The results of the current turn so far.
     var delivery = ClientDelivery()
     private let mailbox = Mailbox<ClientDelivery>()
 
@@ -41,9 +40,9 @@ struct ClientThread {
         (self.server, self.activity) = (server, activity)
     }
 
-    /// Sends what the turn has brought.
+    /// Sends the turn's results to the client thread.
     ///
-    /// - Parameter always: wake the thread even if that is nothing.
+    /// - Parameter always: whether to wake the thread even if there are no results.
     mutating func send(always: Bool = false) {
         guard always || !delivery.isEmpty else { return }
         let batch = delivery
@@ -56,7 +55,7 @@ struct ClientThread {
 }
 
 extension Ticket {
-    /// A ticket's connection names the client thread, then the connection's place on it.
+    /// A ticket's `connection` holds the client thread's number, then the slot on that thread.
     static let placeBits: UInt32 = 24
     static let placeMask: UInt32 = 1 << placeBits - 1
     /// The last number stays free for tickets that have no connection.

@@ -2,7 +2,7 @@ internal import KVServer
 internal import KeyStore
 internal import RaftModel
 
-/// What a client thread asks of the engine.
+/// A request from a client thread to the engine.
 enum EngineRequest: Sendable {
     /// A command of the log, without its id.
     case write(Ticket, command: [UInt8], lifetime: Int64?)
@@ -14,7 +14,7 @@ enum EngineRequest: Sendable {
     case cancelWatch(Ticket)
     case page(Ticket, Endpoint)
 
-    /// Whose answer it waits for; nil if it gets none.
+    /// The ticket that the answer goes to; nil if the request gets no answer.
     var ticket: Ticket? {
         switch self {
         case .write(let ticket, _, _), .changeMembers(let ticket, _, _),
@@ -26,19 +26,19 @@ enum EngineRequest: Sendable {
     }
 }
 
-/// What a watch wants to be told.
+/// Selects the events that a watch receives.
 struct WatchQuery: Sendable {
     /// The store's path.
     var path: [UInt8]
     var isRecursive: Bool
     var isStream: Bool
-    /// The first index of interest; 0: the next one.
+    /// The first index of interest; 0 for the store's next index.
     var sinceIndex: UInt64
-    /// A stream has been told a part of the past and wants the next.
+    /// Whether a stream has received one part of the history and requests the next.
     var isContinued = false
 }
 
-/// How a watch begins or goes on, or why it cannot.
+/// The result of starting or continuing a watch.
 typealias WatchReply = Result<StartedWatch, WatchFault>
 
 struct StartedWatch: Sendable {
@@ -49,12 +49,12 @@ struct StartedWatch: Sendable {
 
 enum WatchFault: Error {
     case store(StoreError)
-    /// `--max-watchers`
+    /// The `--max-watchers` limit is reached.
     case tooMany
 }
 
 extension Engine {
-    /// Registers a watch. No event is lost or told twice, because only this thread changes the
+    /// Registers a watch. No event is lost or duplicated, because only this thread changes the
     /// store.
     func register(_ query: WatchQuery, ticket: Ticket, watchersMax: Int) -> WatchReply {
         if query.isContinued { store.cancelWatch(ticket.watcher) }

@@ -5,7 +5,7 @@ internal import Platform
 internal import RaftModel
 internal import Synchronization
 
-/// What client threads read of the member: one immutable version of its state.
+/// An immutable version of the member's state, which client threads read.
 struct PublishedState: Sendable {
     var tree: Tree
     var appliedAt: AppliedAt
@@ -41,7 +41,7 @@ final class StatePublication: Sendable {
     init(_ state: PublishedState) { newest = Mutex(state) }
 
     func publish(_ state: PublishedState) {
-        // Freed after the lock.
+        // The old state is freed outside the lock.
         _ = newest.withLock { newest in
             let old = newest
             newest = state

@@ -15,9 +15,9 @@ final class RemoteEngine {
     let activity: ClientActivity
 
     /// - Parameters:
-    ///   - publication: has a first state already.
-    ///   - mailbox: to the engine, for all client threads.
-    ///   - wakeEngine: has the engine's thread look into the mailbox.
+    ///   - publication: must already hold a state.
+    ///   - mailbox: carries requests from all client threads to the engine.
+    ///   - wakeEngine: makes the engine's thread check the mailbox.
     init(
         _ state: PublishedState, _ publication: StatePublication,
         _ mailbox: Mailbox<[EngineRequest]>, _ activity: ClientActivity,
@@ -27,12 +27,12 @@ final class RemoteEngine {
         (self.activity, self.wakeEngine) = (activity, wakeEngine)
     }
 
-    /// Takes up the newest state: one atomic load if there is none.
+    /// Loads the newest state. Costs one atomic load if the state is unchanged.
     func refresh() { publication.refresh(&state, &stateNumber) }
 
     func ask(_ request: EngineRequest) { requests.append(request) }
 
-    /// Sends what has been asked since the last call.
+    /// Sends the requests queued since the last call.
     func handOver() {
         guard !requests.isEmpty else { return }
         let batch = requests
@@ -41,10 +41,10 @@ final class RemoteEngine {
     }
 }
 
-/// What the engine's thread wants to know of requests that do not come to it.
+/// Counts the requests that bypass the engine, for the engine's thread to read.
 ///
-/// Each client thread has one and is the only one to write into it, so that counting is a load and
-/// a store.
+/// Each client thread is the only writer of its own instance, so an increment is a load and a
+/// store.
 final class ClientActivity: Sendable {
     struct Counts: Equatable {
         var requests: UInt64 = 0
@@ -66,7 +66,7 @@ final class ClientActivity: Sendable {
         counter.store(counter.load(ordering: .relaxed) &+ 1, ordering: .relaxed)
     }
 
-    /// Any thread.
+    /// Safe to read from any thread.
     var counts: Counts {
         Counts(
             requests: requests.load(ordering: .relaxed),

@@ -3,15 +3,15 @@ internal import KVServer
 internal import NIOCore
 internal import Synchronization
 
-/// What all event loops of a client port share.
+/// The state that all event loops of a client port share.
 final class SharedPortState: Sendable {
-    /// Open connections, against `--max-connections`.
+    /// The number of open connections, which `--max-connections` limits.
     private let connections = Atomic(0)
     /// Any loop may be asked for the next page of a listing.
     let keptVersions = Mutex(KeptVersions())
     let passwords: PasswordWorker
-    /// The first state of each loop's cache. Fingerprints are the same on all loops, because it has
-    /// the key for them.
+    /// The initial state of each loop's cache. It holds the fingerprint key, so fingerprints are
+    /// the same on all loops.
     nonisolated(unsafe) let credentials = CredentialCache()
     private let servers = Mutex<[NIOLoopBoundBox<ClientServer>]>([])
 
@@ -31,8 +31,8 @@ final class SharedPortState: Sendable {
 
     func setServers(_ all: [NIOLoopBoundBox<ClientServer>]) { servers.withLock { $0 = all } }
 
-    /// Tells all loops what was found out about a password, so that none checks it again and
-    /// failures count for all.
+    /// Sends the result of a password check to all loops, so that none repeats the check and all
+    /// count a failure.
     func tellAll(_ checked: CheckedPassword) {
         for server in servers.withLock({ $0 }) {
             server.eventLoop.execute { server.value.passwordChecked(checked) }

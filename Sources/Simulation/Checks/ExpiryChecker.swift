@@ -7,14 +7,14 @@ import StateMachine
 /// The time counts from the moment at which the request reached a member. The checker uses virtual
 /// time only, and does not know the cluster's own clock.
 struct ExpiryChecker {
-    /// What a committed entry did to a key.
+    /// The effect of a committed entry on a key.
     enum Change {
         case written(KeyOperation.Value)
         case expired(KeyOperation.Value)
     }
 
     private struct Lifetime {
-        /// The key must not expire before.
+        /// The key must not expire before this time.
         var from: Int64
         /// A SYNC that a leader writes after this time and `lost` must remove the key.
         var until: Int64
@@ -77,7 +77,7 @@ struct ExpiryChecker {
 
     // MARK: The log
 
-    /// Applies what a committed entry did.
+    /// Applies the changes of a committed entry.
     mutating func apply(_ changes: [Change], now: Int64) throws(Violation) {
         for change in changes {
             switch change {

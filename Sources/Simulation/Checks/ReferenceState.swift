@@ -34,7 +34,7 @@ final class ReferenceState {
     /// The members after each entry that changed them.
     private var memberships: [(index: UInt64, membership: Membership)] = []
     private(set) var expiredCount: UInt64 = 0
-    /// What the last entry did to keys that clients gave a time to live.
+    /// The last entry's changes to keys that clients gave a time to live.
     private(set) var expiryChanges: [ExpiryChecker.Change] = []
     /// Whether the last entry was a SYNC.
     private(set) var hasSynced = false

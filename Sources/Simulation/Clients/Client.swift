@@ -31,7 +31,7 @@ struct Client {
     }
 }
 
-/// What a client is told.
+/// The answer that a client receives.
 enum Reply {
     case output(KeyOperation.Output)
     /// The request succeeded, and its key has no history.

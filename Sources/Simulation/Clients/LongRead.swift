@@ -118,7 +118,7 @@ private final class PagedListing {
     }
 }
 
-/// What `GET /v2/admin/backup` sends.
+/// A copy of the stream that `GET /v2/admin/backup` sends.
 private final class BackupCopy {
     private let index: UInt64
     private var stream: SnapshotStream

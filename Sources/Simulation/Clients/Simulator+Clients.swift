@@ -6,7 +6,7 @@ import Platform
 import RaftModel
 import StateMachine
 
-/// What clients send, what members do with it, and what clients are told.
+/// Simulates how clients send requests and how members handle and answer them.
 extension Simulator {
     // MARK: On the client
 
@@ -331,7 +331,7 @@ extension Simulator {
         keys.giveUp(request.key, place)
     }
 
-    /// The watchers of a process that ended watch elsewhere.
+    /// Restarts the watchers of an ended process on other hosts.
     func lostHost(_ slot: Int) {
         for i in watchers.indices where watchers[i].host == slot { restart(watcher: i) }
     }

@@ -12,7 +12,8 @@ extension Simulator {
     /// Whether a majority of the voters has an entry durably. The committing member may have
     /// counted the voters as of `before` or as of `after` its turn.
     ///
-    /// What a member lost to bit rot counts as durable: it acknowledged it before.
+    /// An entry that a member lost to bit rot counts as durable, because the member had
+    /// acknowledged it.
     func isDurable(
         _ index: UInt64, _ term: UInt64, before: Membership?, after: Membership
     ) -> Bool {

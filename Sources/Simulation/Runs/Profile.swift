@@ -10,7 +10,7 @@ package struct Profile: Sendable {
     package var network: Bool
     /// Whether snapshots are frequent and the log is short.
     package var snapshots: Bool
-    /// What must happen in a campaign of this profile.
+    /// The events that must occur in a campaign of this profile.
     package var requiredEvents: [Coverage.Counter]
 
     package static func named(_ name: String) -> Profile? { all.first { $0.name == name } }

@@ -32,7 +32,7 @@ public struct CommitMark: ~Copyable, Sendable {
         }
     }
 
-    /// What a restart finds.
+    /// The values read from the file at a restart.
     public enum Recalled: Equatable, Sendable {
         /// The last stored values. The machine has not stopped since.
         case exact(Values)
@@ -55,7 +55,7 @@ public struct CommitMark: ~Copyable, Sendable {
         magic: 0x6b64_6863_7472_616d, fieldCount: 6, slotBytes: 512, beginsWithOdd: true)
     private static let fileBytes = 4096
 
-    /// What the last run of this member left.
+    /// The values that this member's last run stored.
     public let recalled: Recalled
     private let region: MappedRegion
     private let memberID: MemberID

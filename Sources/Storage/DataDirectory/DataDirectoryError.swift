@@ -50,7 +50,7 @@ public struct DataDirectoryError: Error, Equatable, Sendable, CustomStringConver
         }
     }
 
-    /// What the operator can do, in the imperative.
+    /// Advice for the operator, in the imperative.
     public var advice: String {
         switch code {
         case .memberAndProxy: "Move the one that is not wanted out of \(path)."

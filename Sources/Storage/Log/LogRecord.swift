@@ -47,7 +47,7 @@ package struct LogScanSummary: Sendable {
     package var segments: [Segment] = []
     /// The unfinished write that a recovery would cut off.
     package var cut: RecoveryReport.Cut?
-    /// What a recovery would refuse. The scan continues after each.
+    /// The errors that would fail a recovery. The scan continues after each.
     package var damage: [WALError] = []
     /// Whether the visitor ended the scan.
     package var isCutShort = false

@@ -114,13 +114,13 @@ final class SegmentWindow {
     }
 }
 
-/// What follows the place where reading stopped.
+/// Describes the bytes after the offset where reading stopped.
 struct SegmentTail: Equatable {
     /// End of the last byte that is not zero; the stop itself if there is none.
     var dataEnd: Int
     /// Whether an intact marker of this segment begins at the stop.
     var isBegun = false
-    /// Whether one follows later.
+    /// Whether an intact marker follows at a later offset.
     var hasMarker = false
     /// Offset of the first later marker.
     var nextMarker = 0

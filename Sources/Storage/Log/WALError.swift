@@ -119,7 +119,7 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
         "member \(metadata.memberID) of cluster \(metadata.clusterID)"
     }
 
-    /// What the operator can do, in the imperative.
+    /// Advice for the operator, in the imperative.
     public var advice: String {
         switch code {
         case .corrupt, .emptySegment, .indexGap, .termWentBack, .noMetadata:

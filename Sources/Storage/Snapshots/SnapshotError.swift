@@ -78,7 +78,7 @@ public struct SnapshotError: Error, Equatable, Sendable, CustomStringConvertible
         }
     }
 
-    /// What the operator can do, in the imperative.
+    /// Advice for the operator, in the imperative.
     public var advice: String {
         switch code {
         case .storage(let error): error.advice
