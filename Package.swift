@@ -30,6 +30,7 @@ let nioHTTP = outside("NIOHTTP1", "swift-nio")
 let nioEmbedded = outside("NIOEmbedded", "swift-nio")
 let nioTLS = outside("NIOTLS", "swift-nio")
 let nioSSL = outside("NIOSSL", "swift-nio-ssl")
+let httpClient = outside("AsyncHTTPClient", "async-http-client")
 let log = outside("Logging", "swift-log")
 let arguments = outside("ArgumentParser", "swift-argument-parser")
 let deque = outside("DequeModule", "swift-collections")
@@ -73,6 +74,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.37.0"),
+        .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
         .package(url: "https://github.com/apple/swift-protobuf.git", from: "1.39.0"),
     ],
@@ -164,7 +166,7 @@ let package = Package(
                 "Transport", log, nioCore, nioPosix,
             ]),
         // Does not use `Metrics`, but packages can alias only modules that a product depends on.
-        module("KVClient", ["Metrics", nioCore, nioHTTP, nioPosix, nioSSL]),
+        module("KVClient", ["Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
         module(
             "KVCommands",
             [

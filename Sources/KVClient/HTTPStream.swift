@@ -1,44 +1,30 @@
+internal import AsyncHTTPClient
 internal import NIOCore
 internal import NIOHTTP1
-internal import Synchronization
 
-/// An answer whose body is still arriving. Letting go of it closes the connection.
-package final class HTTPStream: Sendable {
+/// An answer whose body is still arriving. Releasing it closes the connection.
+///
+/// `@unchecked Sendable`: one task at a time calls `next`.
+package final class HTTPStream: @unchecked Sendable {
     package let status: Int
     package let headers: HTTPAnswerHeaders
-    private let connection: HTTPConnection
-    private let isReusable: Bool
-    private let reuse: @Sendable () -> Void
-    private let isAtEnd = Atomic(false)
+    private var body: HTTPClientResponse.Body.AsyncIterator
+    /// The connections of a transport end with it.
+    private let transport: HTTPTransport
 
-    /// - Parameter reuse: called at the end of an answer whose connection may be used again.
-    init(
-        _ head: HTTPResponseHead, _ connection: HTTPConnection,
-        reuse: @escaping @Sendable () -> Void
-    ) {
-        status = Int(head.status.code)
-        headers = HTTPAnswerHeaders(fields: head.headers)
-        isReusable = head.isKeepAlive
-        (self.connection, self.reuse) = (connection, reuse)
+    init(_ response: HTTPClientResponse, of transport: HTTPTransport) {
+        status = Int(response.status.code)
+        headers = HTTPAnswerHeaders(fields: response.headers)
+        body = response.body.makeAsyncIterator()
+        self.transport = transport
     }
 
-    deinit { if !isAtEnd.load(ordering: .relaxed) { connection.close() } }
-
-    /// The next bytes; nil at the end of the body.
+    /// Returns the next bytes, or nil at the end of the body.
     package func next() async throws(TransportError) -> [UInt8]? {
-        while !isAtEnd.load(ordering: .relaxed) {
-            let part: HTTPClientResponsePart
-            do { part = try await connection.next() } catch {
-                throw TransportError(error, afterHeaders: true)
-            }
-            switch part {
-            case .head: continue
-            case .body(let bytes): return Array(bytes.readableBytesView)
-            case .end:
-                isAtEnd.store(true, ordering: .relaxed)
-                if isReusable { reuse() } else { connection.close() }
-            }
+        do {
+            return try await body.next().map { Array(buffer: $0) }
+        } catch {
+            throw TransportError(error, afterHeaders: true)
         }
-        return nil
     }
 }

@@ -1,31 +1,15 @@
+internal import AsyncHTTPClient
+internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
-internal import Synchronization
 
-/// Connections to servers: requests out, answers in. It knows nothing of etcd and repeats nothing.
-///
-///     HTTPTarget        where a URL leads
-///     HTTPConnection    a channel with one request at a time
-///     ResponseReader    the answer's parts, read as they are asked for
-///     HTTPStream        an answer whose body is still arriving
+/// Sends requests through AsyncHTTPClient. It knows nothing of etcd and repeats nothing.
 package final class HTTPTransport: Sendable {
     package typealias Observer = @Sendable (HTTPRequest) -> Void
 
-    private struct Idle {
-        var connection: HTTPConnection
-        var since: ContinuousClock.Instant
-    }
-
-    /// A machine without certificates of authorities can still use `http` URLs.
-    private let tls: Result<NIOSSLContext, TransportError>
-    private let connectTimeout: Duration
+    private let client: HTTPClient
     private let observer: Observer?
-    private let idle = Mutex<[HTTPTarget.Server: [Idle]]>([:])
-
-    /// Servers close connections that rest. One that has rested for so long may be about to be
-    /// closed.
-    private static let restMax = Duration.seconds(10)
 
     /// - Parameters:
     ///   - tls: for URLs that begin with `https`.
@@ -34,40 +18,44 @@ package final class HTTPTransport: Sendable {
     package init(
         tls: TLSFiles, connectTimeout: Duration, observer: Observer? = nil
     ) throws(TransportError) {
-        let configuration = try tls.load()
-        let context = Result { try NIOSSLContext(configuration: configuration) }
-            .mapError { TransportError(.certificates, "\($0)") }
-        if tls.namesFiles { _ = try context.get() }
-        self.tls = context
-        (self.connectTimeout, self.observer) = (connectTimeout, observer)
+        var configuration = HTTPClient.Configuration()
+        configuration.tlsConfiguration = try tls.load()
+        configuration.httpVersion = .http1Only
+        configuration.redirectConfiguration = .disallow
+        configuration.timeout.connect = TimeAmount(bounded: connectTimeout)
+        // The caller turns to another member instead.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        // Each watch holds a connection, and other requests must not wait for its end.
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 65_536
+        // A server may close an older idle connection just as a write goes out on it.
+        configuration.connectionPool.idleTimeout = .seconds(10)
+        // AsyncHTTPClient has no other place for socket options.
+        configuration.http1_1ConnectionDebugInitializer = Keepalive.enable
+        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        self.observer = observer
     }
 
-    deinit {
-        idle.withLock { idle in
-            for connection in idle.values.joined() { connection.connection.close() }
-        }
-    }
+    deinit { client.shutdown { _ in } }
 
     /// Sends a request and returns the answer as soon as its headers are there.
     ///
-    /// - Parameter headerTimeout: how long that may take, with the connection; nil: for ever.
+    /// - Parameter headerTimeout: how long that may take, with the connection; nil for no limit.
     package func open(
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPStream {
         observer?(request)
-        guard let target = HTTPTarget(request.url) else {
+        guard Self.namesServer(request.url) else {
             throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
         }
-        let start = ContinuousClock.now
-        let connection = try await connect(target.server, within: headerTimeout)
-        let left = headerTimeout.map { $0 - (ContinuousClock.now - start) }
+        var outgoing = HTTPClientRequest(url: request.url)
+        outgoing.method = HTTPMethod(rawValue: request.method)
+        outgoing.headers = HTTPHeaders(request.headers)
+        outgoing.body = request.body.map { .bytes(ByteBuffer(bytes: $0)) }
+        let deadline = headerTimeout.map { NIODeadline.now() + TimeAmount(bounded: $0) }
         do {
-            let head = try await connection.send(request, to: target, headerTimeout: left)
-            return HTTPStream(head, connection) { [weak self] in
-                self?.keep(connection, for: target.server)
-            }
+            let response = try await client.execute(outgoing, deadline: deadline ?? .distantFuture)
+            return HTTPStream(response, of: self)
         } catch {
-            connection.close()
             throw TransportError(error)
         }
     }
@@ -82,48 +70,15 @@ package final class HTTPTransport: Sendable {
         return HTTPAnswer(status: stream.status, headers: stream.headers, body: body)
     }
 
-    private func connect(
-        _ server: HTTPTarget.Server, within limit: Duration?
-    ) async throws(TransportError) -> HTTPConnection {
-        if let connection = rested(server) { return connection }
-        let tls = server.isSecure ? try self.tls.get() : nil
-        let isShort = limit.map { $0 < connectTimeout } ?? false
-        do {
-            return try await HTTPConnection.open(
-                server, tls: tls,
-                timeout: isShort ? limit ?? connectTimeout : connectTimeout)
-        } catch {
-            let error = TransportError(error)
-            // The request's own time was up, not that of a connection.
-            guard isShort, error.kind == .noConnection(errno: TransportError.timeoutCode) else {
-                throw error
-            }
-            throw TransportError(.timedOut, "no answer in time")
-        }
+    /// AsyncHTTPClient also takes paths of Unix sockets, which a list of members must not lead to.
+    private static func namesServer(_ text: String) -> Bool {
+        guard let url = URL(string: text, encodingInvalidCharacters: false) else { return false }
+        return ["http", "https"].contains(url.scheme?.lowercased()) && url.host?.isEmpty == false
+            && url.user == nil && (1...65_535).contains(url.port ?? 80)
     }
+}
 
-    /// The connection that was used last, if it can be used again.
-    private func rested(_ server: HTTPTarget.Server) -> HTTPConnection? {
-        let now = ContinuousClock.now
-        // In one step: requests that begin at the same time take a connection each.
-        let (usable, old) = idle.withLock { idle -> (HTTPConnection?, [Idle]) in
-            var connections = idle[server] ?? []
-            var old = Array(connections.prefix { now - $0.since >= Self.restMax })
-            connections.removeFirst(old.count)
-            var usable: HTTPConnection?
-            while usable == nil, let last = connections.popLast() {
-                if last.connection.isOpen { usable = last.connection } else { old.append(last) }
-            }
-            idle[server] = connections
-            return (usable, old)
-        }
-        for old in old { old.connection.close() }
-        return usable
-    }
-
-    private func keep(_ connection: HTTPConnection, for server: HTTPTarget.Server) {
-        idle.withLock {
-            $0[server, default: []].append(Idle(connection: connection, since: .now))
-        }
-    }
+extension TimeAmount {
+    /// A day is as good as any longer time, which could overflow a deadline.
+    fileprivate init(bounded duration: Duration) { self.init(min(duration, .seconds(86_400))) }
 }

@@ -86,6 +86,7 @@ extension KVClient {
                 answer = HTTPAnswer(status: stream.status, headers: stream.headers, body: [])
                 while let chunk = try await stream.next() { answer.body += chunk }
             } catch {
+                if error.kind == .cancelled { throw .cancelled }
                 failures.append(EndpointFailure(endpoint, error.description))
                 continue
             }

@@ -8,20 +8,17 @@ internal import NIOCore
     internal import Darwin
 #endif
 
-extension HTTPConnection {
-    typealias SocketSetting = (
-        level: NIOBSDSocket.OptionLevel, name: NIOBSDSocket.Option,
-        value: ChannelOptions.Types.SocketOption.Value
-    )
-
+/// Ends connections whose server is gone without a word. A watch would wait for ever otherwise.
+enum Keepalive {
     /// Probes after half a minute of silence. Three that are not answered end the connection.
-    static var keepalive: [SocketSetting] {
-        var settings: [SocketSetting] = [(.socket, .so_keepalive, 1)]
+    @Sendable static func enable(on channel: any Channel) -> EventLoopFuture<Void> {
+        var settings = [channel.setOption(.socketOption(.so_keepalive), value: 1)]
         #if os(Linux)
-            settings.append((.tcp, NIOBSDSocket.Option(rawValue: TCP_KEEPIDLE), 30))
-            settings.append((.tcp, NIOBSDSocket.Option(rawValue: TCP_KEEPINTVL), 10))
-            settings.append((.tcp, NIOBSDSocket.Option(rawValue: TCP_KEEPCNT), 3))
+            for (name, value) in [(TCP_KEEPIDLE, 30), (TCP_KEEPINTVL, 10), (TCP_KEEPCNT, 3)] {
+                let option = NIOBSDSocket.Option(rawValue: name)
+                settings.append(channel.setOption(.tcpOption(option), value: .init(value)))
+            }
         #endif
-        return settings
+        return .andAllComplete(settings, on: channel.eventLoop)
     }
 }

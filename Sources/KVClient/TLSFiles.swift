@@ -19,8 +19,6 @@ public struct TLSFiles: Sendable, Hashable {
         self.key = key
     }
 
-    var namesFiles: Bool { trustedAuthorities != nil || certificate != nil }
-
     func load() throws(TransportError) -> TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         do {
@@ -35,6 +33,8 @@ public struct TLSFiles: Sendable, Hashable {
                     .map { .certificate($0) }
                 configuration.privateKey = .privateKey(
                     try NIOSSLPrivateKey(file: key ?? path, format: .pem))
+                // This fails if the key belongs to another certificate.
+                _ = try NIOSSLContext(configuration: configuration)
             }
         } catch {
             let paths = [trustedAuthorities, certificate, key].compactMap(\.self)

@@ -1,3 +1,4 @@
+internal import AsyncHTTPClient
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
@@ -36,7 +37,7 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
     package private(set) var hasPartialAnswer = false
     package private(set) var tlsProblem: TLSProblem?
 
-    /// Of an answer that cannot be read.
+    /// Describes an answer that cannot be read.
     package static let noHTTP = "the answer is not HTTP: the URL may have to begin with https"
 
     package init(_ kind: Kind, _ description: String, address: String? = nil) {
@@ -51,21 +52,21 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         }
     }
 
-    static let timeoutCode = ETIMEDOUT
-
     init(_ error: any Error, afterHeaders: Bool = false) {
         switch error {
-        case let error as TransportError: self = error
+        case let error as HTTPClientError: self = Self.of(error)
         case let error as NIOConnectionError: self = Self.of(error)
         case let error as IOError
         where !afterHeaders && Self.neverConnected.contains(error.errnoCode):
             self.init(.noConnection(errno: error.errnoCode), Self.text(error.errnoCode))
         case let error as IOError: self.init(.lost, Self.text(error.errnoCode))
         case is CancellationError: self.init(.cancelled, "cancelled")
-        case ChannelError.connectTimeout:
-            self.init(.noConnection(errno: ETIMEDOUT), "connection timed out")
+        case NIOSSLError.uncleanShutdown: self = Self.of(.remoteConnectionClosed)
+        case NIOSSLError.handshakeFailed: self.init(.handshake, "\(error)")
         case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError:
-            self.init(afterHeaders ? .lost : .handshake, "\(error)")
+            // After other errors of TLS the server may have the request.
+            let isRefusal = !afterHeaders && TLSProblem("\(error)") != nil
+            self.init(isRefusal ? .handshake : .lost, "\(error)")
         case let error as HTTPParserError where error != .invalidEOFState && !afterHeaders:
             self.init(.lost, Self.noHTTP)
         default: self.init(.lost, "\(error)")
@@ -73,6 +74,17 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         hasPartialAnswer = afterHeaders
         if let problem = TLSProblem(description) {
             (tlsProblem, description) = (problem, problem.rawValue)
+        }
+    }
+
+    private static func of(_ error: HTTPClientError) -> TransportError {
+        switch error {
+        case .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout:
+            TransportError(.noConnection(errno: ETIMEDOUT), "connection timed out")
+        case .deadlineExceeded: TransportError(.timedOut, "no answer in time")
+        case .cancelled: TransportError(.cancelled, "cancelled")
+        case .remoteConnectionClosed: TransportError(.lost, "the connection was closed")
+        default: TransportError(.lost, error.shortDescription)
         }
     }
 

@@ -186,6 +186,47 @@ import Testing
         #expect(change.node.value == "new")
     }
 
+    /// The member has no quorum, so it holds the write until it is killed.
+    @Test(arguments: ["http", "https"])
+    func aWriteThatMayHaveArrivedIsNotRepeated(scheme: String) async throws {
+        let other = try KvdCluster(size: 1)
+        try other.startAll()
+        try other.waitReady()
+        let authority = try TestAuthority("ca", in: other.folder.path("ca"))
+        let server = try authority.issue("m1")
+        let ports = try FreePorts.take(4)
+        let url = "\(scheme)://127.0.0.1:\(ports[0])"
+        let plain = ports.map { "http://127.0.0.1:\($0)" }
+        let member = try KvdProcess(
+            arguments: [
+                "--name", "a", "--data-dir", other.folder.path("a.etcd"), "--listen-client-urls",
+                "\(url),\(plain[1])", "--advertise-client-urls", url, "--listen-peer-urls",
+                plain[2],
+                "--initial-advertise-peer-urls", plain[2], "--initial-cluster",
+                "a=\(plain[2]),b=\(plain[3])", "--election-timeout", "30000", "--cert-file",
+                server.certificate, "--key-file", server.key,
+            ], clientPort: ports[1], logPath: other.folder.path("a.log"))
+        func metrics() -> String {
+            (try? LoopbackHTTP(port: ports[1]).request("GET", "/metrics").text) ?? ""
+        }
+        try await Poll.until("the member") { !metrics().isEmpty }
+        var configuration = KVClient.Configuration(
+            endpoints: [url, "http://127.0.0.1:\(other.clientPorts[0])"],
+            tls: TLSFiles(trustedAuthorities: authority.certificate))
+        configuration.learnsMembers = false
+        let client = try KVClient(configuration)
+        let writing = Task(executorPreference: OwnThreads.executor) {
+            try await client.set("/once", to: "1")
+        }
+        try await Poll.until("the write") {
+            metrics().contains(#"etcd_http_received_total{method="PUT"} 1"#)
+        }
+        member.kill(SIGKILL)
+        let error = await #expect(throws: KVClientError.self) { try await writing.value }
+        if case .outcomeUnknown? = error {} else { Issue.record("\(String(describing: error))") }
+        #expect(try await client.value(of: "/once") == nil)
+    }
+
     @Test func certificatesAndUsers() async throws {
         let folder = try TemporaryFolder()
         let authority = try TestAuthority("ca", in: folder.path("ca"))
