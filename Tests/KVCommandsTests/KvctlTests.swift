@@ -114,6 +114,17 @@ import Testing
         try expect("kvctl ls /_locks", "")
     }
 
+    @Test func aLockIsLostAtItsExpirationWhileTheMemberStandsStill() throws {
+        let holder = try kvctl.start(
+            "kvctl lock --ttl 3 deploy sh -c 'echo begun; sleep 9; echo went on'", name: "holder")
+        try waitUntil("the lock") { !kvctl.read("holder.out").isEmpty }
+        cluster.members[0]?.kill(SIGSTOP)
+        defer { cluster.members[0]?.kill(SIGCONT) }
+        try waitUntil("the end of the command") { !holder.isRunning }
+        #expect(holder.terminationStatus == 75)
+        #expect(kvctl.read("holder.out") == "begun\n")
+    }
+
     @Test func watches() throws {
         let watch = try kvctl.start(
             "exec kvctl watch -r /w --after 1 --exec 'echo $KVCTL_ACTION $KVCTL_KEY $KVCTL_VALUE'",

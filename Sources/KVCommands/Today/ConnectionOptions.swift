@@ -36,9 +36,10 @@ struct ConnectionOptions: ParsableArguments {
         """
 
     /// - Parameter learnsMembers: true for long-running commands, which may outlive a member.
-    func client(learnsMembers: Bool = false) throws -> KVClient {
+    func client(learnsMembers: Bool = false, answerTimeout: Duration? = nil) throws -> KVClient {
         var configuration = KVClient.Configuration(endpoints: endpointList)
         configuration.learnsMembers = learnsMembers
+        if let answerTimeout { configuration.answerTimeout = answerTimeout }
         configuration.credentials = Self.credentials(user ?? Self.variable("ETCDCTL_USERNAME"))
         configuration.tls = tls
         if curl {

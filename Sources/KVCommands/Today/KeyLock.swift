@@ -9,6 +9,8 @@ struct KeyLock: Sendable {
     /// Uniquely identifies this holder.
     private let identity: String
 
+    private static let retryPause = Duration.milliseconds(200)
+
     init(client: KVClient, name: String, ttl: Duration) {
         (self.client, self.ttl) = (client, ttl)
         key = "/_locks/" + name
@@ -16,23 +18,32 @@ struct KeyLock: Sendable {
         identity = "\(process.hostName) \(process.processIdentifier) \(UUID().uuidString)"
     }
 
-    /// Returns the fencing token, or nil if the lock is held and `waits` is false.
-    func acquire(waits: Bool) async throws -> UInt64? {
+    struct Holding {
+        var token: UInt64
+        /// The key expires no earlier, as its TTL counts from the arrival of the request.
+        var expires: ContinuousClock.Instant
+    }
+
+    /// Returns nil if the lock is held and `waits` is false.
+    func acquire(waits: Bool) async throws -> Holding? {
+        var mayHold = false
         while true {
+            let expires = ContinuousClock.now + ttl
             do throws(KVClientError) {
-                return try await client.create(key, value: identity, ttl: ttl).node.createdIndex
+                let node = try await client.create(key, value: identity, ttl: ttl).node
+                return Holding(token: node.createdIndex, expires: expires)
             } catch {
                 switch error {
                 case .etcd(let refusal) where refusal.code == .keyExists:
                     // An earlier attempt whose answer was lost may have created the key.
-                    if let node = try? await client.get(key, quorum: true).node,
-                        node.value == identity
-                    {
-                        return node.createdIndex
+                    if mayHold, let node = try? await refresh() {
+                        return Holding(token: node.createdIndex, expires: expires)
                     }
                     guard waits else { return nil }
                     try await waitForRemoval(after: refusal.index)
-                case .outcomeUnknown: try await Task.sleep(for: .milliseconds(200))
+                case .outcomeUnknown:
+                    mayHold = true
+                    try await Task.sleep(for: Self.retryPause)
                 default: throw error
                 }
             }
@@ -54,21 +65,46 @@ struct KeyLock: Sendable {
     }
 
     /// Renews the lock until the task is cancelled. Returns whether the lock was lost first.
-    func renewUntilLost() async -> Bool {
-        var expires = ContinuousClock.now + ttl
-        while true {
-            do { try await Task.sleep(for: ttl / 3) } catch { return false }
-            let sent = ContinuousClock.now
-            do throws(KVClientError) {
-                try await client.refresh(key, ttl: ttl, if: .value(identity))
-                expires = sent + ttl
-            } catch {
-                if Task.isCancelled { return false }
-                // The key has another holder, or is gone.
-                if error.code == .compareFailed || error.code == .keyNotFound { return true }
-                if ContinuousClock.now >= expires { return true }
+    func renewUntilLost(_ holding: Holding) async -> Bool {
+        var expires = holding.expires
+        while let later = await renew(before: expires) { expires = later }
+        return !Task.isCancelled
+    }
+
+    /// Returns the new expiration, or nil if the lock is lost. Gives up at `expires`, even while a
+    /// request waits for its answer, because another holder can begin then.
+    private func renew(before expires: ContinuousClock.Instant) async -> ContinuousClock.Instant? {
+        await withTaskGroup(of: ContinuousClock.Instant?.self) { group in
+            group.addTask {
+                try? await Task.sleep(until: expires)
+                return nil
             }
+            group.addTask {
+                try? await Task.sleep(until: expires - ttl * 2 / 3)
+                return await refreshUntilAnswered()
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
         }
+    }
+
+    private func refreshUntilAnswered() async -> ContinuousClock.Instant? {
+        while !Task.isCancelled {
+            let expires = ContinuousClock.now + ttl
+            do throws(KVClientError) {
+                _ = try await refresh()
+                return expires
+            } catch {
+                // The key has another holder, or is gone.
+                if error.code == .compareFailed || error.code == .keyNotFound { return nil }
+            }
+            try? await Task.sleep(for: Self.retryPause)
+        }
+        return nil
+    }
+
+    private func refresh() async throws(KVClientError) -> Node {
+        try await client.refresh(key, ttl: ttl, if: .value(identity)).node
     }
 
     /// Ignores errors, because the TTL releases the lock eventually.

@@ -79,7 +79,7 @@ extension Kvctl {
         }
 
         private func showDifference(_ client: KVClient, _ file: URL) async throws {
-            Console.error("kvctl: somebody else has changed \(key) meanwhile (-), you wanted (+):")
+            Console.error("kvctl: another client changed \(key) meanwhile (-), you wanted (+):")
             let theirs = file.appendingPathExtension("theirs")
             try write((try await current(client)?.value ?? "") + "\n", to: theirs)
             defer { try? FileManager.default.removeItem(at: theirs) }

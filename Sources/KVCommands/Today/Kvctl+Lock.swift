@@ -19,7 +19,7 @@ extension Kvctl {
         @OptionGroup var connection: ConnectionOptions
         @Option(help: ArgumentHelp("How long it outlives its holder.", valueName: "seconds"))
         var ttl: Int64 = 30
-        @Flag(help: "Give up at once if somebody else holds it.")
+        @Flag(help: "Give up at once if another client holds it.")
         var noWait = false
         @Argument(help: "The name of the lock.")
         var name: String
@@ -28,6 +28,9 @@ extension Kvctl {
 
         func validate() throws {
             guard ttl >= 3 else { throw ValidationError("--ttl is at least 3 seconds.") }
+            guard ttl <= Int32.max else {
+                throw ValidationError("--ttl is at most \(Int32.max) seconds.")
+            }
         }
 
         func run() async throws {
@@ -36,24 +39,27 @@ extension Kvctl {
             guard command.first == "--" || !program.hasPrefix("-") else {
                 throw Failure.usage("\(program) comes too late. Put options before the name.")
             }
-            let lock = KeyLock(
-                client: try connection.client(learnsMembers: true), name: name,
-                ttl: .seconds(ttl))
-            guard let token = try await lock.acquire(waits: !noWait) else {
-                throw Failure("\(name) is held by \(await lock.holder() ?? "somebody else")")
+            // After a member that does not answer, a renewal has time for another one.
+            let client = try connection.client(
+                learnsMembers: true, answerTimeout: .seconds(min(ttl, 30)) / 3)
+            let lock = KeyLock(client: client, name: name, ttl: .seconds(ttl))
+            guard let holding = try await lock.acquire(waits: !noWait) else {
+                throw Failure("\(name) is held by \(await lock.holder() ?? "another client")")
             }
             let child: ChildProcess
             do {
                 child = try ChildProcess.start(
                     words,
-                    adding: [("KVCTL_LOCK_TOKEN", "\(token)"), ("KVCTL_LOCK_KEY", lock.key)])
+                    adding: [
+                        ("KVCTL_LOCK_TOKEN", "\(holding.token)"), ("KVCTL_LOCK_KEY", lock.key),
+                    ])
             } catch {
                 await lock.release()
                 throw Failure("\(error)")
             }
             SignalForwarding.begin(to: child)
             let renewal = Task { () -> Bool in
-                let isLost = await lock.renewUntilLost()
+                let isLost = await lock.renewUntilLost(holding)
                 if isLost { child.send(SIGTERM) }
                 return isLost
             }

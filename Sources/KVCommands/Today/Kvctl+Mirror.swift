@@ -87,7 +87,7 @@ struct OtherStoreOptions: ParsableArguments {
     var otherCaFile: String?
     @Option(help: "The client certificate for it.", completion: .file())
     var otherCertFile: String?
-    @Option(help: "The key of that.", completion: .file())
+    @Option(help: "The private key of that certificate.", completion: .file())
     var otherKeyFile: String?
 
     var tls: TLSFiles {

@@ -5,7 +5,7 @@ extension Kvctl {
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write a key, whatever was there.",
-            discussion: "With --if-value or --if-index only if nobody else was faster.",
+            discussion: "With --if-value or --if-index it writes only if the key is unchanged.",
             aliases: ["put"])
         @OptionGroup var new: WriteArguments
         @OptionGroup var condition: ComparisonOptions
