@@ -2,6 +2,8 @@ import Foundation
 import ProcessSupport
 import Testing
 
+@testable import KVCommands
+
 /// Mirrors a store while clients write to it.
 @Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
 struct MirrorTests {
@@ -49,6 +51,36 @@ struct MirrorTests {
             }
         } catch { Issue.record("\(last)\n\(kvctl.read("mirror.err"))") }
         #expect(mirror.isRunning)
+    }
+
+    @Test func aRefreshedDirectoryStays() throws {
+        let (source, target) = (try KvdCluster(size: 1), try KvdCluster(size: 1))
+        for cluster in [source, target] {
+            try cluster.startAll()
+            try cluster.waitReady()
+        }
+        let kvctl = try KvctlSession(target)
+        let mirror = try kvctl.start(
+            "exec kvctl mirror --from http://127.0.0.1:\(source.clientPorts[0])", name: "mirror")
+        defer { mirror.terminate() }
+        try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
+        for form in ["dir=true&ttl=10", "dir=true&ttl=1000&refresh=true&prevExist=true"] {
+            _ = try source.client(0).request("PUT", "/v2/keys/service", form: form)
+        }
+        try waitUntil("the new TTL", within: .seconds(30)) {
+            let node = try target.client(0).request("GET", "/v2/keys/service").json["node"]
+            return (node as? [String: Any])?["ttl"] as? Int ?? 0 > 10
+        }
+    }
+
+    @Test func aLateRenewalLeavesAPermanentKeyAlone() {
+        let (sessions, expiring) = (MirroredSessions(), MirroredNode(value: "v", ttl: 5))
+        sessions.replace(with: ["/a": expiring, "/b": expiring])
+        sessions.note("/a", MirroredNode(value: "v"))
+        var batch = MirrorBatch()
+        for key in ["/a", "/b"] { batch.renew(key, expiring) }
+        batch.dropRenewals(unless: sessions.contains)
+        #expect(batch.changes == ["/b": .renew(expiring)])
     }
 
     @Test func toAnEtcd3() throws {

@@ -50,7 +50,7 @@ final class Etcd3Target: MirrorTarget {
     }
 
     func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
-        guard let ttl = node.ttl else { return }
+        guard let ttl = node.ttl, node.value != nil else { return }
         let old = leases.withLock { $0[key] }
         if let old, ttl <= old.ttl {
             return try await api.call("lease/keepalive", ["ID": .text(old.id)])

@@ -46,7 +46,13 @@ struct MirrorBatch: Sendable {
 
     /// Adds a renewal, unless the key has another change. An omitted renewal becomes due again.
     mutating func renew(_ key: String, _ node: MirroredNode) {
-        guard !isSealed, node.value != nil, changes[key] == nil else { return }
+        guard !isSealed, changes[key] == nil else { return }
         changes[key] = .renew(node)
+    }
+
+    /// Drops the renewals of nodes that do not expire any more. A renewal that was read just before
+    /// such a change would give the node a TTL again.
+    mutating func dropRenewals(unless expires: (String) -> Bool) {
+        for case (let key, .renew) in changes where !expires(key) { changes[key] = nil }
     }
 }

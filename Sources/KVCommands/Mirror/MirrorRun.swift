@@ -124,7 +124,8 @@ struct MirrorRun: Sendable {
     ) async throws {
         let renewing = Task { await renew(sessions, pending) }
         defer { renewing.cancel() }
-        while let batch = await pending.next() {
+        while var batch = await pending.next() {
+            batch.dropRenewals(unless: sessions.contains)
             for (key, change) in batch.changes {
                 switch change {
                 case .put(let node):

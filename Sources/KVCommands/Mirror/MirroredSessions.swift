@@ -14,6 +14,8 @@ final class MirroredSessions: Sendable {
         dueAt.withLock { $0[key] = time }
     }
 
+    func contains(_ key: String) -> Bool { dueAt.withLock { $0[key] != nil } }
+
     func forget(_ key: String) { dueAt.withLock { $0[key] = nil } }
 
     /// Returns the keys that are due for a check. Each is due again in a second, unless `note`
