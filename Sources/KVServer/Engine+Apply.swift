@@ -17,7 +17,9 @@ extension Engine {
             case .unknown(let problem):
                 return stopServing(.unknownCommand(index: entry.index, problem: problem))
             }
-            policy.applied(entryBytes: entry.data.count + 64)
+            let entryBytes = entry.data.count + 64
+            policy.applied(entryBytes: entryBytes)
+            untrimmedBytes += entryBytes
             noteContentHash(at: entry.index)
             guard stopReason == nil, !raft.needsStateTransfer else { break }
         }

@@ -43,7 +43,9 @@ extension Engine {
         hasFailedReadBack = false
         snapshotIndex = max(snapshotIndex, index)
         policy.saved(stateBytes: stateBytes)
-        compactLog()
+        if compactLog(behind: snapshotIndex) {
+            serverLog.info("compacted raft log at \(raft.firstIndex - 1)")
+        }
     }
 
     /// The image could not be saved. Another one is tried after a while.
@@ -64,9 +66,21 @@ extension Engine {
     /// The most that the log keeps for followers that are being sent a snapshot.
     private static var offeredBytesMax: Int { 256 << 20 }
 
-    private func compactLog() {
+    /// Drops applied entries from memory without waiting for a snapshot. The log between two
+    /// snapshots is as large as the store, so keeping it would double a member's memory.
+    ///
+    /// A leader keeps what any follower lacks. A follower that needs older entries, such as a new
+    /// one, gets a snapshot that is made for it. The log on the disk stays whole.
+    func trimLogIfDue() {
+        guard untrimmedBytes >= configuration.trimLogBytes else { return }
+        untrimmedBytes = 0
+        _ = compactLog(behind: raft.lowestMatchIndex ?? .max)
+    }
+
+    /// Returns whether entries were dropped.
+    private func compactLog(behind limit: UInt64) -> Bool {
         let isAlone = membership.listed.count < 2
-        let newest = min(snapshotIndex, raft.appliedIndex)
+        let newest = min(limit, raft.appliedIndex)
         var index = raft.compactionIndex(
             behind: newest, keepingEntries: isAlone ? 0 : configuration.catchUpEntries,
             bytes: Self.catchUpBytes)
@@ -75,9 +89,9 @@ extension Engine {
                 behind: newest, keepingEntries: .max, bytes: Self.offeredBytesMax)
             index = max(offeredIndex, min(index, least))
         }
-        guard index >= raft.firstIndex else { return }
+        guard index >= raft.firstIndex else { return false }
         raft.compact(through: index)
-        serverLog.info("compacted raft log at \(index)")
+        return true
     }
 
     // MARK: To a follower

@@ -36,6 +36,8 @@ package final class Engine {
     // MARK: Snapshots and verification
 
     var policy = SnapshotPolicy()
+    /// The size of the entries that were applied since `trimLogIfDue` was due.
+    var untrimmedBytes = 0
     /// The index of the newest durable snapshot, or 0.
     package internal(set) var snapshotIndex: UInt64
     var snapshotUnderWay: (index: UInt64, begun: (entries: UInt64, logBytes: Int))?
@@ -209,6 +211,7 @@ package final class Engine {
             tellTime()
             answerReads()
             takeSnapshotIfDue()
+            trimLogIfDue()
         } else if stopReason == .removedFromCluster {
             drainRaftAfterRemoval()
         }

@@ -110,6 +110,11 @@ extension Raft {
         return place
     }
 
+    /// The last entry that all voters and learners are known to have; nil on a follower.
+    package var lowestMatchIndex: UInt64? {
+        isLeader ? members.all.lazy.map(\.match).min() : nil
+    }
+
     /// Removes the entries up to and including `index`, which a snapshot or the state machine
     /// covers.
     public mutating func compact(through index: UInt64) {

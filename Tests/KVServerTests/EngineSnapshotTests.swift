@@ -54,6 +54,40 @@ import Testing
         #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
     }
 
+    private func startedWithoutSnapshots() throws -> (EngineCluster, leader: Int) {
+        try EngineCluster.started(size: 3) { ($0.trimLogBytes, $0.catchUpEntries) = (1000, 5) }
+    }
+
+    @Test func appliedEntriesLeaveMemoryBeforeASnapshot() throws {
+        let (cluster, leader) = try startedWithoutSnapshots()
+        fill(cluster, on: leader, 0..<200)
+        for i in 0..<3 {
+            #expect(cluster[i].snapshotIndex == 0)
+            #expect(cluster[i].lastLogIndex - cluster[i].firstLogIndex < 30)
+        }
+    }
+
+    @Test func aLeaderKeepsTheEntriesThatAFollowerLacks() throws {
+        let (cluster, leader) = try startedWithoutSnapshots()
+        let follower = (leader + 1) % 3
+        cluster.crash(follower)
+        fill(cluster, on: leader, 0..<200)
+        cluster.restart(follower)
+        try #require(cluster.tick(until: { cluster.value(of: "/k199", on: follower) != nil }))
+        #expect(cluster.members[follower].installedCount == 0)
+    }
+
+    @Test func aNewLeaderMakesASnapshotForTheEntriesThatItDropped() throws {
+        let (cluster, leader) = try startedWithoutSnapshots()
+        let follower = (leader + 1) % 3
+        cluster.crash(follower)
+        fill(cluster, on: leader, 0..<200)
+        cluster.crash(leader)
+        cluster.restart(follower)
+        try #require(cluster.tick(until: { cluster.value(of: "/k199", on: follower) != nil }))
+        #expect(cluster.members[follower].installedCount == 1)
+    }
+
     /// A restart finds a leader's snapshot only after the log names it durably. Otherwise the log
     /// could seem to end before the applied index, and the member would not start.
     @Test func aSnapshotCountsAsAppliedOnceItIsDurable() throws {

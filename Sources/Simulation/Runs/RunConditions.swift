@@ -24,6 +24,7 @@ package struct RunConditions: Equatable, Sendable {
     package var snapshotEntries: UInt64 = 1000
     package var snapshotFilesMax = 3
     package var catchUpEntries = 500
+    package var trimLogBytes = 1 << 20
     package var verifyEntries: UInt64 = 100
     package var historyEventsMax = 10_000
     package var isStrictAboutMembers = false
@@ -79,6 +80,7 @@ package struct RunConditions: Equatable, Sendable {
         snapshotEntries = random.pick([10, 50, 300])
         snapshotFilesMax = random.pick([1, 2, 5])
         catchUpEntries = random.pick([0, 5, 50])
+        trimLogBytes = random.pick([500, 5000, 1 << 20])
         segmentBytes = random.pick([16 << 10, 64 << 10, 256 << 10])
         historyEventsMax = random.pick([20, 100, 10_000])
         etcdSnapshotPercent = random.pick([0, 0, 30, 100])
