@@ -78,7 +78,7 @@ import Testing
         #expect(projection.limit(cores: 4) == .init(requestsPerSecond: 200_000, bottleneck: "kvd"))
         #expect(projection.limit(cores: 2).bottleneck == "all cores")
         #expect(abs(projection.limit(cores: 2).requestsPerSecond - 125_000) < 1)
-        let reads = Projection(costs: ["kvd-client": 10], wireBytes: 1000)
+        let reads = Projection(costs: ["kvd-client": 10, "kvd-idle": 2], wireBytes: 1000)
         #expect(reads.limit(cores: 32).bottleneck == "10 Gb/s network")
     }
 }
@@ -131,6 +131,22 @@ import Testing
         #expect(text.contains("](images/latency.svg)"))
         #expect(text.contains("| one | 1000 | 1 MiB | 449 B | 64 MiB | 1.00 ms | 1.10 ms |"))
         #expect(text.contains("| one | 1 | 1.25 s | 1.25 s |"))
+    }
+
+    @Test func showsWatchersAndCPUTimes() throws {
+        var result = try sample()
+        result.measurements[0].result.config.connections = 64
+        let watch = BenchReport.Watch(
+            events: 9, eventsPerSecond: 9, missed: 1, latencyMicroseconds: result.floor.sync)
+        result.fanouts = [.init(server: "one", watchers: 5, residentBytesEach: 700, result: watch)]
+        let text = SuiteReport(result, images: "").markdown
+        #expect(text.contains("| one | 200 µs | 200 µs | 1 | 700 B |"))
+        #expect(text.contains("| 1 | put | 25.0 µs |  |"))
+    }
+
+    @Test func roundsCalculatedRates() {
+        let texts = [83_400, 999_700, 1_515_000].map(SuiteReport.rounded)
+        #expect(texts == ["83,000", "1.0 million", "1.5 million"])
     }
 
     @Test func resultsSurviveFile() throws {

@@ -19,14 +19,18 @@ package struct Projection: Sendable, Equatable {
     /// Ethernet with its gap, IP and TCP with time stamps.
     static let packetHeaderBytes = 90.0
 
-    static func isShared(_ thread: String) -> Bool { thread.contains("client") }
+    /// Whether every request waits for this one thread. Snapshots become rarer when their threads
+    /// fall behind.
+    private static func isSerial(_ thread: String) -> Bool {
+        !["client", "idle", "snapshot"].contains { thread.contains($0) }
+    }
 
     func limit(cores: Int) -> Limit {
         var limit = Limit(
             requestsPerSecond: 1e6 * Double(cores) / max(costs.values.reduce(0, +), 0.001),
             bottleneck: "all cores")
         for (thread, cost) in costs.sorted(by: { $0.key < $1.key })
-        where !Self.isShared(thread) && cost > 0 && 1e6 / cost < limit.requestsPerSecond {
+        where Self.isSerial(thread) && cost > 0 && 1e6 / cost < limit.requestsPerSecond {
             limit = Limit(requestsPerSecond: 1e6 / cost, bottleneck: thread)
         }
         let network = Self.networkBytesPerSecond / max(wireBytes, 1)

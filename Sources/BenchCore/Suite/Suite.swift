@@ -11,10 +11,13 @@ package final class Suite {
     package private(set) var result: SuiteResult
     private var histograms: [RawHistogram] = []
 
+    /// Puts are last, because their snapshots would be charged to the reads after them.
+    private static let kinds = [BenchPlan.Kind.get, .qget, .put]
     private static let connectionCount = 64
     /// Connections of the loads that cluster sizes are compared with.
     private static let clusterConnectionCounts = [1, 64, 256]
     private static let keyCount = 10_000
+    private static let watcherCount = 5000
     /// Bounds the memory of a server that keeps large values.
     private static let valueBytesMax = 64 << 20
 
@@ -43,6 +46,7 @@ package final class Suite {
         for members in settings.memberCounts { try compareConnections(members) }
         for server in servers { try measureRatesAndSizes(server) }
         for server in servers { try measureFailover(server) }
+        result.fanouts = try servers.map(measureFanout).compactMap(\.self)
         for server in servers { try measureManyKeys(server) }
         if let kvd = servers.first { try measureThreads(kvd) }
         result.elapsedSeconds = (Double(MonotonicClock.now() - start) / 1e9).rounded()
@@ -76,11 +80,11 @@ package final class Suite {
     private func loads(_ memberCount: Int) -> [(BenchPlan.Kind, Int)] {
         switch memberCount {
         case 1:
-            [BenchPlan.Kind.put, .get, .qget].flatMap { kind in
+            Self.kinds.flatMap { kind in
                 settings.connectionCounts.map { (kind, $0) }
             }
         case 2...3:
-            Self.clusterConnectionCounts.map { (.put, $0) } + [(.qget, Self.connectionCount)]
+            [(.qget, Self.connectionCount)] + Self.clusterConnectionCounts.map { (.put, $0) }
         default: [(.put, Self.connectionCount)]
         }
     }
@@ -125,6 +129,25 @@ package final class Suite {
         }
     }
 
+    private func measureFanout(_ server: ServerProgram) throws(BenchError) -> SuiteResult.Fanout? {
+        report("\(server.name): \(Self.watcherCount) watchers")
+        let cluster = try testbed.cluster(server)
+        var plan = BenchPlan(.watch, cluster.endpoints)
+        plan.watcherCount = Self.watcherCount
+        // An event reaches all watchers before the next one is written.
+        plan.ratePerSecond = 4
+        plan.warmup = .seconds(1)
+        plan.limit = .duration(settings.rateLoad * 2)
+        let before = cluster.usage.residentBytes
+        var peak = before
+        let outcome = try testbed.load(plan) { _ in peak = max(peak, cluster.usage.residentBytes) }
+        return BenchReport(outcome).watch.map {
+            .init(
+                server: server.name, watchers: plan.watcherCount,
+                residentBytesEach: (peak - before) / plan.watcherCount, result: $0)
+        }
+    }
+
     private func measureManyKeys(_ server: ServerProgram) throws(BenchError) {
         report("\(server.name): memory and disk up to \(settings.keyCount) keys")
         let cluster = try testbed.cluster(server)
@@ -164,7 +187,7 @@ package final class Suite {
         let help = try? ChildProcess.output(of: [kvd.command[0], "--help"])
         guard let help, help.contains(flag) else { return }
         let cluster = try preloadedCluster(kvd, flags: [flag, "2"])
-        for kind in [BenchPlan.Kind.put, .get, .qget] {
+        for kind in Self.kinds {
             try measure(cluster, .threads, kind) { $0.connectionCount = 256 }
         }
     }

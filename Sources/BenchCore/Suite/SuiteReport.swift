@@ -14,8 +14,8 @@ package struct SuiteReport {
             machine, comparison, image("latency", "Latency of puts against the offered rate"),
             image("connections", "Throughput against connections"),
             image("sizes", "Throughput and written bytes against value size and members"),
-            "### The machine's floor", floor, "### CPU time",
-            image("cpu", "CPU time for each request by thread"), "### A million keys", keys,
+            "### The machine's floor", floor, "### CPU time", cpuTimes,
+            image("cpu", "CPU time for each request by thread"), fanouts, "### Many keys", keys,
             image("keys", "Memory and disk against keys"),
             image("snapshots", "p99 over time while snapshots are written"),
             "### Failure of the leader", failovers, "### Other machines, by calculation",
@@ -29,6 +29,15 @@ package struct SuiteReport {
 
     private func image(_ name: String, _ text: String) -> String {
         "![\(text)](\(folder)\(name).svg)"
+    }
+
+    private static func title(_ benchmark: String) -> String {
+        benchmark == "qget" ? "quorum get" : benchmark
+    }
+
+    /// Rounds a calculated rate, which is not exact.
+    static func rounded(_ rate: Double) -> String {
+        rate < 999_500 ? "\(decimals(rate / 1000, 0)),000" : "\(decimals(rate / 1e6, 1)) million"
     }
 
     private var machine: String {
@@ -53,7 +62,7 @@ package struct SuiteReport {
         let ratios = servers.dropFirst().map { "\(servers[0]) to \($0)" }
         var losses: [String] = []
         let cells = rows.map { row in
-            let load = row.benchmark == "qget" ? "quorum get" : row.benchmark
+            let load = Self.title(row.benchmark)
             var line = ["\(row.members)", "\(row.connections)", load]
             for server in servers {
                 let cell = row.servers[server]
@@ -86,12 +95,19 @@ package struct SuiteReport {
         return one.requestsPerSecond / other.requestsPerSecond
     }
 
+    private func rounds(
+        _ server: String, _ benchmark: String, members: Int, connections: Int
+    ) -> [SuiteResult.Measurement] {
+        result.measurements.filter {
+            $0.experiment == .connections && $0.server == server && $0.members == members
+                && $0.result.benchmark == benchmark && $0.result.config.connections == connections
+        }
+    }
+
     /// The median of p50 with one connection to one member.
     private func loneLatency(_ server: String, _ benchmark: String) -> Double? {
-        let values = result.measurements.filter {
-            $0.experiment == .connections && $0.server == server && $0.members == 1
-                && $0.result.benchmark == benchmark && $0.result.config.connections == 1
-        }.compactMap(\.result.latencyMicroseconds?.p50)
+        let values = rounds(server, benchmark, members: 1, connections: 1)
+            .compactMap(\.result.latencyMicroseconds?.p50)
         return values.isEmpty ? nil : Comparison.median(values)
     }
 
@@ -119,6 +135,35 @@ package struct SuiteReport {
             + Markdown.table(["one at a time", "p50", "multiple"], rows)
     }
 
+    private var cpuTimes: String {
+        let loads = [(1, "put"), (1, "get"), (1, "qget"), (3, "put"), (3, "qget")]
+        let rows = loads.map { members, benchmark in
+            ["\(members)", Self.title(benchmark)]
+                + result.servers.map { cpuTime($0, benchmark, members: members) }
+        }
+        return "CPU time of all members for each request, with 64 connections:\n\n"
+            + Markdown.table(["members", "load"] + result.servers, rows)
+    }
+
+    private func cpuTime(_ server: String, _ benchmark: String, members: Int) -> String {
+        let times = rounds(server, benchmark, members: members, connections: 64).map {
+            $0.cpuMicroseconds.values.reduce(0, +)
+        }
+        return times.isEmpty ? "" : "\(decimals(Comparison.median(times), 1)) µs"
+    }
+
+    private var fanouts: String {
+        guard let fanouts = result.fanouts, let count = fanouts.first?.watchers else { return "" }
+        let rows = fanouts.map { fanout in
+            let latency = fanout.result.latencyMicroseconds
+            return [fanout.server]
+                + [latency?.p50, latency?.p99].map { $0.map(BenchReport.Latency.time) ?? "" }
+                + ["\(fanout.result.missed)", "\(fanout.residentBytesEach) B"]
+        }
+        return "### Watchers\n\nTime from a write to its event at each of \(count) streams:\n\n"
+            + Markdown.table(["server", "p50", "p99", "missed", "memory for each watcher"], rows)
+    }
+
     private var keys: String {
         var rows: [[String]] = []
         for server in result.servers {
@@ -138,9 +183,8 @@ package struct SuiteReport {
             "server", "keys", "memory", "for each key", "disk", "median p99", "worst p99",
         ]
         return Markdown.table(header, rows)
-            + "\n\nThe last two columns are of the half seconds of a load of "
-            + "\(rate) puts a second, "
-            + "during which the server writes snapshots."
+            + "\n\np99 is taken for each half second of \(rate) puts a second, while the server "
+            + "writes snapshots."
     }
 
     private var failovers: String {
@@ -161,22 +205,20 @@ package struct SuiteReport {
 
     private var projections: String {
         let coreCounts = [4, 8, 32]
-        let rows = [("put", "put"), ("get", "get"), ("qget", "quorum get")].compactMap {
-            benchmark, title -> [String]? in
+        let rows = ["put", "get", "qget"].compactMap { benchmark -> [String]? in
             guard let projection = result.projection(benchmark) else { return nil }
-            return [title]
+            return [Self.title(benchmark)]
                 + coreCounts.map { cores in
                     let limit = projection.limit(cores: cores)
-                    let thousands = decimals(limit.requestsPerSecond / 1000, 0)
-                    return "\(thousands),000 (\(limit.bottleneck))"
+                    return "\(Self.rounded(limit.requestsPerSecond)) (\(limit.bottleneck))"
                 }
         }
         return """
-            What \(result.servers.first ?? "the server") could answer in a second, if clients \
-            run elsewhere behind a network of 10 Gb/s, and what limits it. Calculated from the CPU \
-            time of each thread with 256 connections: a thread that exists once fills one core, \
-            and \
-            client threads share all others.
+            The table has the requests a second of one member, and their limit, if clients run \
+            elsewhere behind a network of 10 Gb/s. It is calculated from the CPU time of each \
+            thread with 256 connections: the threads of engine and log fill one core each at most, \
+            and client threads share all others. It leaves out contention between the cores, so it \
+            is an upper bound.
 
             \(Markdown.table(["load"] + coreCounts.map { "\($0) cores" }, rows))
 
@@ -196,7 +238,7 @@ package struct SuiteReport {
         let rows = disks.map { name, sync in
             [
                 name, BenchReport.Latency.time(sync), BenchReport.Latency.time(rest + sync),
-                "\(decimals(256 / (rest + 1.5 * sync) * 1000, 0)),000",
+                Self.rounded(256e6 / (rest + 1.5 * sync)),
             ]
         }
         return

@@ -46,6 +46,14 @@ package struct SuiteResult: Codable, Sendable {
         package var seconds: Double
     }
 
+    /// Many streams that watch the same keys.
+    package struct Fanout: Codable, Sendable, Equatable {
+        package var server: String
+        package var watchers: Int
+        package var residentBytesEach: Int
+        package var result: BenchReport.Watch
+    }
+
     package var machine: MachineFacts
     /// The day on which the run began, as `2026-12-19`.
     package var date: String
@@ -58,7 +66,8 @@ package struct SuiteResult: Codable, Sendable {
     package var sizes: [Size] = []
     package var timelines: [Timeline] = []
     package var failovers: [Failover] = []
-
+    /// nil in the results of versions that did not measure it.
+    package var fanouts: [Fanout]?
 }
 
 extension SuiteResult {
