@@ -121,6 +121,8 @@ report_steps() {
 swift_release() {
     local settings=(
         -c release
+        # The programs run without the toolchain.
+        --static-swift-stdlib
         # Checks of exclusive access cost a seventh of a read. The tests have them.
         -Xswiftc -enforce-exclusivity=unchecked
     )
@@ -140,6 +142,6 @@ build_products() {
 # build_release ARGUMENTS...: a release build. The first one compiles all dependencies.
 build_release() {
     local first=''
-    [ -d "$root/.build/release" ] || first='; the first time this takes up to ten minutes'
+    [ -d "$root/.build/release" ] || first='; the first time this takes five to twenty minutes'
     quietly "building kvd (release)$first" swift_release "$@"
 }
