@@ -4,7 +4,6 @@ import Logging
 import NIOCore
 import ServerSettings
 import StorageIO
-import Synchronization
 import Transport
 
 /// This server's ports, bound before anything is written, and served after everything else has
@@ -53,32 +52,23 @@ struct ReservedPorts: Sendable {
 
 /// A bound port. Its connections are not served before `serve`.
 struct ReservedPort: Sendable {
-    /// Sets up connections, or closes them while there is no setup.
-    private final class Gate: Sendable {
-        private let setup = Mutex<Listener.Setup?>(nil)
-
-        func open(_ setup: @escaping Listener.Setup) { self.setup.withLock { $0 = setup } }
-
-        func take(_ channel: any Channel) throws {
-            guard let setup = setup.withLock({ $0 }) else { return channel.close(promise: nil) }
-            try setup(channel)
-        }
-    }
-
     let listener: Listener
-    private let gate: Gate
+    /// Connections are closed while it is empty.
+    private let setup = ClosureSlot<Listener.Setup>()
 
     fileprivate init(
         _ url: EndpointURL, _ group: any EventLoopGroup, holdsClients: Bool,
         until deadline: ContinuousClock.Instant
     ) throws(StartFailure) {
-        let gate = Gate()
-        self.gate = gate
+        let take: Listener.Setup = { [setup] channel in
+            guard let setup = setup.closure else { return channel.close(promise: nil) }
+            try setup(channel)
+        }
         while true {
             do {
                 // The setup of `serve` adds TLS.
                 listener = try Listener.bind(
-                    url, on: group, secure: { _ in }, setup: { try gate.take($0) }
+                    url, on: group, secure: { _ in }, setup: take
                 ).flatMap { listener in
                     listener.setAccepting(!holdsClients).map { listener }
                 }.wait()
@@ -96,7 +86,7 @@ struct ReservedPort: Sendable {
 
     /// Accepts connections, beginning with those that wait.
     func serve(_ setup: @escaping Listener.Setup) throws {
-        gate.open(setup)
+        self.setup.set(setup)
         try listener.setAccepting(true).wait()
     }
 }

@@ -1,17 +1,15 @@
-import Synchronization
-
 /// The server that a signal stops. Before it exists, a signal ends the process at once. With
 /// discovery that may take long.
 final class ShutdownHandle: Sendable {
-    private let stopServer = Mutex<(@Sendable (Int32) -> Void)?>(nil)
+    private let stopServer = ClosureSlot<@Sendable (Int32) -> Void>()
 
     /// - Parameter stop: stops the server because of a signal.
     func set(_ stop: @escaping @Sendable (Int32) -> Void) {
-        stopServer.withLock { $0 = stop }
+        stopServer.set(stop)
     }
 
     func stop(by signal: Int32) {
-        guard let stop = stopServer.withLock({ $0 }) else { StopSignals.die(by: signal) }
+        guard let stop = stopServer.closure else { StopSignals.die(by: signal) }
         stop(signal)
     }
 }
