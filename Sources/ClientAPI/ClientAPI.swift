@@ -23,7 +23,7 @@
 ///                                    ▼
 ///     bytes ◀─ one write a batch ◀─ AnswerEncoder
 ///
-/// `ConnectionHandler` is the only part that uses a channel. All parts between reader and encoder
+/// Only `ConnectionHandler` and its socket use a channel. All parts between reader and encoder
 /// are tested without one. A `Ticket` names a request by its thread, connection and number. It also
 /// names the request's watch, so the engine and the store need no reference to a connection.
 ///

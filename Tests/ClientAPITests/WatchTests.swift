@@ -276,6 +276,30 @@ import Testing
         }
     }
 
+    /// Small events go straight to the socket, and large or late ones through the channel's queue.
+    @Test func smallEventsDoNotOvertakeQueuedOnes() throws {
+        var configuration = ClientServerConfiguration()
+        configuration.unsentBytesMax = 64 << 20
+        try withNode(configuration) { node, writer in
+            let slow = try RawClient(port: node.port)
+            try slow.send(get("/v2/keys/d?wait=true&stream=true&recursive=true"))
+            _ = try slow.head()
+            var readCount = 0
+            func read() throws {
+                let start = String(decoding: try slow.chunk()?.prefix(80) ?? [], as: UTF8.self)
+                #expect(start.contains("\"key\":\"/d/\(readCount)\""))
+                readCount += 1
+            }
+            for number in 0..<30 {
+                let value = String(repeating: "v", count: number % 3 == 1 ? 1 << 20 : 1)
+                _ = try writer.request("PUT", "/v2/keys/d/\(number)", form: "value=\(value)")
+                // The socket has room again while the queue still holds bytes.
+                if number > 20 { try read() }
+            }
+            while readCount < 30 { try read() }
+        }
+    }
+
     @Test func aStreamThatIsNotReadIsCutOff() throws {
         var configuration = ClientServerConfiguration()
         configuration.unsentBytesMax = 64 << 10

@@ -44,7 +44,8 @@ extension ConnectionHandler {
         switch step {
         case .piece(let bytes):
             if outgoing.readableBytes > 0 { flush(all: true) }
-            context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
+            queue(bytes, context)
+            context.flush()
             if isWritable { transfer?.resume() }
         case .end:
             transfer = nil

@@ -40,12 +40,12 @@ final class ConnectionHandler: ChannelDuplexHandler {
     /// Parts of requests in the current read.
     private var partsInRead = 0
     var timeouts: ConnectionTimeouts
-
-    /// Set by `awaitNext` when it is first needed.
-    private var socket: CInt?
+    private var socket = ConnectionSocket()
 
     /// A larger buffer is freed after it was sent.
     private static let keptBytesMax = 64 << 10
+    /// Copying so many bytes costs less than their way through the channel.
+    private static let copiedBytesMax = 1 << 10
 
     struct PausedRequest {
         var request: ClientRequest
@@ -69,6 +69,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        socket = ConnectionSocket(context, isSecure: isSecure)
         let (place, firstNumber) = server.add(self)
         self.place = place
         order = RequestOrder(
@@ -121,12 +122,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     /// See `BusyPolling`.
     func awaitNext() {
-        guard let context, server.busyPolling.isWorthwhile(after: place) else { return }
-        if socket == nil {
-            // Expensive, so cached. It stays open at least as long as this handler has its context.
-            socket = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable { $0 }
-        }
-        if let socket { server.busyPolling.wait(for: socket) }
+        guard context != nil, server.busyPolling.isWorthwhile(after: place) else { return }
+        if let descriptor = socket.descriptor { server.busyPolling.wait(for: descriptor) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -373,14 +370,22 @@ final class ConnectionHandler: ChannelDuplexHandler {
         server.willFlush(self)
     }
 
-    /// Writes shared bytes without copying them, unless they follow others of this batch.
+    /// Writes bytes that other connections get, too. They are copied only if they follow others of
+    /// this batch, or are few and can leave at once.
     func write(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
         wantFlush()
-        if outgoing.readableBytes > 0 {
+        let leavesAtOnce = !socket.mayHaveQueued && bytes.readableBytes <= Self.copiedBytesMax
+        if outgoing.readableBytes > 0 || leavesAtOnce {
             outgoing.writeImmutableBuffer(bytes)
         } else {
-            context.write(wrapOutboundOut(bytes), promise: nil)
+            queue(bytes, context)
         }
+    }
+
+    /// Gives bytes to the channel, which sends them at the next `flush`.
+    func queue(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
+        socket.noteQueued()
+        context.write(wrapOutboundOut(bytes), promise: nil)
     }
 
     /// Writes all answers of a batch at once. A large batch is sent in slices, one in each turn,
@@ -392,17 +397,18 @@ final class ConnectionHandler: ChannelDuplexHandler {
         if !all, outgoing.readableBytes > FairnessQuota.wholeBytesMax,
             let slice = outgoing.readSlice(length: FairnessQuota.sliceBytesMax)
         {
-            context.writeAndFlush(wrapOutboundOut(slice), promise: nil)
+            queue(slice, context)
+            context.flush()
             return waitForTurn()
         }
+        socket.send(&outgoing, on: context.channel)
         // Removed first, because the channel may call back during the write and flush again.
         if outgoing.readableBytes > 0,
-            let all = outgoing.readSlice(length: outgoing.readableBytes)
+            let rest = outgoing.readSlice(length: outgoing.readableBytes)
         {
-            context.writeAndFlush(wrapOutboundOut(all), promise: nil)
-        } else {
-            context.flush()
+            queue(rest, context)
         }
+        if socket.mayHaveQueued { context.flush() }
         // If the socket took everything, the memory is not shared any more and is used again.
         if outgoing.readableBytes == 0 {
             if outgoing.storageCapacity <= Self.keptBytesMax {

@@ -52,8 +52,8 @@ struct RequestOrder {
         case closed
     }
 
-    private var started = CircularBuffer<Slot>(initialCapacity: 4)
-    private var waiting = CircularBuffer<Arrival>(initialCapacity: 4)
+    private var started = CircularBuffer<Slot>(initialCapacity: 2)
+    private var waiting = CircularBuffer<Arrival>(initialCapacity: 1)
     /// The number of the first in `started`.
     private(set) var firstNumber: UInt32
     private var phase = Phase.open

@@ -10,7 +10,7 @@ internal import NIOCore
 ///     |<--------- a long poll's whole rest -------->|
 ///                 |<- HTTP/1.0 ->|
 ///
-/// All channels write slices of the same memory. Each client thread encodes the event for itself:
+/// All watchers get slices of the same memory. Each client thread encodes the event for itself:
 /// encoding costs less than sharing a reference count between processors.
 struct SharedEvent {
     private var bytes = ByteBuffer()
