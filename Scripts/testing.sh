@@ -10,7 +10,7 @@ long_tests+='|noStorm|crashesBeforeEveryCall|holdsWhatASortedArrayHolds|answersA
 long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 # Tests of whole processes in Scripts/test. The others are the step `processes` of Scripts/prove.
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
-main_processes+='|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s)'
+main_processes+='|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
 install_promtool() {
@@ -102,12 +102,14 @@ run_differential_test() {
     grep '^differential:' "$log" >&2 || true
 }
 
-# Packages that depend on kvd. Client is not built, as KVClient is built with the tests: SwiftPM only checks
-# whether its modules go together.
+# Builds and runs the packages that depend on kvd. Client takes the last commit by a git URL.
 run_consumers() {
     require_swift
     require_packages
-    local folder scratch=$root/.build/consumers
+    local folder scratch=$root/.build/consumers clone=$root/Tests/Consumers/Client/.build/kvd.git
+    rm -rf "$clone" "$root/Tests/Consumers/Client/Package.resolved" "$scratch/client/workspace-state.json"
+    git clone --quiet --bare "$root" "$clone"
+    git -C "$clone" branch --force consumed "$(git -C "$root" rev-parse HEAD)"
     quietly "building Tests/Consumers/Client" swift build --package-path Tests/Consumers/Client \
         --scratch-path "$scratch/client"
     "$scratch/client/debug/Client" || fail "Tests/Consumers/Client has failed"

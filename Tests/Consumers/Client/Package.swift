@@ -6,7 +6,9 @@ import PackageDescription
 let package = Package(
     name: "Client",
     dependencies: [
-        .package(name: "kvd", path: "../../.."),
+        // `Scripts/prove consumers` makes this clone. SwiftPM is stricter with URLs than paths.
+        .package(
+            url: "file://\(Context.packageDirectory)/.build/kvd.git", branch: "consumed"),
         .package(url: "https://github.com/apple/swift-metrics.git", from: "2.0.0"),
         .package(url: "https://github.com/apple/swift-configuration.git", from: "1.0.0"),
     ],
