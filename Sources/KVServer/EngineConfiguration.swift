@@ -24,8 +24,9 @@ package struct EngineConfiguration: Sendable {
     /// Entries that stay in memory after a snapshot, for followers that are slightly behind. As in
     /// etcd.
     package var catchUpEntries = 5000
-    /// The log in memory is trimmed whenever so many bytes of it were applied.
-    package var trimLogBytes = 4 << 20
+    /// The log in memory is trimmed whenever so many bytes of it were applied. Entries that stay
+    /// longer keep the pages of closed connections from going back to the system.
+    package var trimLogBytes = 256 << 10
     /// Entries between comparisons of the members' stores, or 0 for none.
     package var verifyEntryCount: UInt64 = 10_000
     /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.
