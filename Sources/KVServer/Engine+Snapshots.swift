@@ -43,9 +43,8 @@ extension Engine {
         hasFailedReadBack = false
         snapshotIndex = max(snapshotIndex, index)
         policy.saved(stateBytes: stateBytes)
-        if compactLog(behind: snapshotIndex) {
-            serverLog.info("compacted raft log at \(raft.firstIndex - 1)")
-        }
+        compactLog(behind: snapshotIndex)
+        if raft.firstIndex > 1 { serverLog.info("compacted raft log at \(raft.firstIndex - 1)") }
     }
 
     /// The image could not be saved. Another one is tried after a while.
@@ -74,11 +73,10 @@ extension Engine {
     func trimLogIfDue() {
         guard untrimmedBytes >= configuration.trimLogBytes else { return }
         untrimmedBytes = 0
-        _ = compactLog(behind: raft.lowestMatchIndex ?? .max)
+        compactLog(behind: raft.lowestMatchIndex ?? .max)
     }
 
-    /// Returns whether entries were dropped.
-    private func compactLog(behind limit: UInt64) -> Bool {
+    private func compactLog(behind limit: UInt64) {
         let isAlone = membership.listed.count < 2
         let newest = min(limit, raft.appliedIndex)
         var index = raft.compactionIndex(
@@ -89,9 +87,8 @@ extension Engine {
                 behind: newest, keepingEntries: .max, bytes: Self.offeredBytesMax)
             index = max(offeredIndex, min(index, least))
         }
-        guard index >= raft.firstIndex else { return false }
+        guard index >= raft.firstIndex else { return }
         raft.compact(through: index)
-        return true
     }
 
     // MARK: To a follower
