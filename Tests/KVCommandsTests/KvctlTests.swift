@@ -94,6 +94,14 @@ import Testing
         #expect(lost.errors.contains("-theirs") && lost.errors.contains("+mine"))
     }
 
+    @Test func optionsMayComeBeforeTheCommand() throws {
+        let start = "ETCDCTL_ENDPOINTS=http://127.0.0.1:1 kvctl -e \(kvctl.endpoints)"
+        try expect("\(start) set /a get; \(start) get /a", "get\n")
+        try expect("\(start) --output=json member list | grep -c peerURLs", "1\n")
+        try expect("\(start) lock a echo -n held", "held")
+        try expect("kvctl --nosuch get /a", "", status: 2)
+    }
+
     @Test func locks() throws {
         let holder = try kvctl.start(
             "kvctl lock deploy sh -c 'echo $KVCTL_LOCK_TOKEN; until [ -e go ]; do :; done; exit 7'",

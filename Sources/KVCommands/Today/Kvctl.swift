@@ -44,6 +44,20 @@ struct Kvctl: AsyncParsableCommand {
         ["help"]
         + configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
 
+    /// Moves options for the connection behind the command. Users of etcdctl write them before it.
+    private static func commandFirst(_ words: [String]) -> [String] {
+        let start = words.indices.first {
+            commandNames.contains(words[$0])
+                && (try? ConnectionOptions.parse(Array(words[..<$0]))) != nil
+        }
+        guard let start, start > 0 else { return words }
+        let isGroup = configuration.subcommands.contains {
+            $0._commandName == words[start] && !$0.configuration.subcommands.isEmpty
+        }
+        let command = words[start...].prefix(isGroup ? 2 : 1)
+        return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
+    }
+
     /// Runs one command line, and returns the exit code.
     ///
     /// Runs on the main actor, because completions block their thread while they wait for a task.
@@ -53,7 +67,7 @@ struct Kvctl: AsyncParsableCommand {
             if let name = words.first, !name.hasPrefix("-"), !commandNames.contains(name) {
                 throw Failure.usage("there is no command \(name). See kvctl --help")
             }
-            var command = try parseAsRoot(words)
+            var command = try parseAsRoot(commandFirst(words))
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
