@@ -45,7 +45,7 @@ func program(_ name: String, _ below: [Target.Dependency]) -> Target {
 func tests(_ name: String, _ below: [Target.Dependency]) -> Target {
     .testTarget(name: name, dependencies: below, swiftSettings: strict)
 }
-/// What several test targets share.
+/// Code that several test targets share.
 func support(_ name: String, _ below: [Target.Dependency] = []) -> Target {
     .target(name: name, dependencies: below, path: "Tests/\(name)", swiftSettings: strict)
 }
@@ -184,8 +184,8 @@ let package = Package(
         .target(
             name: "BenchmarkedParts",
             dependencies: [
-                "ClientAPI", "HTTPServer", "KeyStore", "ProtoWire", "Raft", "RaftModel", nioCore,
-                nioEmbedded, nioHTTP,
+                "CAllocations", "ClientAPI", "HTTPServer", "KeyStore", "ProtoWire", "Raft",
+                "RaftModel", nioCore, nioEmbedded, nioHTTP,
             ], path: "Benchmarks/Parts", swiftSettings: strict),
         module(
             "Fuzzing",

@@ -12,7 +12,8 @@ let package = Package(
     name: "kvd-benchmarks",
     dependencies: [
         .package(name: "kvd", path: ".."),
-        .package(url: "https://github.com/ordo-one/benchmark.git", from: "1.38.0"),
+        // Its traits replace malloc, which `CAllocations` does already.
+        .package(url: "https://github.com/ordo-one/benchmark.git", from: "1.38.0", traits: []),
     ],
     targets: [
         .systemLibrary(

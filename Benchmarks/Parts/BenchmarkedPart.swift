@@ -1,3 +1,5 @@
+import CAllocations
+
 /// Parts of kvd that handle every request, for the package `Benchmarks`. That package cannot call
 /// them itself, because they are not public.
 public struct BenchmarkedPart: Sendable {
@@ -11,6 +13,9 @@ public struct BenchmarkedPart: Sendable {
     }
 
     public static let all = requests + store + raft + wire
+
+    /// The allocations of this process so far.
+    public static var allocationCount: Int { kvd_allocation_count() }
 
     static func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 

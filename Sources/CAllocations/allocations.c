@@ -10,6 +10,7 @@
 
 long kvd_allocated_bytes(void) { return 0; }
 long kvd_allocated_peak(void) { return 0; }
+long kvd_allocation_count(void) { return 0; }
 void kvd_allocated_peak_restart(void) {}
 
 #else
@@ -21,6 +22,7 @@ void kvd_allocated_peak_restart(void) {}
 
 static atomic_long allocated;
 static atomic_long peak;
+static atomic_long allocations;
 
 #if defined(SANITIZED)
 // Called from within the sanitizer's own malloc.
@@ -30,6 +32,7 @@ static atomic_long peak;
 #endif
 
 PLAIN static void add(long bytes) {
+    atomic_fetch_add_explicit(&allocations, 1, memory_order_relaxed);
     long now = atomic_fetch_add_explicit(&allocated, bytes, memory_order_relaxed) + bytes;
     if (now > atomic_load_explicit(&peak, memory_order_relaxed))
         atomic_store_explicit(&peak, now, memory_order_relaxed);
@@ -107,6 +110,8 @@ int posix_memalign(void **memory, size_t alignment, size_t bytes) {
 long kvd_allocated_bytes(void) { return atomic_load_explicit(&allocated, memory_order_relaxed); }
 
 long kvd_allocated_peak(void) { return atomic_load_explicit(&peak, memory_order_relaxed); }
+
+long kvd_allocation_count(void) { return atomic_load_explicit(&allocations, memory_order_relaxed); }
 
 void kvd_allocated_peak_restart(void) {
     atomic_store_explicit(

@@ -1,8 +1,11 @@
 #ifndef C_ALLOCATIONS_H
 #define C_ALLOCATIONS_H
 
-// Counts what is allocated in a process, by standing in for malloc and its kin. Linked into kvd-fuzz
-// only. Under AddressSanitizer or ThreadSanitizer, which do that themselves, they are asked.
+// Counts the allocations of a process by replacing malloc. Only kvd-fuzz and the micro-benchmarks
+// link it. AddressSanitizer and ThreadSanitizer replace malloc themselves, so it uses their hooks.
+
+/// The number of allocations since the start.
+long kvd_allocation_count(void);
 
 /// Bytes that are allocated now.
 long kvd_allocated_bytes(void);
