@@ -37,7 +37,8 @@ struct LinePlots {
         for (index, panel) in panels.enumerated() {
             let start = Double(index) * panelWidth
             commands += panel.commands(
-                left: (start + 58) / Double(width),
+                // gnuplot leaves out a label of the y axis that does not fit.
+                left: (start + 76) / Double(width),
                 right: (start + panelWidth - 14) / Double(width), names: names,
                 yAxisOf: sharesYAxis ? lines : panel.lines)
             // The title and the legend are drawn with the first panel.
