@@ -34,8 +34,8 @@ import Testing
         }
         let metrics = try cluster.client(0).request("GET", "/metrics").text
         let connections = try #require(metrics.firstMatch(of: /\nkvd_client_connections (\d+)/)?.1)
-        // The one that asks is among them.
-        #expect((2...17).contains(try #require(Int(connections))))
+        // Beside the 16 there are the lookup of the members, this request and closing probes.
+        #expect((2...20).contains(try #require(Int(connections))))
     }
 
     @Test func valuesComeBack() async throws {
