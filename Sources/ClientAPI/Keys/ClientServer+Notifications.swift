@@ -7,8 +7,8 @@ internal import NIOCore
 /// Each watcher costs a system call. Without portions, an event with thousands of watchers would
 /// delay all other clients for tens of milliseconds.
 extension ClientServer {
-    /// About 150 µs of work. The pause after a portion costs as much as several watchers.
-    private static let portionCount = 32
+    /// About 100 µs of work.
+    private static let portionCount = 8
     /// If more wait, the loop sends nothing but events, because more come than it can pass on.
     private static let waitingMax = 1 << 17
 
