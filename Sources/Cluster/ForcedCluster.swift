@@ -6,6 +6,14 @@ package import RaftModel
 /// quorum. So the others' ids are never reused, and the store's `/0` stays consistent. Source:
 /// `reference/disk-format.md` §6.
 package enum ForcedCluster {
+    /// Returns the entries that the new cluster takes over from a log with this commit index.
+    ///
+    /// The commit index in a log lags behind the answers to clients, so later writes may have been
+    /// acknowledged, and stay. They end at a conf change, which could remove the last member.
+    package static func kept(_ entries: [Entry], commit: UInt64) -> [Entry] {
+        Array(entries.prefix { $0.index <= commit || $0.kind == .normal })
+    }
+
     /// Returns the entries to append after `lastIndex`.
     ///
     /// - Parameters:

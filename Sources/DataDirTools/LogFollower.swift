@@ -1,3 +1,4 @@
+import Cluster
 import ProtoWire
 import RaftModel
 import StateMachine
@@ -69,6 +70,17 @@ final class LogFollower {
             return
         }
         commit = max(commit, applied)
+        applyCommitted()
+        applyWritesOfSoleVoter()
+    }
+
+    /// The only voter commits an entry by saving it, and answers before its log says so. A conf
+    /// change may end that.
+    private func applyWritesOfSoleVoter() {
+        guard let own = replay.metadata?.memberID, state.membership.ids == [own],
+            let last = replay.entries.prefix(while: { $0.kind == .normal }).last
+        else { return }
+        commit = max(commit, last.index)
         applyCommitted()
     }
 

@@ -6,12 +6,12 @@ import Storage
 import StorageIO
 
 extension Recovery {
-    /// `--force-new-cluster`: keeps the committed entries, and makes this member the only one.
+    /// `--force-new-cluster`: keeps the writes in the log, and makes this member the only one.
     mutating func forceNewCluster(
         in directory: DataDirectory<IO>, _ logger: Logger
     ) throws(RecoveryError) {
-        let (base, commit, metadata) = (snapshot.index, log.hardState.commit, log.metadata)
-        let kept = Array(log.entries.prefix(Int(commit - base)))
+        let kept = ForcedCluster.kept(log.entries, commit: log.hardState.commit)
+        let (commit, metadata) = (kept.last?.index ?? snapshot.index, log.metadata)
         logger.notice(
             """
             forcing restart of member \(metadata.memberID) in cluster \(metadata.clusterID) at \

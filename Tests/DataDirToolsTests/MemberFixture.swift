@@ -71,6 +71,13 @@ final class MemberFixture {
             ).encoded())
     }
 
+    /// Returns the conf change that adds a second voter.
+    func addition() -> [Entry] {
+        var entries = Bootstrap.entries([Member(id: MemberID(2), peerURLs: ["http://m2:2380"])])
+        entries[0].index = lastIndex + 1
+        return entries
+    }
+
     func sync(second: Int64) -> Entry {
         var request = Request(id: lastIndex + 1, method: .sync)
         request.time = Self.startTime + second * 1_000_000_000

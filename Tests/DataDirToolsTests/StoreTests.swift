@@ -20,13 +20,27 @@ import Testing
         #expect(try member.store().text.contains("hash \(Self.hash(member.state))"))
         try member.makeSnapshot()
         try member.fill(5, second: 2)
-        try member.save([member.put("uncommitted", "x")])
         let captured = try member.store()
         #expect(captured.lines[0].hasPrefix("# index 18 (term 1)"))
         #expect(captured.lines[0].contains("hash \(Self.hash(member.state))"))
         #expect(captured.text.contains("\"value 4 of second 2\""))
         #expect(captured.text.contains("\"value 9 of second 1\""))
-        #expect(!captured.text.contains("uncommitted"))
+    }
+
+    /// The member was killed after it answered and before it wrote the new commit index.
+    @Test func aSoleVoterHasCommittedWhatItSaved() throws {
+        let member = try MemberFixture()
+        try member.save([member.put("answered", "x")])
+        #expect(try member.store().text.contains("answered"))
+    }
+
+    @Test(arguments: [true, false])
+    func oneOfTwoVotersHasNot(isAdditionCommitted: Bool) throws {
+        let member = try MemberFixture()
+        let addition = member.addition()
+        if isAdditionCommitted { try member.commit(addition) } else { try member.save(addition) }
+        try member.save([member.put("uncommitted", "x")])
+        #expect(try !member.store().text.contains("uncommitted"))
     }
 
     @Test func listsTheStoreAtAnEarlierIndexOrTime() throws {
@@ -229,7 +243,8 @@ import Testing
 
     @Test func exportsADataDirForEtcd() throws {
         let member = try MemberFixture()
-        try member.fill(20, second: 1)
+        try member.fill(19, second: 1)
+        try member.commit(member.addition())
         try member.save([member.put("tail", "x")])
         let target = "\(member.directory.path)/etcd"
         var export = EtcdExport()

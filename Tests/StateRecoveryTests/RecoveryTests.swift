@@ -62,6 +62,22 @@ import Testing
         #expect(try snapshots.list().map(\.index) == [4])
     }
 
+    /// The member was killed after it answered and before it wrote the new commit index.
+    @Test func aForcedClusterKeepsWritesAfterTheCommitIndex() throws {
+        var options = options
+        options.forcesNewCluster = true
+        let log = try Recovery.start(try makeMember(), options).log
+        #expect(log.entries.filter { $0.kind == .normal } == Self.entries(1...10, 1))
+        #expect(log.hardState.commit == log.lastIndex)
+    }
+
+    @Test(arguments: [(1, 2), (3, 4)] as [(UInt64, UInt64)])
+    func aForcedClusterEndsAtAnUncommittedConfChange(commit: UInt64, last: UInt64) {
+        var entries = Self.entries(1...4, 1)
+        entries[2].kind = .confChange
+        #expect(ForcedCluster.kept(entries, commit: commit).last?.index == last)
+    }
+
     @Test func loadsTheNewestSnapshotThatIsInTheLog() throws {
         let directory = try makeMember()
         try writeSnapshot(4, term: 1, in: directory)
