@@ -155,7 +155,7 @@ final class Server: Sendable {
         // Nothing else uses it: the start hands it over here.
         nonisolated(unsafe) let wal = start.wal
         return LogWriter(
-            wal: wal, voteRecord: start.vote,
+            wal: wal, voteRecord: start.vote, reportsUnsyncedBatches: false,
             onDurable: { sequence in
                 loop.execute { bound.value.driver.persisted(through: sequence) }
             },

@@ -126,6 +126,22 @@ import Testing
         #expect(try fixture.read().hardState == state)
     }
 
+    @Test func unsyncedBatchesNeedNoReport() throws {
+        let fixture = try LogFixture()
+        let calls = Calls()
+        let writer = LogWriter(
+            wal: try fixture.create(), reportsUnsyncedBatches: false, onDurable: calls.wasDurable,
+            onFailure: calls.failed)
+        writer.submit(batch(1))
+        #expect(calls.wait { calls.durable.last == 1 })
+        let state = HardState(term: 1, vote: MemberID(1), commit: 1)
+        writer.submit(LogBatch(sequence: 2, hardState: state, needsSync: false))
+        #expect(calls.wait { (try? fixture.read().hardState) == state })
+        writer.submit(LogBatch(sequence: 3, entries: batch(2).entries))
+        writer.stop()
+        #expect(calls.durable == [1, 3])
+    }
+
     /// The writer marks its last sync without new batches.
     @Test func marksWhenIdle() throws {
         let fixture = try LogFixture()

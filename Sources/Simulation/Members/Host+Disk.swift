@@ -37,12 +37,14 @@ extension Host {
             return try failed(error.storage, "\(error)")
         }
         if process.wal.segment.sequence != segment { simulator.coverage.count(.segmentCut) }
+        // As in a server, only syncs are reported.
+        let isReported = process.writing.contains { $0.needsSync }
         process.writing.removeAll(keepingCapacity: true)
         let delay = process.hasWaitedForSpace ? max(0, diskFullUntil - simulator.now) : 0
         process.hasWaitedForSpace = false
-        if delay == 0 {
+        if isReported, delay == 0 {
             try report(through: last.sequence)
-        } else {
+        } else if isReported {
             simulator.schedule(
                 .reported(slot, incarnation, through: last.sequence), after: delay)
         }

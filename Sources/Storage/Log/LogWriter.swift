@@ -30,6 +30,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
 
     let queue: SleepingLock<Queue>
     let statistics = Mutex(LogWriterMetrics())
+    let reportsUnsyncedBatches: Bool
     let onDurable: @Sendable (UInt64) -> Void
     let onFailure: @Sendable (WALError) -> Void
     let onEvent: @Sendable (LogEvent) -> Void
@@ -37,13 +38,18 @@ public final class LogWriter<IO: FileStorage>: Sendable {
 
     /// Starts the thread, which takes over `wal` and `voteRecord`. A new term or vote is durable in
     /// both before `onDurable` reports it.
+    ///
+    /// - Parameter reportsUnsyncedBatches: whether `onDurable` is also called for batches that
+    ///   need no sync. If not, the report of the next sync covers them.
     public init(
         wal: sending WAL<IO>, voteRecord: VoteRecord<IO>? = nil,
+        reportsUnsyncedBatches: Bool = true,
         onDurable: @escaping @Sendable (_ sequence: UInt64) -> Void,
         onFailure: @escaping @Sendable (WALError) -> Void,
         onEvent: @escaping @Sendable (LogEvent) -> Void = { _ in }
     ) {
         queue = SleepingLock(Queue())
+        self.reportsUnsyncedBatches = reportsUnsyncedBatches
         self.onDurable = onDurable
         self.onFailure = onFailure
         self.onEvent = onEvent

@@ -89,6 +89,9 @@ final class LogWriterLoop<IO: FileStorage> {
         case .group(let batches, let bytes):
             try commit(batches)
             writer.queue.withLock { $0.bytes -= bytes }
+            guard writer.reportsUnsyncedBatches || batches.contains(where: \.needsSync) else {
+                break
+            }
             // `nextWork` returns no empty group.
             writer.onDurable(batches[batches.count - 1].sequence)
         }

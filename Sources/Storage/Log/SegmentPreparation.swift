@@ -39,18 +39,20 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
         }
         let file = try storage.open(path, for: .replacing)
         try file.preallocate(sizeBytes: sizeBytes)
-        if writesZeros {
-            // Small syncs do not delay the log's own ones.
-            let zeros = [UInt8](repeating: 0, count: min(sizeBytes, 1 << 19))
-            var offset = 0
-            while offset + zeros.count <= sizeBytes {
-                try file.write(zeros, at: offset)
-                try file.sync()
-                offset += zeros.count
-            }
-        }
+        if writesZeros { try fillWithZeros(file, sizeBytes: sizeBytes) }
         try file.sync()
         return PreparedSegment(file: file, path: path, sizeBytes: sizeBytes, oldDataEnd: 0)
+    }
+
+    /// Linux caches a file in pieces of the size in which it was written, and a later write and its
+    /// sync each walk a whole piece. So the writes are small. Frequent syncs keep them from
+    /// delaying the log's own ones.
+    private func fillWithZeros(_ file: IO.File, sizeBytes: Int) throws(StorageError) {
+        let zeros = [UInt8](repeating: 0, count: min(sizeBytes, 16 << 10))
+        for end in stride(from: zeros.count, through: sizeBytes, by: zeros.count) {
+            try file.write(zeros, at: end - zeros.count)
+            if end.isMultiple(of: 512 << 10) { try file.sync() }
+        }
     }
 
     private func reuse() throws(StorageError) -> PreparedSegment<IO> {
