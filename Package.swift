@@ -96,7 +96,7 @@ let package = Package(
         module(
             "Storage",
             ["CKvd", "CLZ4", "Metrics", "Platform", "ProtoWire", "RaftModel", "StorageIO"]),
-        module("KeyStore"),
+        module("KeyStore", ["CKvd"]),
         module("Logs", [log]),
         module("TextFormats", ["Platform"]),
         module("Cluster", ["COpenSSL", "RaftModel", "TextFormats"]),
@@ -133,8 +133,8 @@ let package = Package(
         module(
             "Transport",
             [
-                "Cluster", "Logs", "Metrics", "Platform", "ProtoWire", "RaftModel", "TextFormats",
-                log, nioCore, nioHTTP, nioPosix,
+                "Cluster", "HTTPServer", "Logs", "Metrics", "Platform", "ProtoWire", "RaftModel",
+                "TextFormats", log, nioCore, nioHTTP, nioPosix,
             ]),
         module("HTTPServer", ["Cluster", "Platform", "TextFormats", nioCore, nioHTTP]),
         .target(name: "WebPage", resources: [.embedInCode("page")], swiftSettings: strict),

@@ -137,3 +137,11 @@ void kvd_heap_limit_arenas(int count) {
     (void)count;
 #endif
 }
+
+#if defined(__x86_64__)
+__attribute__((target("prfchw")))
+#endif
+void kvd_prefetch_each(const void *pointers, size_t count) {
+    const void *const *each = pointers;
+    for (size_t i = 0; i < count; i++) __builtin_prefetch(each[i], 1);
+}

@@ -1,3 +1,5 @@
+import CKvd
+
 /// One node of a directory's B+tree, in one allocation.
 ///
 /// A leaf (level 0) holds the directory's items in the order of their names. An inner node holds
@@ -48,14 +50,23 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
     /// Returns a copy of another width that shares children and items.
     func copied(width: Int) -> TreeNode {
         precondition(width >= count)
+        prefetchReferences()
         let copy = TreeNode.make(level: level, width: width)
         copy.facts.pointee.count = facts.pointee.count
         copy.facts.pointee.prefixCount = facts.pointee.prefixCount
         copy.facts.pointee.prefix = facts.pointee.prefix
         copy.heads.update(from: heads, count: count)
-        copy.items.initialize(from: items, count: count)
+        // `initialize(from:count:)` would call the runtime twice for each item.
+        for index in 0..<count { (copy.items + index).initialize(to: items[index]) }
         if level > 0 { copy.children.initialize(from: children, count: count + 1) }
         return copy
+    }
+
+    /// Retains and releases are atomic, so each would wait for its own cache miss. Prefetches
+    /// overlap.
+    private func prefetchReferences() {
+        kvd_prefetch_each(items, count)
+        if !isLeaf { kvd_prefetch_each(children, count + 1) }
     }
 
     deinit {
@@ -320,6 +331,7 @@ extension TreeNode {
     private func hollow(into pending: inout [TreeNode]) {
         precondition(!facts.pointee.isHollow)
         facts.pointee.isHollow = true
+        prefetchReferences()
         if isLeaf {
             for index in 0..<count where items[index].isDirectory {
                 guard isKnownUniquelyReferenced(&items[index]) else { continue }
