@@ -5,6 +5,7 @@
 ///     headers ─▶ HeadFacts ─▶ RequestFault?     the headers that kvd needs, found in one pass
 ///     ConnectionLimits, ConnectionTimeouts      how much and how slowly a client may send and read
 ///     CrossOrigins, HostNames                   which web pages may send requests
+///     ConnectionSocket                          sends past the channel, also for peer streams
 ///
 /// `ClientAPI` and `Proxy` handle the requests.
 package enum HTTPServer {}

@@ -34,7 +34,7 @@ package final class PeerRequestBytes {
 
     /// Makes `channel` an accepted connection of the peer port.
     package func accept(_ channel: any Channel) throws {
-        try PeerServerHandler.install(on: channel, transport)
+        try PeerServerHandler.install(on: channel, transport, isSecure: false)
     }
 
     package func stop() { _ = transport.stop() }

@@ -12,6 +12,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     private var connection = PeerServerConnection.idle
     private let transport: PeerTransport
     private let drain: PeerRequestDecoder.Drain
+    private let isSecure: Bool
     private var context: ChannelHandlerContext?
     /// Set once the connection carries a stream.
     private var stream: ServedStream?
@@ -23,19 +24,21 @@ final class PeerServerHandler: ChannelInboundHandler {
     /// Size of the incomplete body in memory.
     private var postBytes = 0
 
-    private init(_ transport: PeerTransport, _ drain: PeerRequestDecoder.Drain) {
-        (self.transport, self.drain) = (transport, drain)
+    private init(_ transport: PeerTransport, _ drain: PeerRequestDecoder.Drain, isSecure: Bool) {
+        (self.transport, self.drain, self.isSecure) = (transport, drain, isSecure)
     }
 
     /// Adds the handlers of an accepted connection.
-    static func install(on channel: any Channel, _ transport: PeerTransport) throws {
+    static func install(on channel: any Channel, _ transport: PeerTransport, isSecure: Bool) throws
+    {
         try SocketOptions.apply(to: channel, silenceMax: transport.configuration.timing.silenceMax)
         let queueMax = transport.configuration.bounds.streamQueueBytesMax
         try channel.syncOptions?.setOption(
             .writeBufferWaterMark, value: .init(low: queueMax / 2, high: queueMax))
         let drain = PeerRequestDecoder.Drain()
         try channel.pipeline.syncOperations.addHandlers(
-            ByteToMessageHandler(PeerRequestDecoder(drain)), PeerServerHandler(transport, drain))
+            ByteToMessageHandler(PeerRequestDecoder(drain)),
+            PeerServerHandler(transport, drain, isSecure: isSecure))
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -236,8 +239,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         context.writeAndFlush(wrapOutboundOut(head), promise: nil)
         let stream = ServedStream(
             request.kind, peer: request.peer, isKvds: !request.caller.features.isEmpty,
-            channel: context.channel,
-            bounds: transport.configuration.bounds)
+            context: context, isSecure: isSecure, bounds: transport.configuration.bounds)
         self.stream = stream
         transport.opened(stream, by: request.caller)
     }

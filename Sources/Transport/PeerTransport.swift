@@ -69,7 +69,7 @@ package final class PeerTransport {
         let listener = Listener.bind(
             url, on: eventLoop, secure: configuration.tls.prepareServer
         ) { channel in
-            try PeerServerHandler.install(on: channel, bound.value)
+            try PeerServerHandler.install(on: channel, bound.value, isSecure: url.scheme == .https)
         }
         listener.assumeIsolated().whenSuccess { listener in
             if self.isStopped { listener.channel.close(promise: nil) }
@@ -83,7 +83,8 @@ package final class PeerTransport {
         eventLoop.preconditionInEventLoop()
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
         let setup = try listener.connectionSetup(secure: configuration.tls.prepareServer) {
-            try PeerServerHandler.install(on: $0, bound.value)
+            try PeerServerHandler.install(
+                on: $0, bound.value, isSecure: listener.url.scheme == .https)
         }
         listeners.append(listener)
         return setup

@@ -1,3 +1,4 @@
+internal import HTTPServer
 internal import NIOCore
 internal import RaftModel
 
@@ -14,6 +15,7 @@ final class ServedStream {
     /// Whether the peer is a kvd, by the request's headers.
     let isKvds: Bool
     private let channel: any Channel
+    private var socket: ConnectionSocket
     private let messagesMax: Int
     private let bytesMax: Int
 
@@ -39,13 +41,16 @@ final class ServedStream {
     private static let keptBytesMax = 1 << 20
 
     init(
-        _ kind: StreamKind, peer: MemberID, isKvds: Bool, channel: any Channel,
-        bounds: TransportConfiguration.Bounds
+        _ kind: StreamKind, peer: MemberID, isKvds: Bool, context: ChannelHandlerContext,
+        isSecure: Bool, bounds: TransportConfiguration.Bounds
     ) {
         self.kind = kind
         self.peer = peer
         self.isKvds = isKvds
-        self.channel = channel
+        channel = context.channel
+        socket = ConnectionSocket(context, isSecure: isSecure)
+        // The head of the answer went through the channel.
+        socket.noteQueued()
         messagesMax = bounds.streamQueueMessagesMax
         bytesMax = bounds.streamQueueBytesMax
     }
@@ -71,18 +76,25 @@ final class ServedStream {
     @discardableResult
     func flush() -> Int {
         guard isChunkOpen else { return 0 }
-        let count = chunkMessageCount
+        let (count, kinds) = (chunkMessageCount, chunkKinds)
         endChunk()
         lastFlushAt = .now()
         let bytes = chunk.readableBytes
         writtenBytes += UInt64(bytes)
-        guard count > 0 else {
-            channel.writeAndFlush(chunk, promise: nil)
-            return bytes
+        socket.send(&chunk, on: channel)
+        if chunk.readableBytes > 0 {
+            queueChunk(count: count, kinds)
+        } else {
+            link?.sentMessages.left(kinds, by: kind.way, after: .now() - lastFlushAt)
         }
+        return bytes
+    }
+
+    /// Gives the channel what the socket did not take of a chunk with `count` messages.
+    private func queueChunk(count: Int, _ kinds: MessageKinds) {
+        socket.noteQueued()
         queuedMessageCount += count
-        let (kinds, begun) = (chunkKinds, lastFlushAt)
-        chunkKinds = MessageKinds()
+        let begun = lastFlushAt
         let departure = channel.eventLoop.makePromise(of: Void.self)
         departure.futureResult.assumeIsolated().whenComplete { [self] result in
             queuedMessageCount -= count
@@ -93,7 +105,6 @@ final class ServedStream {
             }
         }
         channel.writeAndFlush(chunk, promise: departure)
-        return bytes
     }
 
     /// Sends a heartbeat if one is due. Returns false if the connection is dead: bytes wait, and
@@ -141,7 +152,7 @@ final class ServedStream {
 
     private func endChunk() {
         isChunkOpen = false
-        chunkMessageCount = 0
+        (chunkMessageCount, chunkKinds) = (0, MessageKinds())
         var size = chunk.readableBytes - Self.chunkHeadBytes
         precondition(size > 0 && size <= Int(UInt32.max), "a chunk's length has 8 digits")
         let start = chunk.readerIndex

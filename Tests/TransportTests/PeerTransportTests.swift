@@ -61,6 +61,20 @@ import Testing
         }
     }
 
+    /// The socket takes a part of a long message at once, and the channel holds the rest.
+    @Test func shortMessagesDoNotOvertakeTheRestOfALongOne() async throws {
+        try await withNodes(2) { nodes in
+            try await connect(nodes)
+            let messages = (0..<40 as Range<UInt64>).map {
+                append(nodes[0], nodes[1], after: $0, bytes: $0 == 1 ? 12 << 20 : 100)
+            }
+            for message in messages { try await nodes[0].send([message]) }
+            try await eventually("all messages") { nodes[1].seen.messages.count == messages.count }
+            let isIntact = nodes[1].seen.messages == messages
+            #expect(isIntact)
+        }
+    }
+
     /// The messages of one `send` leave in one chunk, and those of one read arrive in one call.
     @Test func batchesStayTogether() async throws {
         try await withNodes(2) { nodes in

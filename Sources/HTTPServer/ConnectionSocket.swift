@@ -1,4 +1,4 @@
-internal import NIOCore
+package import NIOCore
 
 #if canImport(Glibc)
     internal import Glibc
@@ -6,38 +6,41 @@ internal import NIOCore
     internal import Musl
 #endif
 
-/// The socket below a connection's channel, for sending small answers past the channel's queue.
+/// The socket below a connection's channel, for sending bytes past the channel's queue.
 ///
 ///     bytes ── no TLS, and the channel holds nothing ──▶ send(2) ── all taken ──▶ done
 ///       │ otherwise                                         │ the rest, or any error
 ///       └───────────────────────▶ the channel ◀─────────────┘
 ///
 /// The channel stays in charge of back pressure, errors and closing.
-struct ConnectionSocket {
+package struct ConnectionSocket {
     /// nil if the channel has no socket. Valid only while the channel is active.
-    private(set) var descriptor: CInt?
+    package private(set) var descriptor: CInt?
     private var isPlain = false
     /// The channel was given bytes, and may not have sent them yet.
-    private(set) var mayHaveQueued = false
+    package private(set) var mayHaveQueued = false
 
-    init() {}
+    package init() {}
 
-    init(_ context: ChannelHandlerContext, isSecure: Bool) {
+    package init(_ context: ChannelHandlerContext, isSecure: Bool) {
         descriptor = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable { $0 }
         isPlain = !isSecure
     }
 
     /// Must be called for each write to the channel, so that later bytes do not overtake it.
-    mutating func noteQueued() { mayHaveQueued = true }
+    package mutating func noteQueued() { mayHaveQueued = true }
+
+    /// Whether `channel` has sent all that was flushed to it.
+    package func isDrained(_ channel: any Channel) -> Bool {
+        !mayHaveQueued || (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) == 0
+    }
 
     /// Sends what the socket takes at once, and moves the reader index of `bytes` past it. The
     /// caller gives the rest to the channel.
-    mutating func send(_ bytes: inout ByteBuffer, on channel: any Channel) {
-        guard isPlain, bytes.readableBytes > 0, let descriptor, channel.isActive else { return }
-        if mayHaveQueued {
-            guard (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) == 0 else { return }
-            mayHaveQueued = false
-        }
+    package mutating func send(_ bytes: inout ByteBuffer, on channel: any Channel) {
+        guard isPlain, bytes.readableBytes > 0, let descriptor, channel.isActive, isDrained(channel)
+        else { return }
+        mayHaveQueued = false
         bytes.readWithUnsafeReadableBytes {
             max(0, sendto(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL), nil, 0))
         }
