@@ -38,6 +38,8 @@ final class ClientServer {
     private var unflushed: [ConnectionHandler] = []
     /// Watchers that are still to be told of an event.
     var notificationsWaiting = NotificationQueue()
+    /// Streams that have events to send, in the order of their turns.
+    var streamsWaiting = CircularBuffer<ConnectionHandler>()
     var willTellMore = false
     var deferred = DeferredConnections()
     private let wake: () -> Void
@@ -154,9 +156,8 @@ final class ClientServer {
         for (ticket, outcome) in answers {
             connection(at: ticket.connection)?.take(outcome, number: ticket.request)
         }
-        tell(notifications)
         flush()
-        tellMoreLater()
+        tell(notifications)
         // Only after reads: a write still needs the log's thread, and there may be two processors.
         if answers.count == 1, notifications.isEmpty, case .readable = answers[0].1 {
             connection(at: answers[0].0.connection)?.awaitNext()
@@ -281,6 +282,8 @@ final class ClientServer {
     /// `connection` has bytes to send; they go with the next flush.
     func willFlush(_ connection: ConnectionHandler) { unflushed.append(connection) }
 
+    var unflushedCount: Int { unflushed.count }
+
     /// The engine has been given something to do.
     func gaveWork() { hasWork = true }
 
@@ -359,7 +362,7 @@ extension ClientServer {
         try channel.syncOptions?.setOption(
             .recvAllocator,
             value: AdaptiveRecvByteBufferAllocator(
-                minimum: 64, initial: 2048, maximum: Self.readBytesMax))
+                minimum: 64, initial: 1024, maximum: Self.readBytesMax))
         let high = min(configuration.pipelinedBytesMax, configuration.unsentBytesMax)
         try channel.syncOptions?.setOption(
             .writeBufferWaterMark, value: .init(low: max(1, high / 2), high: high))

@@ -71,6 +71,29 @@ import Testing
         }
     }
 
+    /// With a send for each event, a hundred streams of a busy directory fall seconds behind.
+    @Test(arguments: [false, true])
+    func eventsOfABurstShareSends(hasLargeEvents: Bool) throws {
+        try withNode { node, writer in
+            let watchers = try (0..<40).map { _ in
+                let watcher = try RawClient(port: node.port)
+                try watcher.send(get("/v2/keys/m?wait=true&recursive=true&stream=true"))
+                _ = try watcher.head()
+                return watcher
+            }
+            let puts = (0..<60).map { n in
+                let value = String(repeating: "v", count: hasLargeEvents && n % 20 == 9 ? 1500 : 1)
+                return "PUT /v2/keys/m/\(n)?value=\(value) HTTP/1.1\r\nHost: h\r\n\r\n"
+            }
+            try writer.send(puts.joined())
+            let written = try puts.map { _ in try writer.response().body }
+            for watcher in watchers {
+                for body in written { #expect(try watcher.chunk() == body) }
+                #expect((2...puts.count / 2).contains(watcher.receivedSegmentCount))
+            }
+        }
+    }
+
     /// A stopping member delivers queued notifications before it ends the watches.
     @Test func theEndWaitsForThoseThatAreToBeTold() throws {
         let node = try SingleNode(on: MultiThreadedEventLoopGroup.singleton.next())

@@ -58,6 +58,14 @@ package final class RawClient {
 
     deinit { close(socket) }
 
+    /// The TCP segments with data that have arrived: `tcpi_data_segs_in`, which glibc lacks.
+    package var receivedSegmentCount: Int {
+        var info = [UInt32](repeating: 0, count: 39)
+        var size = socklen_t(4 * info.count)
+        getsockopt(socket, Int32(IPPROTO_TCP), TCP_INFO, &info, &size)
+        return Int(info[38])
+    }
+
     private static func makeSocket() -> Int32 {
         Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     }

@@ -30,6 +30,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
     /// Answers that the channel does not have yet.
     var outgoing = ByteBuffer()
     private var willFlush = false
+    /// The connection is in `ClientServer.streamsWaiting`.
+    private var hasEventsWaiting = false
     private var isAdvancing = false
     /// Few enough bytes wait in the channel.
     var isWritable = true
@@ -46,6 +48,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
     private static let keptBytesMax = 64 << 10
     /// Copying so many bytes costs less than their way through the channel.
     private static let copiedBytesMax = 1 << 10
+    /// A stream collects so many bytes of events. With the last one they fit into 4 KiB.
+    private static let collectedBytesMax = 3 << 10
 
     struct PausedRequest {
         var request: ClientRequest
@@ -370,16 +374,34 @@ final class ConnectionHandler: ChannelDuplexHandler {
         server.willFlush(self)
     }
 
-    /// Writes bytes that other connections get, too. They are copied only if they follow others of
-    /// this batch, or are few and can leave at once.
+    /// Writes an event that other connections get, too. It is copied only if it follows other
+    /// bytes, or is small and the client keeps up.
     func write(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
-        wantFlush()
-        let leavesAtOnce = !socket.mayHaveQueued && bytes.readableBytes <= Self.copiedBytesMax
-        if outgoing.readableBytes > 0 || leavesAtOnce {
-            outgoing.writeImmutableBuffer(bytes)
-        } else {
+        let isSmall = bytes.readableBytes <= Self.copiedBytesMax
+        // Thousands of streams would copy a large event that follows a small one.
+        if !isSmall, hasEventsWaiting, outgoing.readableBytes > 0 { queueOutgoing(context) }
+        guard outgoing.readableBytes > 0 || (isSmall && socket.isDrained(context.channel)) else {
             queue(bytes, context)
+            return wantFlush()
         }
+        outgoing.writeImmutableBuffer(bytes)
+        if outgoing.readableBytes > Self.collectedBytesMax || watch?.isStream != true {
+            wantFlush()
+        } else if !hasEventsWaiting {
+            hasEventsWaiting = true
+            server.streamsWaiting.append(self)
+        }
+    }
+
+    /// It is this stream's turn to send the events that it has collected.
+    func flushEvents() {
+        hasEventsWaiting = false
+        wantFlush()
+    }
+
+    private func queueOutgoing(_ context: ChannelHandlerContext) {
+        // Removed first, because the channel may call back during the write and flush again.
+        if let bytes = outgoing.readSlice(length: outgoing.readableBytes) { queue(bytes, context) }
     }
 
     /// Gives bytes to the channel, which sends them at the next `flush`.
@@ -402,12 +424,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             return waitForTurn()
         }
         socket.send(&outgoing, on: context.channel)
-        // Removed first, because the channel may call back during the write and flush again.
-        if outgoing.readableBytes > 0,
-            let rest = outgoing.readSlice(length: outgoing.readableBytes)
-        {
-            queue(rest, context)
-        }
+        if outgoing.readableBytes > 0 { queueOutgoing(context) }
         if socket.mayHaveQueued { context.flush() }
         // If the socket took everything, the memory is not shared any more and is used again.
         if outgoing.readableBytes == 0 {

@@ -1,52 +1,66 @@
 internal import KVServer
 internal import KeyStore
 internal import NIOCore
+internal import Platform
 
 /// Sends events to watchers in portions, one in each turn of the event loop.
 ///
-/// Each watcher costs a system call. Without portions, an event with thousands of watchers would
-/// delay all other clients for tens of milliseconds.
+///     notifications ──▶ the connection's buffer ──▶ streamsWaiting ──▶ send(2)
+///                                │ a long poll, a large event, a full buffer   ▲
+///                                └─────────────────────────────────────────────┘
+///
+/// Each send costs a system call. Without portions, an event with thousands of watchers would delay
+/// all other clients for tens of milliseconds. A stream collects events while it waits in line, so
+/// the more events come, the more of them share a send.
 extension ClientServer {
-    /// About 100 µs of work.
-    private static let portionCount = 8
+    private static let portionNanoseconds: Int64 = 500_000
+    /// Sends and copies of events between two looks at the clock. Both take about equally long.
+    private static let stepSendCount = 8
+    private static let stepCopyCount = 256
     /// If more wait, the loop sends nothing but events, because more come than it can pass on.
     private static let waitingMax = 1 << 17
 
+    private var hasMoreToTell: Bool { !notificationsWaiting.isEmpty || !streamsWaiting.isEmpty }
+
     func tell(_ notifications: [Notification]) {
         guard !notifications.isEmpty else { return }
-        if notificationsWaiting.isEmpty, notifications.count <= Self.portionCount {
-            for notification in notifications { tell(notification) }
-            sharedEvent.forget()
-        } else {
-            notificationsWaiting.append(notifications)
-            tellPortion()
-        }
+        notificationsWaiting.append(notifications)
+        tellPortion()
     }
 
-    /// To be called before anything that ends watches.
+    /// To be called before anything that ends watches. The end of a watch flushes its events.
     func tellAll() {
         while let notification = notificationsWaiting.next() { tell(notification) }
         sharedEvent.forget()
     }
 
     private func tellPortion() {
-        let count = max(Self.portionCount, notificationsWaiting.count - Self.waitingMax)
-        for _ in 0..<count {
-            guard let notification = notificationsWaiting.next() else { break }
-            tell(notification)
-        }
+        let end = MachineClock.monotonicNanoseconds + Self.portionNanoseconds
+        repeat {
+            tellStep()
+        } while notificationsWaiting.count > Self.waitingMax
+            || (hasMoreToTell && MachineClock.monotonicNanoseconds < end)
         sharedEvent.forget()
+        tellMoreLater()
     }
 
-    /// To be called after the flush of a portion, because the flush takes longer than the pause.
-    func tellMoreLater() {
-        guard !notificationsWaiting.isEmpty, !willTellMore else { return }
+    private func tellStep() {
+        for _ in 0..<Self.stepCopyCount {
+            guard unflushedCount < Self.stepSendCount,
+                let notification = notificationsWaiting.next()
+            else { break }
+            tell(notification)
+        }
+        for _ in 0..<Self.stepSendCount { streamsWaiting.popFirst()?.flushEvents() }
+        flush()
+    }
+
+    private func tellMoreLater() {
+        guard hasMoreToTell, !willTellMore else { return }
         willTellMore = true
         _ = eventLoop.assumeIsolated().scheduleTask(in: DeferredConnections.pause) { [self] in
             willTellMore = false
             tellPortion()
-            flush()
-            tellMoreLater()
         }
     }
 
@@ -66,7 +80,9 @@ struct NotificationQueue {
     var count: Int { items.count - taken }
     var isEmpty: Bool { count == 0 }
 
-    mutating func append(_ more: [Notification]) { items += more }
+    mutating func append(_ more: [Notification]) {
+        if items.isEmpty { items = more } else { items += more }
+    }
 
     mutating func next() -> Notification? {
         guard taken < items.count else { return nil }
