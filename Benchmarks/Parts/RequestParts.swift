@@ -8,16 +8,25 @@ internal import NIOHTTP1
 extension BenchmarkedPart {
     private static let form = "value=" + String(repeating: "x", count: 128)
     private static let target = "/v2/keys/bench/0000000000000042"
+    private static let request = ByteBuffer(
+        string: "PUT \(target) HTTP/1.1\r\nHost: 127.0.0.1:2379\r\n"
+            + "Content-Type: application/x-www-form-urlencoded\r\n"
+            + "Content-Length: \(form.utf8.count)\r\n\r\n\(form)")
 
     static let requests = [
+        BenchmarkedPart("HTTP request: a usual one, without the decoder") {
+            let limits = ConnectionLimits()
+            return { count in
+                for _ in 0..<count {
+                    var bytes = request
+                    use(UsualRequest.take(from: &bytes, limits, bodyBytesMax: form.utf8.count))
+                }
+            }
+        },
         BenchmarkedPart("HTTP request: bytes to head, body and end") {
             let channel = EmbeddedChannel()
             let decoder = RequestDecoder(ConnectionLimits(), leftover: DecoderLeftover())
             try? channel.pipeline.syncOperations.addHandler(ByteToMessageHandler(decoder))
-            let request = ByteBuffer(
-                string: "PUT \(target) HTTP/1.1\r\nHost: 127.0.0.1:2379\r\n"
-                    + "Content-Type: application/x-www-form-urlencoded\r\n"
-                    + "Content-Length: \(form.utf8.count)\r\n\r\n\(form)")
             return { count in
                 for _ in 0..<count {
                     _ = try? channel.writeInbound(request)

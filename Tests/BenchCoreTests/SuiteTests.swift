@@ -25,6 +25,16 @@ import Testing
         #expect(used >= 15_000_000)
     }
 
+    @Test func findsWrittenBytesOfDevice() {
+        let table = """
+             254       0 vda 90 0 720 11 60 0 4800 5 0 9 16
+             259     257 nvme1n1 90 0 720 11 60 0 2 5 0 9 16
+            """
+        #expect(ProcessUsage.bytesWritten(to: 0xFE00, in: table) == 4800 * 512)
+        #expect(ProcessUsage.bytesWritten(to: 0x11_0301, in: table) == 1024)
+        #expect(ProcessUsage.bytesWritten(to: 30, in: table) == nil)
+    }
+
     @Test func findsFileSystemOfFolder() {
         let table = """
             21 1 254:0 / / rw shared:1 - ext4 /dev/vda rw
@@ -142,6 +152,18 @@ import Testing
         let text = SuiteReport(result, images: "").markdown
         #expect(text.contains("| one | 200 µs | 200 µs | 1 | 700 B |"))
         #expect(text.contains("| 1 | put | 25.0 µs |  |"))
+    }
+
+    @Test func showsTheNoiseOfTheMachine() throws {
+        var result = try sample()
+        result.measurements += result.measurements + result.measurements
+        result.measurements[2].result.requestsPerSecond *= 2
+        result.measurements[4].result.requestsPerSecond /= 2
+        result.floor.busySync = result.floor.sync
+        result.floor.busySync?.p999 = 13_000
+        let text = SuiteReport(result, images: "").markdown
+        #expect(text.contains("| 0.75 (0.4 to 1.5) |"))
+        #expect(text.contains("200 µs on idle cores and 13.00 ms on busy ones"))
     }
 
     @Test func roundsCalculatedRates() {

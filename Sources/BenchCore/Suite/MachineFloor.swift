@@ -1,3 +1,4 @@
+internal import FoundationEssentials
 internal import Glibc
 internal import Histogram
 internal import Platform
@@ -8,6 +9,9 @@ package struct MachineFloor: Codable, Sendable, Equatable {
     package var sync: BenchReport.Latency
     /// One request and answer on a loopback connection to a server that does nothing else.
     package var roundTrip: BenchReport.Latency
+    /// `sync` while all cores are busy. A host that limits CPU time stops the machine then, which
+    /// would look like a fault of the servers. nil in the results of older versions.
+    package var busySync: BenchReport.Latency?
 }
 
 extension MachineFloor {
@@ -29,7 +33,21 @@ extension MachineFloor {
             throw BenchError(
                 .badOption("the duration"), advice: "Measure the machine for longer.")
         }
-        self.init(sync: sync, roundTrip: roundTrip)
+        let busySync = BenchReport.Latency(try Self.busySyncs(in: testbed.folder, duration))
+        self.init(sync: sync, roundTrip: roundTrip, busySync: busySync)
+    }
+
+    private static func busySyncs(
+        in folder: String, _ duration: Duration
+    ) throws(BenchError) -> Recorder.Latencies {
+        let end = MonotonicClock.now() + duration.nanosecondsClamped
+        // With idle priority they take no time from the thread that syncs.
+        let spinners = (0..<ProcessInfo.processInfo.activeProcessorCount).map { _ in
+            SerialWorker(named: "spinner", .idle)
+        }
+        defer { for spinner in spinners { spinner.stop() } }
+        for spinner in spinners { spinner.submit { while MonotonicClock.now() < end {} } }
+        return try syncs(in: folder, duration)
     }
 
     private static func syncs(
@@ -43,10 +61,12 @@ extension MachineFloor {
             unlink(path)
         }
         // Blocks that were written before need no change of the file system's metadata.
-        let zeros = [UInt8](repeating: 0, count: fileBytes)
-        guard pwrite(descriptor, zeros, fileBytes, 0) == fileBytes, fsync(descriptor) == 0 else {
-            throw .system("writing \(path)", errno)
+        // One large write would be cached in large pieces, which slow small writes down.
+        let page = [UInt8](repeating: 0, count: 4096)
+        let isWritten = stride(from: 0, to: fileBytes, by: page.count).allSatisfy {
+            pwrite(descriptor, page, page.count, $0) == page.count
         }
+        guard isWritten, fsync(descriptor) == 0 else { throw .system("writing \(path)", errno) }
         var latencies = Recorder.emptyLatencies()
         let block = [UInt8](repeating: 0x61, count: blockBytes)
         let end = MonotonicClock.now() + duration.nanosecondsClamped

@@ -5,13 +5,16 @@ internal import Glibc
 package struct ProcessUsage: Sendable {
     /// By name of the thread. Threads that differ only in a number at the end count as one.
     package var cpuByThread: [String: Nanoseconds] = [:]
-    /// Bytes that the processes caused to be written to the disk.
+    /// Bytes that were written to the disk.
     package var writtenBytes = 0
     package var residentBytes = 0
 
     package init() {}
 
-    package init(_ processes: [Int32]) {
+    /// - Parameter folder: if it is on a block device, written bytes are those of the device.
+    ///   Linux charges a process for each piece of the cache that it changes, which can be a
+    ///   hundred times what is written.
+    package init(_ processes: [Int32], folder: String? = nil) {
         for id in processes {
             let tasks = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(id)/task"))
             for task in tasks ?? [] {
@@ -25,6 +28,29 @@ package struct ProcessUsage: Sendable {
             writtenBytes += Self.number(after: "write_bytes:", in: "/proc/\(id)/io") ?? 0
             residentBytes += 1024 * (Self.number(after: "VmRSS:", in: "/proc/\(id)/status") ?? 0)
         }
+        writtenBytes = folder.flatMap(Self.bytesWritten(toDeviceOf:)) ?? writtenBytes
+    }
+
+    private static func bytesWritten(toDeviceOf folder: String) -> Int? {
+        var status = stat()
+        guard stat(folder, &status) == 0 else { return nil }
+        return bytesWritten(to: status.st_dev, in: FileText.read("/proc/diskstats") ?? "")
+    }
+
+    /// Returns nil if the table does not have the device.
+    ///
+    ///     254 0 vda 90 0 720 11 60 0 4800 …
+    ///     └─ major, minor            └─ 9: written sectors of 512 bytes
+    static func bytesWritten(to device: dev_t, in table: String) -> Int? {
+        let major: dev_t = (device >> 8) & 0xFFF
+        let minor: dev_t = (device & 0xFF) | ((device >> 12) & 0xF_FF00)
+        for line in table.split(separator: "\n") {
+            let fields = line.split(separator: " ")
+            guard fields.count > 9, dev_t(fields[0]) == major, dev_t(fields[1]) == minor
+            else { continue }
+            return Int(fields[9]).map { $0 * 512 }
+        }
+        return nil
     }
 
     /// CPU time and written bytes since `earlier`, and the memory that is resident now.

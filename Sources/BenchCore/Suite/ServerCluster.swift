@@ -64,6 +64,8 @@ package final class ServerCluster {
 
     package var endpoints: [Endpoint] { members.map(\.endpoint) }
 
+    var usage: ProcessUsage { ProcessUsage(members.map(\.process.id), folder: folder) }
+
     package func leader() throws(BenchError) -> Endpoint {
         members.count == 1 ? members[0].endpoint : try LeaderLookup.leader(of: endpoints)
     }

@@ -17,7 +17,9 @@ package final class Suite {
     /// Connections of the loads that cluster sizes are compared with.
     private static let clusterConnectionCounts = [1, 64, 256]
     private static let keyCount = 10_000
-    private static let watcherCount = 5000
+    /// In the first, an event reaches all watchers before the next one is written. In the second,
+    /// a server keeps up only if events share a send.
+    private static let watchLoads = [(watchers: 5000, rate: 4), (watchers: 100, rate: 1000)]
     /// Bounds the memory of a server that keeps large values.
     private static let valueBytesMax = 64 << 20
 
@@ -46,7 +48,9 @@ package final class Suite {
         for members in settings.memberCounts { try compareConnections(members) }
         for server in servers { try measureRatesAndSizes(server) }
         for server in servers { try measureFailover(server) }
-        result.fanouts = try servers.map(measureFanout).compactMap(\.self)
+        for (watchers, rate) in Self.watchLoads {
+            for server in servers { try measureFanout(server, watchers: watchers, rate: rate) }
+        }
         for server in servers { try measureManyKeys(server) }
         if let kvd = servers.first { try measureThreads(kvd) }
         result.elapsedSeconds = (Double(MonotonicClock.now() - start) / 1e9).rounded()
@@ -110,11 +114,8 @@ package final class Suite {
     /// The median throughput of puts with 64 connections to one member.
     private func capacity(of server: ServerProgram) -> Double {
         Comparison.median(
-            result.measurements.filter {
-                $0.experiment == .connections && $0.server == server.name && $0.members == 1
-                    && $0.result.benchmark == "put"
-                    && $0.result.config.connections == Self.connectionCount
-            }.map(\.result.requestsPerSecond))
+            result.rounds(server.name, "put", members: 1, connections: Self.connectionCount)
+                .map(\.result.requestsPerSecond))
     }
 
     private func measureFailover(_ server: ServerProgram) throws(BenchError) {
@@ -129,23 +130,23 @@ package final class Suite {
         }
     }
 
-    private func measureFanout(_ server: ServerProgram) throws(BenchError) -> SuiteResult.Fanout? {
-        report("\(server.name): \(Self.watcherCount) watchers")
+    private func measureFanout(
+        _ server: ServerProgram, watchers: Int, rate: Int
+    ) throws(BenchError) {
+        report("\(server.name): \(watchers) watchers, \(rate) puts a second")
         let cluster = try testbed.cluster(server)
         var plan = BenchPlan(.watch, cluster.endpoints)
-        plan.watcherCount = Self.watcherCount
-        // An event reaches all watchers before the next one is written.
-        plan.ratePerSecond = 4
+        (plan.watcherCount, plan.ratePerSecond, plan.connectionCount) = (watchers, rate, 8)
         plan.warmup = .seconds(1)
         plan.limit = .duration(settings.rateLoad * 2)
         let before = cluster.usage.residentBytes
         var peak = before
         let outcome = try testbed.load(plan) { _ in peak = max(peak, cluster.usage.residentBytes) }
-        return BenchReport(outcome).watch.map {
-            .init(
-                server: server.name, watchers: plan.watcherCount,
-                residentBytesEach: (peak - before) / plan.watcherCount, result: $0)
-        }
+        guard let watch = BenchReport(outcome).watch else { return }
+        let fanout = SuiteResult.Fanout(
+            server: server.name, watchers: watchers, ratePerSecond: rate,
+            residentBytesEach: watchers > rate ? (peak - before) / watchers : nil, result: watch)
+        result.fanouts = (result.fanouts ?? []) + [fanout]
     }
 
     private func measureManyKeys(_ server: ServerProgram) throws(BenchError) {
@@ -240,8 +241,4 @@ package final class Suite {
         if plan.valueSizeBytes != 128 { text += ", \(plan.valueSizeBytes)-byte values" }
         return members == 1 ? text : "\(text), \(members) members"
     }
-}
-
-extension ServerCluster {
-    var usage: ProcessUsage { ProcessUsage(members.map(\.process.id)) }
 }

@@ -43,8 +43,9 @@ package struct SuiteReport {
     private var machine: String {
         """
         Measured on \(result.date) with `\(result.command)`: \(result.machine.text). The servers \
-        share the cores with the load generator. Each figure is the median of its rounds. Values \
-        have 128 bytes unless stated otherwise, and the load goes to the leader.
+        share the cores with the load generator. Each figure is the median of its rounds, and \
+        brackets have the range of the rounds. Values have 128 bytes unless stated otherwise, and \
+        the load goes to the leader.
         """
     }
 
@@ -72,7 +73,7 @@ package struct SuiteReport {
             }
             for server in servers.dropFirst() {
                 let ratio = Self.ratio(row, servers[0], server)
-                line.append(ratio.map { decimals($0, 2) } ?? "")
+                line.append(ratio.map { decimals($0, 2) + spread(row, servers[0], server) } ?? "")
                 if let ratio, ratio < 1 {
                     losses.append(
                         "\(load) with \(row.connections) connections, \(row.members) member(s), "
@@ -95,18 +96,20 @@ package struct SuiteReport {
         return one.requestsPerSecond / other.requestsPerSecond
     }
 
-    private func rounds(
-        _ server: String, _ benchmark: String, members: Int, connections: Int
-    ) -> [SuiteResult.Measurement] {
-        result.measurements.filter {
-            $0.experiment == .connections && $0.server == server && $0.members == members
-                && $0.result.benchmark == benchmark && $0.result.config.connections == connections
+    /// The lowest and the highest ratio within one round; empty if there is only one.
+    private func spread(_ row: Comparison.Row, _ one: String, _ other: String) -> String {
+        func rates(_ server: String) -> [Double] {
+            result.rounds(server, row.benchmark, members: row.members, connections: row.connections)
+                .map(\.result.requestsPerSecond)
         }
+        let ratios = zip(rates(one), rates(other)).filter { $1 > 0 }.map { $0 / $1 }
+        guard ratios.count > 1, let low = ratios.min(), let high = ratios.max() else { return "" }
+        return " (\(decimals(low, 1)) to \(decimals(high, 1)))"
     }
 
     /// The median of p50 with one connection to one member.
     private func loneLatency(_ server: String, _ benchmark: String) -> Double? {
-        let values = rounds(server, benchmark, members: 1, connections: 1)
+        let values = result.rounds(server, benchmark, members: 1, connections: 1)
             .compactMap(\.result.latencyMicroseconds?.p50)
         return values.isEmpty ? nil : Comparison.median(values)
     }
@@ -132,7 +135,14 @@ package struct SuiteReport {
             }
         }
         return "The least that one request can take here, and what one connection gets:\n\n"
-            + Markdown.table(["one at a time", "p50", "multiple"], rows)
+            + Markdown.table(["one at a time", "p50", "multiple"], rows) + stalls
+    }
+
+    private var stalls: String {
+        guard let busy = result.floor.busySync else { return "" }
+        return "\n\nWithout any server, p99.9 of that fdatasync is "
+            + "\(BenchReport.Latency.time(result.floor.sync.p999)) on idle cores and "
+            + "\(BenchReport.Latency.time(busy.p999)) on busy ones."
     }
 
     private var cpuTimes: String {
@@ -146,22 +156,27 @@ package struct SuiteReport {
     }
 
     private func cpuTime(_ server: String, _ benchmark: String, members: Int) -> String {
-        let times = rounds(server, benchmark, members: members, connections: 64).map {
+        let times = result.rounds(server, benchmark, members: members, connections: 64).map {
             $0.cpuMicroseconds.values.reduce(0, +)
         }
         return times.isEmpty ? "" : "\(decimals(Comparison.median(times), 1)) µs"
     }
 
     private var fanouts: String {
-        guard let fanouts = result.fanouts, let count = fanouts.first?.watchers else { return "" }
+        guard let fanouts = result.fanouts, !fanouts.isEmpty else { return "" }
         let rows = fanouts.map { fanout in
             let latency = fanout.result.latencyMicroseconds
-            return [fanout.server]
-                + [latency?.p50, latency?.p99].map { $0.map(BenchReport.Latency.time) ?? "" }
-                + ["\(fanout.result.missed)", "\(fanout.residentBytesEach) B"]
+            let times = [latency?.p50, latency?.p99].map { $0.map(BenchReport.Latency.time) ?? "" }
+            let rate = fanout.ratePerSecond.map { "\($0)" } ?? ""
+            let memory = fanout.residentBytesEach.map { "\($0) B" } ?? ""
+            return ["\(fanout.watchers)", rate, fanout.server] + times
+                + ["\(fanout.result.missed)", memory]
         }
-        return "### Watchers\n\nTime from a write to its event at each of \(count) streams:\n\n"
-            + Markdown.table(["server", "p50", "p99", "missed", "memory for each watcher"], rows)
+        let header = [
+            "streams", "puts a second", "server", "p50", "p99", "missed", "memory for each stream",
+        ]
+        return "### Watchers\n\nTime from a write to its event at each stream:\n\n"
+            + Markdown.table(header, rows)
     }
 
     private var keys: String {

@@ -50,7 +50,10 @@ package struct SuiteResult: Codable, Sendable {
     package struct Fanout: Codable, Sendable, Equatable {
         package var server: String
         package var watchers: Int
-        package var residentBytesEach: Int
+        /// Of the writes; nil in the results of older versions.
+        package var ratePerSecond: Int?
+        /// nil if the writes take more memory than the watchers.
+        package var residentBytesEach: Int?
         package var result: BenchReport.Watch
     }
 
@@ -68,6 +71,16 @@ package struct SuiteResult: Codable, Sendable {
     package var failovers: [Failover] = []
     /// nil in the results of versions that did not measure it.
     package var fanouts: [Fanout]?
+
+    /// The measurements of one cell of the comparison, in the order of their rounds.
+    func rounds(
+        _ server: String, _ benchmark: String, members: Int, connections: Int
+    ) -> [Measurement] {
+        measurements.filter {
+            $0.experiment == .connections && $0.server == server && $0.members == members
+                && $0.result.benchmark == benchmark && $0.result.config.connections == connections
+        }
+    }
 }
 
 extension SuiteResult {
