@@ -24,7 +24,10 @@ import Testing
     }
 
     @Test func requestsSideBySideKeepTheirConnections() async throws {
-        let client = client
+        var configuration = KVClient.Configuration(
+            endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
+        configuration.learnsMembers = false
+        let client = try KVClient(configuration)
         try await client.set("/a", to: "1")
         for _ in 0..<30 {
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -34,8 +37,8 @@ import Testing
         }
         let metrics = try cluster.client(0).request("GET", "/metrics").text
         let connections = try #require(metrics.firstMatch(of: /\nkvd_client_connections (\d+)/)?.1)
-        // Beside the 16 there are the lookup of the members, this request and closing probes.
-        #expect((2...20).contains(try #require(Int(connections))))
+        // The request for the metrics has a connection, too.
+        #expect((2...17).contains(try #require(Int(connections))))
     }
 
     @Test func valuesComeBack() async throws {
