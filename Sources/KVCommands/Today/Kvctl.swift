@@ -48,7 +48,7 @@ struct Kvctl: AsyncParsableCommand {
     private static func commandFirst(_ words: [String]) -> [String] {
         let start = words.indices.first {
             commandNames.contains(words[$0])
-                && (try? ConnectionOptions.parse(Array(words[..<$0]))) != nil
+                && ($0 == 0 || (try? ConnectionOptions.parse(Array(words[..<$0]))) != nil)
         }
         guard let start, start > 0 else { return words }
         let isGroup = configuration.subcommands.contains {
