@@ -130,7 +130,8 @@ extension ConnectionHandler {
             context.close(promise: nil)
             return
         }
-        write(event.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10), context)
+        let bytes = event.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10)
+        write(bytes, isLast: !watch.isStream, context)
         if !watch.isStream { finishWatch() }
     }
 
@@ -160,7 +161,7 @@ extension ConnectionHandler {
     /// Ends the response with the text in `last`.
     func endWatch(_ last: SharedEvent, number: UInt32) {
         guard let watch, watch.number == number, let context else { return }
-        write(last.slice(isStream: false, isHTTP10: watch.isHTTP10), context)
+        write(last.slice(isStream: false, isHTTP10: watch.isHTTP10), isLast: true, context)
         finishWatch()
     }
 

@@ -376,7 +376,9 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     /// Writes an event that other connections get, too. It is copied only if it follows other
     /// bytes, or is small and the client keeps up.
-    func write(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
+    ///
+    /// - Parameter isLast: no event follows that could share its send.
+    func write(_ bytes: ByteBuffer, isLast: Bool, _ context: ChannelHandlerContext) {
         let isSmall = bytes.readableBytes <= Self.copiedBytesMax
         // Thousands of streams would copy a large event that follows a small one.
         if !isSmall, hasEventsWaiting, outgoing.readableBytes > 0 { queueOutgoing(context) }
@@ -385,7 +387,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             return wantFlush()
         }
         outgoing.writeImmutableBuffer(bytes)
-        if outgoing.readableBytes > Self.collectedBytesMax || watch?.isStream != true {
+        if isLast || outgoing.readableBytes > Self.collectedBytesMax {
             wantFlush()
         } else if !hasEventsWaiting {
             hasEventsWaiting = true
