@@ -96,10 +96,13 @@ package final class Suite {
     private func measureRatesAndSizes(_ server: ServerProgram) throws(BenchError) {
         let cluster = try preloadedCluster(server)
         let capacity = capacity(of: server)
-        for percent in settings.ratePercents {
-            try measure(cluster, .rate, .put) {
-                $0.ratePerSecond = max(1, Int(capacity) * percent / 100)
-                $0.limit = .duration(settings.rateLoad)
+        // With one round, any stall of the machine would be a peak in the plot.
+        for round in 1...settings.roundCount {
+            for percent in settings.ratePercents {
+                try measure(cluster, .rate, .put, round: round) {
+                    $0.ratePerSecond = max(1, Int(capacity) * percent / 100)
+                    $0.limit = .duration(settings.rateLoad)
+                }
             }
         }
         for size in settings.valueSizes {
@@ -138,7 +141,7 @@ package final class Suite {
         var plan = BenchPlan(.watch, cluster.endpoints)
         (plan.watcherCount, plan.ratePerSecond, plan.connectionCount) = (watchers, rate, 8)
         plan.warmup = .seconds(1)
-        plan.limit = .duration(settings.rateLoad * 2)
+        plan.limit = .duration(settings.load * 3)
         let before = cluster.usage.residentBytes
         var peak = before
         let outcome = try testbed.load(plan) { _ in peak = max(peak, cluster.usage.residentBytes) }

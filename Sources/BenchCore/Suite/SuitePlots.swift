@@ -48,13 +48,16 @@ struct SuitePlots {
                 LinePlots.Panel(
                     title: name, xLabel: "thousand puts a second",
                     yLabel: name == "p50" ? "milliseconds" : "", isLogY: true,
-                    lines: lines { server in
-                        medians(
-                            server, .rate, x: { $0.keepsUp ? $0.result.config.ratePerSecond : nil },
-                            y: { $0.result.latencyMicroseconds.map { value($0) / 1000 } }
-                        ).map { ($0.x / 1000, $0.y) }
-                    })
+                    lines: lines { latencies(of: $0, value) })
             })
+    }
+
+    /// Milliseconds against thousand puts a second, for the rates that most rounds kept up with.
+    private func latencies(of server: String, _ value: (BenchReport.Latency) -> Double) -> [Point] {
+        let points = medians(server, .rate, x: \.result.config.ratePerSecond) {
+            $0.keepsUp ? $0.result.latencyMicroseconds.map { value($0) / 1000 } : .infinity
+        }
+        return points.filter { $0.y?.isFinite == true }.map { ($0.x / 1000, $0.y) }
     }
 
     private var connections: LinePlots {
@@ -79,14 +82,14 @@ struct SuitePlots {
 
     private var sizes: LinePlots {
         func panel(
-            _ title: String, _ yLabel: String, _ y: @escaping (Measurement) -> Double?
+            _ title: String, _ yLabel: String, isLogY: Bool, _ y: @escaping (Measurement) -> Double?
         ) -> LinePlots.Panel {
             let lines = lines {
                 medians($0, .valueSize, x: { $0.result.config.valueSizeBytes }, y: y)
             }
             return LinePlots.Panel(
-                title: title, xLabel: "size of a value", yLabel: yLabel, isLogX: true, isLogY: true,
-                xTicks: ticks(lines, bytes(_:)), lines: lines)
+                title: title, xLabel: "size of a value", yLabel: yLabel, isLogX: true,
+                isLogY: isLogY, xTicks: ticks(lines, bytes(_:)), lines: lines)
         }
         let members = lines { server in
             medians(
@@ -99,8 +102,8 @@ struct SuitePlots {
         return LinePlots(
             title: "Puts against the size of values and of the cluster (64 connections)",
             panels: [
-                panel("throughput", "puts a second") { $0.result.requestsPerSecond },
-                panel("written to the disk", "bytes for each byte of the user") {
+                panel("throughput", "puts a second", isLogY: true) { $0.result.requestsPerSecond },
+                panel("written to the disk", "bytes for each byte of the user", isLogY: false) {
                     $0.writeAmplification
                 },
                 LinePlots.Panel(

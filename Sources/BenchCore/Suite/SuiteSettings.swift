@@ -22,7 +22,7 @@ package struct SuiteSettings: Sendable {
     package static let full = SuiteSettings(
         expectedSeconds: 600, roundCount: 3, load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
-        ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateLoad: .seconds(3),
+        ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateLoad: .seconds(1.2),
         valueSizes: [128, 1024, 8192, 65_536, 1 << 20], memberCounts: [1, 3, 5],
         failoverCount: 5, keyCount: 1_000_000, snapshotLoad: .seconds(30))
 
