@@ -50,7 +50,7 @@ package struct SuiteResult: Codable, Sendable {
     package struct Fanout: Codable, Sendable, Equatable {
         package var server: String
         package var watchers: Int
-        /// Of the writes; nil in the results of older versions.
+        /// The rate of the writes; nil in the results of older versions.
         package var ratePerSecond: Int?
         /// nil if the writes take more memory than the watchers.
         package var residentBytesEach: Int?
