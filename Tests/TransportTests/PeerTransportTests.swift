@@ -137,8 +137,11 @@ import Testing
                 }
             }
             try await eventually("the streams are back") { try await nodes[1].serves(nodes[0].id) }
-            try await nodes[1].send([heartbeat(nodes[1], nodes[0], 21)])
-            try await eventually("the last message") { nodes[0].seen.messages.last?.commit == 21 }
+            // One of them may still be a closed old stream, which loses the message.
+            try await eventually("the last message") {
+                try await nodes[1].send([heartbeat(nodes[1], nodes[0], 21)])
+                return nodes[0].seen.messages.last?.commit == 21
+            }
         }
     }
 
