@@ -9,7 +9,8 @@ extension FuzzTarget {
         "Transfer-Encoding: chunked\r\n", "Connection: close\r\n", "Connection: Upgrade\r\n",
         "Upgrade: h2c\r\n", "Expect: 100-continue\r\n", "0\r\n\r\n", "5\r\nhello\r\n",
         "Content-Type: application/x-www-form-urlencoded\r\n", "/v2/keys/", "http://h", "\u{e9}",
-        "ffffffffffffffff\r\n", "5;x=y\r\n", "Trailer: x\r\n",
+        "ffffffffffffffff\r\n", "5;x=y\r\n", "Trailer: x\r\n", " \r\n", "\t",
+        "Connection: keep-alive\r\n",
     ]
 
     static let httpRequest = {

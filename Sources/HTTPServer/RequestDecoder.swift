@@ -237,15 +237,11 @@ package final class DecoderLeftover {
             guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
             let name = String(decoding: line[..<colon], as: UTF8.self)
             guard name.lowercased() == "origin" else { continue }
-            var value = line[line.index(after: colon)...].drop(while: isSpace)
-            while value.last.map(isSpace) ?? false { value.removeLast() }
+            var value = line[line.index(after: colon)...].drop(while: \.isBlank)
+            while value.last?.isBlank == true { value.removeLast() }
             return String(decoding: value, as: UTF8.self)
         }
         return nil
-    }
-
-    private static func isSpace(_ byte: UInt8) -> Bool {
-        byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t")
     }
 
     static func isTokenByte(_ byte: UInt8) -> Bool {

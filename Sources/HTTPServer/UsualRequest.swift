@@ -8,6 +8,7 @@ internal import NIOHTTP1
 ///
 ///     GET, HEAD, PUT, POST or DELETE, a path, HTTP/1.1
 ///     Host: …                                  once; no Transfer-Encoding, Expect or Upgrade
+///     Connection: close or keep-alive          at most once
 ///     Content-Length: …                        at most once; the body has arrived, too
 package struct UsualRequest {
     package let head: RequestHead
@@ -76,6 +77,7 @@ private struct HeadScan {
     private(set) var fields = 0
     /// The end of the head.
     private(set) var end = 0
+    private var hasConnectionField = false
 
     private static let version: StaticString = " HTTP/1.1"
     /// The length of the longest method plus its space.
@@ -143,11 +145,10 @@ private struct HeadScan {
     ) -> Bool {
         switch name.count {
         case 10 where name.isCaseInsensitively("connection"):
-            if value.isCaseInsensitively("close") {
-                keepsAlive = false
-                return true
-            }
-            return value.isCaseInsensitively("keep-alive") && keepsAlive
+            guard !hasConnectionField else { return false }
+            hasConnectionField = true
+            keepsAlive = value.isCaseInsensitively("keep-alive")
+            return keepsAlive || value.isCaseInsensitively("close")
         case 14 where name.isCaseInsensitively("content-length"):
             // Nine digits cannot overflow.
             guard facts.bodyBytesCount == nil, (1...9).contains(value.count),

@@ -108,7 +108,9 @@ final class FrontHandler: ChannelDuplexHandler {
 
     private func take(_ part: HTTPServerRequestPart) {
         switch part {
-        case .head(let head): begin(head)
+        case .head(var head):
+            head.headers.trimValues()
+            begin(head)
         case .body(let bytes):
             guard current?.exchange.received(bytes) == true else { return }
             current?.backend?.send(bytes)

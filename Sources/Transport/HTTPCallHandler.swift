@@ -1,4 +1,5 @@
 internal import Cluster
+internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
@@ -52,7 +53,8 @@ final class HTTPCallHandler: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch unwrapInboundIn(data) {
-        case .head(let head):
+        case .head(var head):
+            head.headers.trimValues()
             let cluster = head.headers.first(name: PeerHeader.cluster)
                 .flatMap { ClusterID(hex: $0) }
             answer = PeerClient.Answer(

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
@@ -111,9 +112,10 @@ enum PeerServerConnection: ~Copyable {
     ) -> Action {
         switch consume self {
         case .idle:
-            guard case .head(let head) = part else {
+            guard case .head(var head) = part else {
                 preconditionFailure("the decoder sends a head first")
             }
+            head.headers.trimValues()
             let plan = Self.plan(head, rules, standing)
             if let refusal = Self.refusal(ofBody: head, plan, rules) {
                 self = .closed

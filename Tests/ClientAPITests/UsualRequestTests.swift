@@ -61,6 +61,7 @@ import Testing
         "GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\nHost: i\r\n\r\n",
         "GET /\u{e9} HTTP/1.1\r\nHost: h\r\n\r\n", "GET /a b HTTP/1.1\r\nHost: h\r\n\r\n",
         "GET / HTTP/1.1\r\nHost: h\r\n folded: 1\r\n\r\n", "GET / HTTP/1.1\r\nHost : h\r\n\r\n",
+        "GET / HTTP/1.1\r\nHost: h\r\nConnection: keep-alive\r\nConnection: keep-alive\r\n\r\n",
         "GET / HTTP/1.1\r\nHost: h\r\nUpgrade: h2c\r\n\r\n",
         "PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n",
         "PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
@@ -113,6 +114,49 @@ import Testing
             _ = try channel.finish()
             #expect(readings.all.count == 5, "pieces of \(size) bytes")
             #expect(!readings.all.contains(.refused))
+        }
+    }
+
+    /// Returns what a connection makes of `text`.
+    private func readings(of text: String, usesDecoder: Bool) throws -> [RequestBytes.Reading] {
+        let channel = EmbeddedChannel()
+        let readings = Readings()
+        try RequestBytes.addReaders(to: channel, usesDecoder: usesDecoder) {
+            readings.all.append($0)
+        }
+        try channel.writeInbound(ByteBuffer(string: text))
+        _ = try channel.finish()
+        return readings.all
+    }
+
+    private static let fields = [
+        "Host: h", "Authorization: Basic eDp5", "Origin: http://h", "Connection: keep-alive",
+        "Content-Type: application/json", "Content-Length: 2",
+    ]
+
+    private static func put(_ fields: [String]) -> String {
+        "PUT /a HTTP/1.1\r\n\(fields.joined(separator: "\r\n"))\r\n\r\n{}"
+    }
+
+    @Test(arguments: [false, true])
+    func blanksAfterAValueAreIgnored(usesDecoder: Bool) throws {
+        let expected = try readings(of: Self.put(Self.fields), usesDecoder: usesDecoder)
+        try #require(expected.count == 1 && expected != [.refused])
+        let spaces = Self.put(Self.fields.map { $0 + "  " })
+        #expect(try readings(of: spaces, usesDecoder: usesDecoder) == expected)
+        let tabs = Self.put(Self.fields.map { $0.hasPrefix("Origin") ? $0 + "\t " : $0 })
+        #expect(try readings(of: tabs, usesDecoder: usesDecoder) == expected)
+    }
+
+    /// Random mutations seldom put a certain byte at a certain place, so this tries all places.
+    @Test(arguments: Array(" \t\r\n\0:,;?%0aA\"\u{7F}".utf8))
+    func readerAndDecoderAgreeOnAnInsertedByte(_ byte: UInt8) throws {
+        let request = Array(Self.put(Self.fields).utf8)
+        for offset in 0...request.count {
+            let text = String(
+                decoding: request[..<offset] + [byte] + request[offset...], as: UTF8.self)
+            let decoded = try readings(of: text, usesDecoder: true)
+            #expect(try readings(of: text, usesDecoder: false) == decoded, "at \(offset)")
         }
     }
 

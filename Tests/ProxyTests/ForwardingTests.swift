@@ -71,6 +71,20 @@ import Testing
         try await proxy.stop()
     }
 
+    @Test func ignoresBlanksAfterHeaderValues() async throws {
+        let member = try await FakeMember.start { request in
+            request.hasSuffix("0\r\n\r\n") ? .text("HTTP/1.1 204 No Content\r\n\r\n") : nil
+        }
+        let proxy = try await TestProxy.start([member.url])
+        let client = try await proxy.client()
+        try await client.send(
+            "POST /v2/keys/q HTTP/1.1\r\nHost: h \r\nTransfer-Encoding: chunked \r\n\r\n0\r\n\r\n")
+        try await client.waitFor("\r\n\r\n")
+        #expect(member.requests.first?.contains("Host: h\r\n") == true)
+        await client.close()
+        try await proxy.stop()
+    }
+
     @Test func forwardsChunkedBodies() async throws {
         let member = try await FakeMember.start { request in
             guard request.hasSuffix("0\r\n\r\n") else { return nil }

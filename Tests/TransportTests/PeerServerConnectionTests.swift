@@ -72,10 +72,11 @@ import Testing
     }
 
     /// Refuses a long body by its Content-Length, before any of it arrives.
-    @Test func refusesByTheLengthAlone() {
+    @Test(arguments: ["101", "101 "])
+    func refusesByTheLengthAlone(_ length: String) {
         var connection = PeerServerConnection.idle
         let action = connection.received(
-            head(.POST, "/raft", ["content-length": "101"]), rules
+            head(.POST, "/raft", ["content-length": length]), rules
         ) { _ in .member }
         guard case .answer(let answer) = action else {
             Issue.record("a body over the bound is waited for: \(action)")

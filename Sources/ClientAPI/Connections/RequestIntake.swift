@@ -34,9 +34,10 @@ enum RequestIntake: ~Copyable {
     ) -> Action {
         switch consume self {
         case .idle:
-            guard case .head(let head) = part else {
+            guard case .head(var head) = part else {
                 preconditionFailure("the decoder gives a head first")
             }
+            head.headers.trimValues()
             let facts = HeadFacts(head.headers)
             if let fault = facts.fault(version: head.version) {
                 self = .ended
