@@ -9,6 +9,10 @@ import Testing
 /// fixed and a random seed. `Scripts/fuzz` runs more.
 @Suite struct FuzzingTests {
     private static let targets = FuzzTarget.all.map(\.name)
+    /// `KVD_FUZZ_SEED` replaces the random seed, so that a run can be repeated.
+    private static let secondSeed =
+        ProcessInfo.processInfo.environment["KVD_FUZZ_SEED"].flatMap { UInt64($0) }
+        ?? UInt64.random(in: 2...UInt64(UInt32.max))
 
     @Test(arguments: targets)
     func survivesCorpus(_ target: String) throws {
@@ -18,7 +22,7 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.text)")
     }
 
-    @Test(arguments: targets, [UInt64(1), UInt64.random(in: 2...UInt64(UInt32.max))])
+    @Test(arguments: targets, [UInt64(1), secondSeed])
     func survivesMutations(_ target: String, _ seed: UInt64) throws {
         let outcome = try FuzzProgram.run(
             ["--target", target, "--seed", "\(seed)", "--runs", "\(runs(target))", "--blind"])
