@@ -81,6 +81,14 @@ import Testing
     }
 }
 
+@Suite struct TurnTests {
+    @Test func clustersTakeEachLoadInTurns() {
+        let turns = Turn.all(of: ["a", "b"], loads: [1, 8], roundCount: 2)
+        let order = turns.map { "\($0.round):\($0.cluster)\($0.load)" }
+        #expect(order == ["1:a1", "1:b1", "1:a8", "1:b8", "2:b1", "2:a1", "2:b8", "2:a8"])
+    }
+}
+
 @Suite struct ProjectionTests {
     @Test func busiestPartLimits() {
         let projection = Projection(
@@ -164,6 +172,31 @@ import Testing
         let text = SuiteReport(result, images: "").markdown
         #expect(text.contains("| 0.75 (0.4 to 1.5) |"))
         #expect(text.contains("200 µs on idle cores and 13.00 ms on busy ones"))
+    }
+
+    /// The ratio of the two medians would be 4.
+    @Test func comparesWithinEachRound() throws {
+        var result = try sample()
+        result.measurements += result.measurements + result.measurements
+        for (index, rate) in [200.0, 100, 400, 100, 400, 200].enumerated() {
+            result.measurements[index].result.requestsPerSecond = rate
+        }
+        #expect(SuiteReport(result, images: "").markdown.contains("| 2.00 (2.0 to 4.0) |"))
+    }
+
+    @Test func plotsTheRatesThatMostRoundsKeptUpWith() throws {
+        var result = try sample()
+        var measurement = result.measurements[0]
+        measurement.experiment = .rate
+        for (rate, lateRounds) in [(1000, 0), (2000, 1), (3000, 2)] {
+            for round in 0..<3 {
+                measurement.result.config.ratePerSecond = rate
+                measurement.result.unsent = round < lateRounds ? 500 : 0
+                result.measurements.append(measurement)
+            }
+        }
+        let line = try #require(SuitePlots(result: result).latency.panels.first?.lines.first)
+        #expect(line.points.map(\.x) == [1, 2])
     }
 
     @Test func roundsCalculatedRates() {

@@ -19,9 +19,19 @@ package final class Suite {
     private static let keyCount = 10_000
     /// In the first, an event reaches all watchers before the next one is written. In the second,
     /// a server keeps up only if events share a send.
-    private static let watchLoads = [(watchers: 5000, rate: 4), (watchers: 100, rate: 1000)]
+    private static let watchLoads = [
+        WatchLoad(watchers: 5000, rate: 4, showsMemory: true),
+        WatchLoad(watchers: 100, rate: 1000, showsMemory: false),
+    ]
     /// Bounds the memory of a server that keeps large values.
     private static let valueBytesMax = 64 << 20
+
+    private struct WatchLoad {
+        let watchers: Int
+        let rate: Int
+        /// Many writes would hide the memory of few watchers.
+        let showsMemory: Bool
+    }
 
     /// - Parameters:
     ///   - command: what the user typed, for the result.
@@ -45,11 +55,11 @@ package final class Suite {
 
     package func run() throws(BenchError) {
         let start = MonotonicClock.now()
-        for members in settings.memberCounts { try compareConnections(members) }
-        for server in servers { try measureRatesAndSizes(server) }
+        for members in settings.memberCounts { try compare(members) }
+        for server in servers { try measureValueSizes(server) }
         for server in servers { try measureFailover(server) }
-        for (watchers, rate) in Self.watchLoads {
-            for server in servers { try measureFanout(server, watchers: watchers, rate: rate) }
+        for load in Self.watchLoads {
+            for server in servers { try measureFanout(server, load) }
         }
         for server in servers { try measureManyKeys(server) }
         if let kvd = servers.first { try measureThreads(kvd) }
@@ -64,47 +74,53 @@ package final class Suite {
 
     // MARK: Experiments
 
-    private func compareConnections(_ memberCount: Int) throws(BenchError) {
+    /// Machines change their speed within seconds. So all servers stay up, and take each load
+    /// directly after one another.
+    private func compare(_ memberCount: Int) throws(BenchError) {
+        let clusters = try servers.map { server throws(BenchError) in
+            try preloadedCluster(server, memberCount)
+        }
+        for kind in Self.kinds {
+            try compareConnections(clusters, kind, connectionCounts(kind, memberCount))
+        }
+        if memberCount == 1 { try compareRates(clusters) }
+    }
+
+    private func connectionCounts(_ kind: BenchPlan.Kind, _ memberCount: Int) -> [Int] {
+        switch (kind, memberCount) {
+        case (_, 1): settings.connectionCounts
+        case (.put, 2...3): Self.clusterConnectionCounts
         // Clusters of more than three are rare: one load shows the trend.
-        let rounds = memberCount > 3 ? 1 : settings.roundCount
-        for round in 1...rounds {
-            // The servers take turns in going first, because machines drift.
-            let turn = (round - 1) % servers.count
-            for server in servers[turn...] + servers[..<turn] {
-                let cluster = try preloadedCluster(server, memberCount)
-                for (kind, connections) in loads(memberCount) {
-                    try measure(cluster, .connections, kind, round: round) {
-                        $0.connectionCount = connections
-                    }
-                }
+        case (.qget, 2...3), (.put, _): [Self.connectionCount]
+        default: []
+        }
+    }
+
+    private func compareConnections(
+        _ clusters: [ServerCluster], _ kind: BenchPlan.Kind, _ counts: [Int]
+    ) throws(BenchError) {
+        for turn in Turn.all(of: clusters, loads: counts, roundCount: settings.roundCount) {
+            try measure(turn.cluster, .connections, kind, round: turn.round) {
+                $0.connectionCount = turn.load
+                $0.limit = .duration(settings.roundLoad)
             }
         }
     }
 
-    private func loads(_ memberCount: Int) -> [(BenchPlan.Kind, Int)] {
-        switch memberCount {
-        case 1:
-            Self.kinds.flatMap { kind in
-                settings.connectionCounts.map { (kind, $0) }
+    private func compareRates(_ clusters: [ServerCluster]) throws(BenchError) {
+        let turns = Turn.all(
+            of: clusters, loads: settings.ratePercents, roundCount: settings.rateRoundCount)
+        for turn in turns {
+            let capacity = Int(capacity(of: turn.cluster.server))
+            try measure(turn.cluster, .rate, .put, round: turn.round) {
+                $0.ratePerSecond = max(1, capacity * turn.load / 100)
+                $0.limit = .duration(settings.rateLoad)
             }
-        case 2...3:
-            [(.qget, Self.connectionCount)] + Self.clusterConnectionCounts.map { (.put, $0) }
-        default: [(.put, Self.connectionCount)]
         }
     }
 
-    private func measureRatesAndSizes(_ server: ServerProgram) throws(BenchError) {
+    private func measureValueSizes(_ server: ServerProgram) throws(BenchError) {
         let cluster = try preloadedCluster(server)
-        let capacity = capacity(of: server)
-        // With one round, any stall of the machine would be a peak in the plot.
-        for round in 1...settings.roundCount {
-            for percent in settings.ratePercents {
-                try measure(cluster, .rate, .put, round: round) {
-                    $0.ratePerSecond = max(1, Int(capacity) * percent / 100)
-                    $0.limit = .duration(settings.rateLoad)
-                }
-            }
-        }
         for size in settings.valueSizes {
             try measure(cluster, .valueSize, .put) {
                 $0.valueSizeBytes = size
@@ -133,9 +149,8 @@ package final class Suite {
         }
     }
 
-    private func measureFanout(
-        _ server: ServerProgram, watchers: Int, rate: Int
-    ) throws(BenchError) {
+    private func measureFanout(_ server: ServerProgram, _ load: WatchLoad) throws(BenchError) {
+        let (watchers, rate) = (load.watchers, load.rate)
         report("\(server.name): \(watchers) watchers, \(rate) puts a second")
         let cluster = try testbed.cluster(server)
         var plan = BenchPlan(.watch, cluster.endpoints)
@@ -148,7 +163,7 @@ package final class Suite {
         guard let watch = BenchReport(outcome).watch else { return }
         let fanout = SuiteResult.Fanout(
             server: server.name, watchers: watchers, ratePerSecond: rate,
-            residentBytesEach: watchers > rate ? (peak - before) / watchers : nil, result: watch)
+            residentBytesEach: load.showsMemory ? (peak - before) / watchers : nil, result: watch)
         result.fanouts = (result.fanouts ?? []) + [fanout]
     }
 

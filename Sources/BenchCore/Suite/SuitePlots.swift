@@ -37,7 +37,7 @@ struct SuitePlots {
             .map { (Double($0.key), Comparison.median($0.value)) }
     }
 
-    private var latency: LinePlots {
+    var latency: LinePlots {
         let percentiles: [(String, (BenchReport.Latency) -> Double)] = [
             ("p50", \.p50), ("p99", \.p99), ("p99.9", \.p999),
         ]

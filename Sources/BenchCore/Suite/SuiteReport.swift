@@ -72,9 +72,9 @@ package struct SuiteReport {
                 line.append(cell.map { BenchReport.Latency.time($0.p99Microseconds) } ?? "")
             }
             for server in servers.dropFirst() {
-                let ratio = Self.ratio(row, servers[0], server)
-                line.append(ratio.map { decimals($0, 2) + spread(row, servers[0], server) } ?? "")
-                if let ratio, ratio < 1 {
+                let ratios = roundRatios(row, servers[0], server)
+                line.append(Self.text(of: ratios))
+                if !ratios.isEmpty, Comparison.median(ratios) < 1 {
                     losses.append(
                         "\(load) with \(row.connections) connections, \(row.members) member(s), "
                             + "against \(server)")
@@ -89,22 +89,20 @@ package struct SuiteReport {
         return "\(Markdown.table(header + ratios, cells))\n\n\(verdict)"
     }
 
-    private static func ratio(_ row: Comparison.Row, _ one: String, _ other: String) -> Double? {
-        guard let one = row.servers[one], let other = row.servers[other],
-            other.requestsPerSecond > 0
-        else { return nil }
-        return one.requestsPerSecond / other.requestsPerSecond
-    }
-
-    /// The lowest and the highest ratio within one round; empty if there is only one.
-    private func spread(_ row: Comparison.Row, _ one: String, _ other: String) -> String {
+    /// Returns the ratio of throughputs within each round, where the machine had the same speed.
+    private func roundRatios(_ row: Comparison.Row, _ one: String, _ other: String) -> [Double] {
         func rates(_ server: String) -> [Double] {
             result.rounds(server, row.benchmark, members: row.members, connections: row.connections)
                 .map(\.result.requestsPerSecond)
         }
-        let ratios = zip(rates(one), rates(other)).filter { $1 > 0 }.map { $0 / $1 }
-        guard ratios.count > 1, let low = ratios.min(), let high = ratios.max() else { return "" }
-        return " (\(decimals(low, 1)) to \(decimals(high, 1)))"
+        return zip(rates(one), rates(other)).filter { $1 > 0 }.map { $0 / $1 }
+    }
+
+    /// Returns the median, and the range if there are several ratios.
+    private static func text(of ratios: [Double]) -> String {
+        guard let low = ratios.min(), let high = ratios.max() else { return "" }
+        let range = ratios.count > 1 ? " (\(decimals(low, 1)) to \(decimals(high, 1)))" : ""
+        return decimals(Comparison.median(ratios), 2) + range
     }
 
     /// The median of p50 with one connection to one member.

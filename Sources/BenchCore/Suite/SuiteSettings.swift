@@ -2,12 +2,17 @@
 package struct SuiteSettings: Sendable {
     /// What two servers take, for the progress line.
     package var expectedSeconds: Int
+    /// Throughput is compared in this many rounds, with loads that last for `roundLoad`.
     package var roundCount: Int
+    package var roundLoad: Duration
+    /// A load that runs only once lasts this long.
     package var load: Duration
     package var warmup = Duration.milliseconds(300)
     package var connectionCounts: [Int]
     /// Percent of the server's capacity.
     package var ratePercents: [Int]
+    /// With one round, any stall of the machine would be a peak in the plot.
+    package var rateRoundCount: Int
     package var rateLoad: Duration
     package var valueSizes: [Int]
     package var memberCounts: [Int]
@@ -18,18 +23,21 @@ package struct SuiteSettings: Sendable {
     /// How long a store with that many keys is loaded while it writes snapshots.
     package var snapshotLoad: Duration
 
-    /// About ten minutes.
+    /// Ten to fifteen minutes.
     package static let full = SuiteSettings(
-        expectedSeconds: 600, roundCount: 3, load: .milliseconds(1500),
+        expectedSeconds: 780, roundCount: 8, roundLoad: .milliseconds(600),
+        load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
-        ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateLoad: .seconds(1.2),
+        ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateRoundCount: 3,
+        rateLoad: .seconds(1.2),
         valueSizes: [128, 1024, 8192, 65_536, 1 << 20], memberCounts: [1, 3, 5],
         failoverCount: 5, keyCount: 1_000_000, snapshotLoad: .seconds(30))
 
     /// About two minutes: enough to see a large change.
     package static let quick = SuiteSettings(
-        expectedSeconds: 120, roundCount: 1, load: .milliseconds(1000),
-        connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100],
+        expectedSeconds: 120, roundCount: 1, roundLoad: .milliseconds(1000),
+        load: .milliseconds(1000),
+        connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100], rateRoundCount: 1,
         rateLoad: .milliseconds(1500), valueSizes: [128, 8192, 1 << 20], memberCounts: [1, 3],
         failoverCount: 1, keyCount: 100_000, snapshotLoad: .seconds(10))
 }
