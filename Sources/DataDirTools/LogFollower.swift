@@ -78,7 +78,7 @@ final class LogFollower {
     /// change may end that.
     private func applyWritesOfSoleVoter() {
         guard let own = replay.metadata?.memberID, state.membership.ids == [own],
-            let last = replay.entries.prefix(while: { $0.kind == .normal }).last
+            let last = ForcedCluster.kept(replay.entries, commit: commit).last
         else { return }
         commit = max(commit, last.index)
         applyCommitted()

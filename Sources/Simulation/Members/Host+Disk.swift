@@ -28,23 +28,21 @@ extension Host {
     func commitGroup() throws(Violation) {
         guard let process, let last = process.writing.last else { return }
         let segment = process.wal.segment.sequence
+        let isSynced: Bool
         do throws(WALError) {
-            let summary = try process.group.commit(process.writing)
-            if summary.isSynced {
-                markedDurable = (process.wal.segment, process.wal.markedBytes)
-            }
+            isSynced = try process.group.commit(process.writing).isSynced
+            if isSynced { markedDurable = (process.wal.segment, process.wal.markedBytes) }
         } catch {
             return try failed(error.storage, "\(error)")
         }
         if process.wal.segment.sequence != segment { simulator.coverage.count(.segmentCut) }
-        // As in a server, only syncs are reported.
-        let isReported = process.writing.contains { $0.needsSync }
         process.writing.removeAll(keepingCapacity: true)
         let delay = process.hasWaitedForSpace ? max(0, diskFullUntil - simulator.now) : 0
         process.hasWaitedForSpace = false
-        if isReported, delay == 0 {
+        // As in a server, only syncs are reported.
+        if isSynced, delay == 0 {
             try report(through: last.sequence)
-        } else if isReported {
+        } else if isSynced {
             simulator.schedule(
                 .reported(slot, incarnation, through: last.sequence), after: delay)
         }

@@ -87,11 +87,9 @@ final class LogWriterLoop<IO: FileStorage> {
         case .timeout: try wal.markIdle()
         case .updates: takeUpdates()
         case .group(let batches, let bytes):
-            try commit(batches)
+            let isSynced = try commit(batches)
             writer.queue.withLock { $0.bytes -= bytes }
-            guard writer.reportsUnsyncedBatches || batches.contains(where: \.needsSync) else {
-                break
-            }
+            guard writer.reportsUnsyncedBatches || isSynced else { break }
             // `nextWork` returns no empty group.
             writer.onDurable(batches[batches.count - 1].sequence)
         }
@@ -142,7 +140,8 @@ final class LogWriterLoop<IO: FileStorage> {
         return .group(batches, bytes: bytes)
     }
 
-    private func commit(_ batches: [LogBatch]) throws(WALError) {
+    /// Returns whether the group was synced.
+    private func commit(_ batches: [LogBatch]) throws(WALError) -> Bool {
         hasWaited = false
         let start = MachineClock.monotonicNanoseconds
         let segment = wal.segment.sequence
@@ -159,5 +158,6 @@ final class LogWriterLoop<IO: FileStorage> {
             if isSlow { metrics.slowSyncCount += 1 }
         }
         if isSlow { writer.onEvent(.slowSync(took, bytes: summary.bytes)) }
+        return summary.isSynced
     }
 }
