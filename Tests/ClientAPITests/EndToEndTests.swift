@@ -129,6 +129,17 @@ import Testing
         }
     }
 
+    @Test func aWriteAfterConnectionCloseIsDropped() throws {
+        try withNode { node in
+            let client = try RawClient(port: node.port)
+            try client.send(put("c", "1", headers: "Connection: close\r\n") + put("late", "1"))
+            #expect(try client.response().status == 201)
+            let other = try RawClient(port: node.port)
+            try other.send(put("late", "2"))
+            #expect(try other.response().status == 201, "the key is new")
+        }
+    }
+
     @Test func halfClosedClientsGetTheirAnswers() throws {
         try withNode { node in
             let client = try RawClient(port: node.port)

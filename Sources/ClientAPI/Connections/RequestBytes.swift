@@ -111,7 +111,10 @@ private final class IntakeHandler: ChannelInboundHandler {
     private func tell(_ action: RequestIntake.Action) {
         switch action {
         case .wait, .expectContinue: break
-        case .submit(let request): took(.request(request.text))
+        case .submit(let request):
+            took(.request(request.text))
+            // In a connection, `RequestOrder` drops whatever follows such a request.
+            if !request.framing.keepsAlive { intake = .ended }
         case .refuse: took(.refused)
         }
     }
