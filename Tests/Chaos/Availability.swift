@@ -19,12 +19,12 @@ package final class Availability: Sendable {
     /// Causes a fault that may interrupt writes.
     package func during<Result>(_ fault: () throws -> Result) rethrows -> Result {
         let faultAt = ClientLoad.now
-        state.withLock { $0.faultAt = nil }
-        let result = try fault()
+        // A member can take seconds to stop, and the writes of that time end a silence, too.
         state.withLock {
-            $0 = State(
-                faultAt: faultAt, countsFrom: ClientLoad.now, lastAt: faultAt, longest: $0.longest)
+            $0 = State(faultAt: faultAt, countsFrom: .max, lastAt: faultAt, longest: $0.longest)
         }
+        let result = try fault()
+        state.withLock { $0.countsFrom = ClientLoad.now }
         return result
     }
 
