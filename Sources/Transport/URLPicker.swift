@@ -33,7 +33,9 @@ struct URLPicker {
 
     /// A stream from `url` is open.
     mutating func worked(_ url: EndpointURL) {
-        guard former != nil, url != former, own.contains(url) else { return }
+        // A dial from before the change has ended. POSTs and probes have to go there, too.
+        if url == former, !untried.isEmpty { position = all.count - 1 }
+        guard former != nil, own.contains(url) else { return }
         all.removeLast()
         (former, untried) = (nil, [])
         position %= all.count
@@ -52,9 +54,8 @@ struct URLPicker {
             return false
         }
         all.append(old)
-        former = old
+        (former, untried) = (old, new)
         position = isWorking ? new.count : 0
-        if isWorking { untried = new }
         return !isWorking
     }
 
@@ -67,6 +68,8 @@ struct URLPicker {
     }
 
     /// The peer answers at a new URL. Returns whether that is the current one now.
+    ///
+    /// The probes end here. Each move closes the streams, and the URL may give no new ones.
     mutating func use(_ url: EndpointURL) -> Bool {
         guard current == former, untried.contains(url), let place = all.firstIndex(of: url) else {
             return false

@@ -117,8 +117,7 @@ import Testing
         try await withNodes(2, change: { $0.timing.probeInterval = .milliseconds(100) }) { nodes in
             try await connect(nodes)
             let id = nodes[1].id
-            let port = try #require(FreePorts.take(1).first)
-            let url = EndpointURL(scheme: .http, host: "127.0.0.1", port: UInt16(port))
+            let url = try Self.freeURL()
             try await nodes[0].update([Peer(id: id, urls: [url])])
             for round in 1...20 as ClosedRange<UInt64> {
                 try await nodes[0].send([heartbeat(nodes[0], nodes[1], round)])
@@ -130,19 +129,64 @@ import Testing
             #expect(nodes.allSatisfy { $0.seen.unreachable.isEmpty })
             #expect(try await nodes[0].run { $0[member: id]?.urls.current } == nodes[1].url)
 
-            _ = try await nodes[1].run { $0.listen(on: url) }.get()
-            try await eventually("it is found there") {
+            try await expectMove(of: nodes[1], to: url, seenBy: nodes[0])
+        }
+    }
+
+    /// The new URL fails, so the streams open at the former one. They move later all the same.
+    @Test func aPeerMovesAfterItsURLsWereChangedWithoutAConnection() async throws {
+        try await withNodes(2, change: { $0.timing.probeInterval = .milliseconds(100) }) { nodes in
+            let peer = nodes[1].peer
+            let url = try Self.freeURL()
+            try await nodes[0].update([peer])
+            try await eventually("the peer refuses, as it does not know this member") {
                 try await nodes[0].run {
-                    $0[member: id].map { $0.urls.current == url && $0.urls.former == nil } ?? false
+                    let link = $0[member: peer.id]
+                    return link?.appendDialer.lastFault != nil
+                        && link?.messageDialer.lastFault != nil
                 }
             }
-            try await eventually("the streams are back") { try await nodes[1].serves(nodes[0].id) }
-            // One of them may still be a closed old stream, which loses the message.
-            try await eventually("the last message") {
-                try await nodes[1].send([heartbeat(nodes[1], nodes[0], 21)])
-                return nodes[0].seen.messages.last?.commit == 21
+            try await nodes[0].update([Peer(id: peer.id, urls: [url])])
+            try await nodes[1].update([nodes[0].peer])
+            try await eventually("streams at the former URL") { try await nodes[0].reads(peer.id) }
+            try await expectMove(of: nodes[1], to: url, seenBy: nodes[0])
+        }
+    }
+
+    /// The dials that were under way end at the former URL.
+    @Test func aPeerMovesAfterItsURLsWereChangedDuringADial() async throws {
+        try await withNodes(2, change: { $0.timing.probeInterval = .milliseconds(100) }) { nodes in
+            let peer = nodes[1].peer
+            let url = try Self.freeURL()
+            try await nodes[1].update([nodes[0].peer])
+            try await nodes[0].run {
+                $0.update(peers: [peer])
+                $0.update(peers: [Peer(id: peer.id, urls: [url])])
+            }
+            try await eventually("streams at the former URL") { try await nodes[0].reads(peer.id) }
+            try await expectMove(of: nodes[1], to: url, seenBy: nodes[0])
+        }
+    }
+
+    private static func freeURL() throws -> EndpointURL {
+        let port = try #require(FreePorts.take(1).first)
+        return EndpointURL(scheme: .http, host: "127.0.0.1", port: UInt16(port))
+    }
+
+    /// Lets `peer` listen at `url` as well, and waits until `node` reads its messages from there.
+    private func expectMove(
+        of peer: TestNode, to url: EndpointURL, seenBy node: TestNode
+    ) async throws {
+        _ = try await peer.run { $0.listen(on: url) }.get()
+        try await eventually("it is found there") {
+            try await node.run {
+                let urls = $0[member: peer.id]?.urls
+                return urls?.current == url && urls?.former == nil
             }
         }
+        try await eventually("the streams are back") { try await node.reads(peer.id) }
+        try await peer.send([heartbeat(peer, node, 21)])
+        try await eventually("the last message") { node.seen.messages.last?.commit == 21 }
     }
 
     private static func streams(of link: PeerLink?) -> [ServedStream?] {

@@ -58,6 +58,17 @@ import Testing
         #expect(picker.current == urls[1])
     }
 
+    @Test(arguments: [false, true])
+    func newURLsAreProbedAfterAReturnToTheFormerOne(hasNewOneFailed: Bool) throws {
+        let urls = try EndpointURL.list("http://old:1,http://new:2")
+        var picker = URLPicker([urls[0]])
+        let isMoved = picker.replace(with: [urls[1]], isWorking: false)
+        #expect(isMoved && picker.nextUntried() == nil)
+        if hasNewOneFailed { picker.failed(urls[1]) }
+        picker.worked(urls[0])
+        #expect(picker.current == urls[0] && picker.nextUntried() == urls[1])
+    }
+
     /// A new URL that answers probes but gives no stream is not probed again.
     @Test func aNewURLIsUsedWhenItAnswers() throws {
         let urls = try EndpointURL.list("http://old:1,http://new:2")

@@ -169,6 +169,14 @@ final class TestNode: Sendable {
         }
     }
 
+    /// Whether both streams from `peer` are open here. The peer serves them a moment earlier.
+    func reads(_ peer: MemberID) async throws -> Bool {
+        try await run {
+            guard let link = $0[member: peer] else { return false }
+            return link.appendDialer.isOpen && link.messageDialer.isOpen
+        }
+    }
+
     func stop() async throws {
         let wasStopped = isStopped.withLock { stopped in
             defer { stopped = true }
@@ -239,13 +247,16 @@ func withNodes(
     for node in nodes { try await node.stop() }
 }
 
-/// Makes the nodes peers, and waits for all streams.
+/// Makes the nodes peers, and waits until all streams are open at both ends.
 func connect(_ nodes: [TestNode]) async throws {
     for node in nodes { try await node.update(nodes.map(\.peer)) }
     for node in nodes {
         for other in nodes where other.id != node.id {
             try await eventually("streams of \(other.id) at \(node.id)") {
                 try await node.serves(other.id)
+            }
+            try await eventually("\(other.id) reads the streams of \(node.id)") {
+                try await other.reads(node.id)
             }
         }
     }
