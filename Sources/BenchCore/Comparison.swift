@@ -25,7 +25,7 @@ package struct Comparison: Sendable {
         package var connections: Int
         package var benchmark: String
         package var servers: [String: Cell]
-        /// The first server's throughput divided by the second's.
+        /// The first server's throughput divided by the second's: the median of the rounds.
         package var ratio: Double?
     }
 
@@ -56,12 +56,8 @@ package struct Comparison: Sendable {
                 row.servers[server] = Cell(
                     runs.filter { row.isOf($0) && $0.server == server }.map(\.result))
             }
-            if servers.count == 2, let one = row.servers[servers[0]],
-                let other = row.servers[servers[1]], other.requestsPerSecond > 0
-            {
-                let ratio = one.requestsPerSecond / other.requestsPerSecond
-                row.ratio = (ratio * 100).rounded() / 100
-            }
+            let ratios = servers.count == 2 ? row.ratios(servers[0], to: servers[1], in: runs) : []
+            if !ratios.isEmpty { row.ratio = (Self.median(ratios) * 100).rounded() / 100 }
             rows.append(row)
         }
         self.rows = rows
@@ -128,6 +124,16 @@ package struct Comparison: Sendable {
 }
 
 extension Comparison.Row {
+    /// Returns the ratio of throughputs within each round, where the machine had the same speed.
+    func ratios(_ one: String, to other: String, in runs: [Comparison.Run]) -> [Double] {
+        let runs = runs.filter(isOf)
+        return runs.filter { $0.server == one }.compactMap { run in
+            let partner = runs.first { $0.server == other && $0.round == run.round }
+            guard let rate = partner?.result.requestsPerSecond, rate > 0 else { return nil }
+            return run.result.requestsPerSecond / rate
+        }
+    }
+
     fileprivate func isOf(_ run: Comparison.Run) -> Bool {
         members == run.members && connections == run.result.config.connections
             && benchmark == run.result.benchmark

@@ -146,11 +146,12 @@ private func result(_ kind: BenchPlan.Kind) throws -> BenchResult {
         #expect(comparison.rows.map(\.connections) == [1, 64])
         #expect(comparison.rows[0].servers["kvd"]?.requestsPerSecond == 330)
         #expect(comparison.rows[0].servers["etcd"]?.requestsPerSecond == 110)
-        #expect(comparison.rows.map(\.ratio) == [3, 1.5])
+        // The two complete rounds give 3 and 4.17. The two medians would give 3.
+        #expect(comparison.rows.map(\.ratio) == [3.58, 1.5])
         let lines = comparison.table.split(separator: "\n")
         #expect(lines.count == 3)
         #expect(lines[0].contains("kvd req/s") && lines[0].contains("etcd req/s"))
-        #expect(lines[1].hasSuffix("3.00"))
+        #expect(lines[1].hasSuffix("3.58"))
         #expect(Set(lines.map(\.count)).count == 1, "the columns are aligned")
     }
 

@@ -180,6 +180,7 @@ import Testing
         result.measurements += result.measurements + result.measurements
         for (index, rate) in [200.0, 100, 400, 100, 400, 200].enumerated() {
             result.measurements[index].result.requestsPerSecond = rate
+            result.measurements[index].round = index / 2 + 1
         }
         #expect(SuiteReport(result, images: "").markdown.contains("| 2.00 (2.0 to 4.0) |"))
     }

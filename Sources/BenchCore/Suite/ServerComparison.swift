@@ -18,40 +18,42 @@ package struct ServerComparison: Sendable {
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> Comparison {
         var runs: [Comparison.Run] = []
+        let loads = connectionCounts.flatMap { count in kinds.map { (count, $0) } }
         for members in memberCounts {
-            for round in 1...roundCount {
-                for server in round % 2 == 1 ? servers : servers.reversed() {
-                    let cluster = try testbed.cluster(server, memberCount: members)
-                    var plan = BenchPlan(.put, [try cluster.leader()])
-                    plan.valueSizeBytes = valueSizeBytes
-                    plan.keyCount = keyCount
-                    try testbed.preload(plan)
-                    if loadsAllMembers { plan.endpoints = cluster.endpoints }
-                    plan.limit = .duration(load)
-                    plan.warmup = warmup
-                    for connections in connectionCounts {
-                        for kind in kinds {
-                            plan.kind = kind
-                            plan.connectionCount = connections
-                            let result = BenchReport(try testbed.load(plan))
-                            runs.append(
-                                .init(
-                                    server: server.name, members: members, round: round,
-                                    result: result))
-                            report(
-                                "round \(round)  \(members) member(s)  \(server.name)  "
-                                    + "\(kind.rawValue)  \(connections) connections: "
-                                    + "\(decimals(result.requestsPerSecond, 0)) req/s")
-                        }
-                    }
-                }
+            let clusters = try servers.map { server throws(BenchError) in
+                let cluster = try testbed.cluster(server, memberCount: members)
+                try testbed.preload(plan(.put, [try cluster.leader()]))
+                return cluster
+            }
+            for turn in Turn.all(of: clusters, loads: loads, roundCount: roundCount) {
+                let (name, (connections, kind)) = (turn.cluster.server.name, turn.load)
+                let result = try measure(turn.cluster, kind, connections, on: testbed)
+                runs.append(
+                    .init(server: name, members: members, round: turn.round, result: result))
+                report(
+                    "round \(turn.round)  \(members) member(s)  \(name)  "
+                        + "\(kind.rawValue)  \(connections) connections: "
+                        + "\(decimals(result.requestsPerSecond, 0)) req/s")
             }
         }
-        return Comparison(runs: runs.sorted { Self.order($0, servers) < Self.order($1, servers) })
+        return Comparison(runs: runs)
     }
 
-    /// The first run's server is the first column and the ratio's numerator.
-    private static func order(_ run: Comparison.Run, _ servers: [ServerProgram]) -> Int {
-        servers.firstIndex { $0.name == run.server } ?? 0
+    private func measure(
+        _ cluster: ServerCluster, _ kind: BenchPlan.Kind, _ connectionCount: Int,
+        on testbed: Testbed
+    ) throws(BenchError) -> BenchReport {
+        var plan = plan(kind, loadsAllMembers ? cluster.endpoints : [try cluster.leader()])
+        plan.connectionCount = connectionCount
+        plan.limit = .duration(load)
+        plan.warmup = warmup
+        return BenchReport(try testbed.load(plan))
+    }
+
+    private func plan(_ kind: BenchPlan.Kind, _ endpoints: [Endpoint]) -> BenchPlan {
+        var plan = BenchPlan(kind, endpoints)
+        plan.valueSizeBytes = valueSizeBytes
+        plan.keyCount = keyCount
+        return plan
     }
 }

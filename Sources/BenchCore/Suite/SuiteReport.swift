@@ -72,7 +72,7 @@ package struct SuiteReport {
                 line.append(cell.map { BenchReport.Latency.time($0.p99Microseconds) } ?? "")
             }
             for server in servers.dropFirst() {
-                let ratios = roundRatios(row, servers[0], server)
+                let ratios = row.ratios(servers[0], to: server, in: runs)
                 line.append(Self.text(of: ratios))
                 if !ratios.isEmpty, Comparison.median(ratios) < 1 {
                     losses.append(
@@ -87,15 +87,6 @@ package struct SuiteReport {
             ? "\(servers[0]) has the higher throughput in every row."
             : "\(servers[0]) has the lower throughput in: \(losses.joined(separator: "; "))."
         return "\(Markdown.table(header + ratios, cells))\n\n\(verdict)"
-    }
-
-    /// Returns the ratio of throughputs within each round, where the machine had the same speed.
-    private func roundRatios(_ row: Comparison.Row, _ one: String, _ other: String) -> [Double] {
-        func rates(_ server: String) -> [Double] {
-            result.rounds(server, row.benchmark, members: row.members, connections: row.connections)
-                .map(\.result.requestsPerSecond)
-        }
-        return zip(rates(one), rates(other)).filter { $1 > 0 }.map { $0 / $1 }
     }
 
     /// Returns the median, and the range if there are several ratios.
