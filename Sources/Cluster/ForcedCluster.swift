@@ -10,8 +10,8 @@ package enum ForcedCluster {
     ///
     /// The commit index in a log lags behind the answers to clients, so later writes may have been
     /// acknowledged, and stay. They end at a conf change, which could remove the last member.
-    package static func kept(_ entries: [Entry], commit: UInt64) -> [Entry] {
-        Array(entries.prefix { $0.index <= commit || $0.kind == .normal })
+    package static func kept(_ entries: [Entry], commit: UInt64) -> ArraySlice<Entry> {
+        entries.prefix { $0.index <= commit || $0.kind == .normal }
     }
 
     /// Returns the entries to append after `lastIndex`.

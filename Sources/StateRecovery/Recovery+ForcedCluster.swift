@@ -10,7 +10,7 @@ extension Recovery {
     mutating func forceNewCluster(
         in directory: DataDirectory<IO>, _ logger: Logger
     ) throws(RecoveryError) {
-        let kept = ForcedCluster.kept(log.entries, commit: log.hardState.commit)
+        let kept = Array(ForcedCluster.kept(log.entries, commit: log.hardState.commit))
         let (commit, metadata) = (kept.last?.index ?? snapshot.index, log.metadata)
         logger.notice(
             """
