@@ -7,13 +7,17 @@ extension HTTPHeaders {
     /// head needs this before its values are compared or parsed.
     package mutating func trimValues() {
         guard contains(where: { $0.value.utf8.last?.isBlank == true }) else { return }
-        self = HTTPHeaders(map { ($0.name, Self.trimmed($0.value)) })
+        self = HTTPHeaders(
+            map { ($0.name, String(decoding: $0.value.utf8.trimmingBlanks(), as: UTF8.self)) })
     }
+}
 
-    private static func trimmed(_ value: String) -> String {
-        var bytes = value.utf8[...]
+extension BidirectionalCollection<UInt8> {
+    /// Returns the bytes without the spaces and tabs at both ends.
+    func trimmingBlanks() -> SubSequence {
+        var bytes = drop(while: \.isBlank)
         while bytes.last?.isBlank == true { bytes.removeLast() }
-        return String(decoding: bytes, as: UTF8.self)
+        return bytes
     }
 }
 

@@ -126,9 +126,6 @@ private struct MediaTypeReader {
     }
 
     private static func trimmed(_ text: Substring) -> Substring {
-        var text = text
-        while let first = text.first, first == " " || first == "\t" { text.removeFirst() }
-        while let last = text.last, last == " " || last == "\t" { text.removeLast() }
-        return text
+        Substring(text.utf8.trimmingBlanks())
     }
 }

@@ -237,8 +237,7 @@ package final class DecoderLeftover {
             guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
             let name = String(decoding: line[..<colon], as: UTF8.self)
             guard name.lowercased() == "origin" else { continue }
-            var value = line[line.index(after: colon)...].drop(while: \.isBlank)
-            while value.last?.isBlank == true { value.removeLast() }
+            let value = line[line.index(after: colon)...].trimmingBlanks()
             return String(decoding: value, as: UTF8.self)
         }
         return nil

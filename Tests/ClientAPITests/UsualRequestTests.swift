@@ -100,31 +100,28 @@ import Testing
         let long = String(repeating: "x", count: 3000)
         let put = "PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 3000\r\n\r\n" + long
         let get = "GET /b HTTP/1.1\r\nHost: h\r\n\r\n"
-        let all = Array((get + put + get + put + get).utf8)
-        for size in [1, 7, 1000, all.count] {
-            let channel = EmbeddedChannel()
-            let readings = Readings()
-            try RequestBytes.addReaders(to: channel, usesDecoder: false) {
-                readings.all.append($0)
-            }
-            for start in stride(from: 0, to: all.count, by: size) {
-                let piece = all[start..<min(start + size, all.count)]
-                try channel.writeInbound(ByteBuffer(bytes: piece))
-            }
-            _ = try channel.finish()
-            #expect(readings.all.count == 5, "pieces of \(size) bytes")
-            #expect(!readings.all.contains(.refused))
+        let text = get + put + get + put + get
+        for size in [1, 7, 1000, text.utf8.count] {
+            let all = try readings(of: text, usesDecoder: false, pieceBytes: size)
+            #expect(all.count == 5, "pieces of \(size) bytes")
+            #expect(!all.contains(.refused))
         }
     }
 
     /// Returns what a connection makes of `text`.
-    private func readings(of text: String, usesDecoder: Bool) throws -> [RequestBytes.Reading] {
+    private func readings(
+        of text: String, usesDecoder: Bool, pieceBytes: Int = .max
+    ) throws -> [RequestBytes.Reading] {
         let channel = EmbeddedChannel()
         let readings = Readings()
         try RequestBytes.addReaders(to: channel, usesDecoder: usesDecoder) {
             readings.all.append($0)
         }
-        try channel.writeInbound(ByteBuffer(string: text))
+        var rest = Array(text.utf8)[...]
+        while !rest.isEmpty {
+            try channel.writeInbound(ByteBuffer(bytes: rest.prefix(pieceBytes)))
+            rest = rest.dropFirst(pieceBytes)
+        }
         _ = try channel.finish()
         return readings.all
     }

@@ -230,6 +230,14 @@ private final class ActiveCounter: ChannelInboundHandler {
         try await server.stop()
     }
 
+    @Test func ignoresBlanksAfterTheClusterID() async throws {
+        let answer = "HTTP/1.1 200 OK\r\nX-Etcd-Cluster-ID: c1 \t\r\nContent-Length: 0\r\n\r\n"
+        let server = try await RawServer.start { _ in [Array(answer.utf8)] }
+        let found = try await client.get("/members", from: server.url, timeout: .seconds(100)).get()
+        #expect(found.clusterID == TestNode.cluster)
+        try await server.stop()
+    }
+
     /// The connection may be closed before the handler is added.
     @Test func aConnectionClosedAtOnceIsAFailure() async throws {
         let url = try EndpointURL("http://127.0.0.1:0")
