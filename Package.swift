@@ -240,7 +240,9 @@ let package = Package(
         tests(
             "DifferentialTests",
             ["GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
-        tests("DiscoveryTests", ["Cluster", "Discovery", "RaftModel", nioCore, nioHTTP, nioPosix]),
+        tests(
+            "DiscoveryTests",
+            ["Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP, nioPosix]),
         tests(
             "EndToEndTests",
             [

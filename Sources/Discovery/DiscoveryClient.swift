@@ -15,8 +15,9 @@ package struct DiscoveryClient: Sendable {
     private let eventLoop: any EventLoop
     private let http: PeerClient
     private let log = Logger(label: Discovery.logLabel)
+    /// Limits the wait for each answer, except for those of watches.
+    var requestTimeout = Duration.seconds(5)
 
-    private static let requestTimeout = Duration.seconds(5)
     private static let connectTimeout = Duration.seconds(30)
     private static let redirectionsMax = 10
 
@@ -91,7 +92,7 @@ package struct DiscoveryClient: Sendable {
         case .register(let id, let value):
             return HTTPCall(
                 .put, "\(url.path)/\(id)?prevExist=false", form: "value=\(value.formEncoded)",
-                connectTimeout: Self.connectTimeout, answerTimeout: Self.requestTimeout)
+                connectTimeout: Self.connectTimeout, answerTimeout: requestTimeout)
         case .confirm(let id, let index):
             return wait("/\(id)?recursive=false&wait=true&waitIndex=\(index)")
         case .next(let index): return wait("?recursive=true&wait=true&waitIndex=\(index)")
@@ -101,7 +102,7 @@ package struct DiscoveryClient: Sendable {
     private func get(_ rest: String) -> HTTPCall {
         HTTPCall(
             .get, url.path + rest, connectTimeout: Self.connectTimeout,
-            answerTimeout: Self.requestTimeout)
+            answerTimeout: requestTimeout)
     }
 
     private func wait(_ rest: String) -> HTTPCall {

@@ -3,7 +3,7 @@ import ProcessSupport
 import Testing
 
 /// A tenth of what `kvd-abuse` does, and no judgement of times.
-@Suite(.serialized, .timeLimit(.minutes(5))) struct AbuseTests {
+@Suite(.serialized, .timeLimit(.minutes(5 * Patience.factor))) struct AbuseTests {
     @Test(arguments: Scenario.all.map(\.name))
     func isBorne(_ name: String) throws {
         let scenario = try #require(Scenario.named(name))

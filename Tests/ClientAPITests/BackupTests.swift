@@ -6,7 +6,7 @@ import Synchronization
 import Testing
 
 /// `GET /v2/admin/backup` over loopback sockets. What a backup has in it is its maker's affair.
-@Suite(.timeLimit(.minutes(2))) struct BackupTests {
+@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct BackupTests {
     private let facts = BackupFacts(term: 0x1f, index: .max, storeIndex: 12, contentHash: 0xabc)
     private let request = "GET /v2/admin/backup HTTP/1.1\r\nHost: h\r\n\r\n"
 

@@ -9,7 +9,7 @@ import Testing
 @testable import ClientAPI
 
 /// Tests that the client port enforces its limits and keeps serving other clients.
-@Suite(.timeLimit(.minutes(2))) struct LimitTests {
+@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct LimitTests {
     private func withNode(
         _ limit: (inout ClientServerConfiguration) -> Void, _ body: (SingleNode) throws -> Void
     ) throws {

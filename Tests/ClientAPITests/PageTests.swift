@@ -1,9 +1,10 @@
 import ClientAPI
 import GoldenSupport
+import ProcessSupport
 import Testing
 
 /// Pages, counts, keys alone, large answers, and reads that wait for an index.
-@Suite(.timeLimit(.minutes(2))) struct PageTests {
+@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct PageTests {
     private func withNode(_ body: (SingleNode, RawClient) throws -> Void) throws {
         try SingleNode.with { node in try body(node, RawClient(port: node.port)) }
     }

@@ -3,12 +3,13 @@ import HTTPServer
 import Metrics
 import RaftModel
 import Synchronization
+import ProcessSupport
 import Testing
 
 @testable import ClientAPI
 
 /// `/v2/status`, and what stands in it.
-@Suite(.timeLimit(.minutes(2))) struct StatusTests {
+@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct StatusTests {
     private func problems(_ port: Int) throws -> [GoldenJSON] {
         let response = try RawClient(port: port).request("GET", "/v2/status")
         #expect(response.status == 200)

@@ -3,12 +3,13 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+import ProcessSupport
 import Testing
 
 @testable import Discovery
 
 /// The discovery client on real sockets, with a server that records the requests.
-@Suite(.timeLimit(.minutes(1))) struct DiscoveryClientTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct DiscoveryClientTests {
     private static let d2 =
         #"{"key":"/r/tok/ff","value":"d2=http://127.0.0.1:2","modifiedIndex":9,"createdIndex":9}"#
 
@@ -38,9 +39,13 @@ import Testing
         server.say(
             replies(Self.session(own: "\(registrant.id)", value: "d 1=http://127.0.0.1:1")))
         let proxy = throughProxy ? HTTPProxy("http://u%3A:p@127.0.0.1:\(server.port)") : nil
-        let client = DiscoveryClient(
+        var client = DiscoveryClient(
             url, proxy: proxy, eventLoop: MultiThreadedEventLoopGroup.singleton.next())
-        let outcome = try await NIOThreadPool.singleton.runIfActive { client.run(registrant) }
+        // A repeated request would take the prepared answer of the next one.
+        client.requestTimeout = .seconds(100)
+        let outcome = try await NIOThreadPool.singleton.runIfActive { [client] in
+            client.run(registrant)
+        }
         try await server.stop()
         return (outcome, server.requests, registrant)
     }

@@ -1,6 +1,7 @@
 import Cluster
 import NIOCore
 import NIOPosix
+import ProcessSupport
 import Testing
 
 @testable import Discovery
@@ -90,7 +91,7 @@ import Testing
 
     // MARK: - The resolver, with a scripted server on a real socket
 
-    @Test(.timeLimit(.minutes(1))) func ignoresForgedAnswers() async throws {
+    @Test(.timeLimit(.minutes(3 * Patience.factor))) func ignoresForgedAnswers() async throws {
         let server = try await ScriptedDNS.start { request in
             guard let asked = DNSMessage(parsing: request) else { return [] }
             var good = DNSBytes(id: asked.id, question: asked.question)
@@ -106,7 +107,7 @@ import Testing
         try await server.stop()
     }
 
-    @Test(.timeLimit(.minutes(1))) func acceptsNegativeAnswer() async throws {
+    @Test(.timeLimit(.minutes(3 * Patience.factor))) func acceptsNegativeAnswer() async throws {
         let server = try await ScriptedDNS.start { request in
             guard let asked = DNSMessage(parsing: request) else { return [] }
             var answer = DNSBytes(id: asked.id, question: asked.question)
@@ -120,7 +121,7 @@ import Testing
     }
 
     /// The situation of `--discovery-srv prod` if resolv.conf says `search example.com`.
-    @Test(.timeLimit(.minutes(1))) func triesSearchList() async throws {
+    @Test(.timeLimit(.minutes(3 * Patience.factor))) func triesSearchList() async throws {
         let server = try await ScriptedDNS.start { request in
             guard let asked = DNSMessage(parsing: request) else { return [] }
             var answer = DNSBytes(id: asked.id, question: asked.question)
@@ -145,7 +146,7 @@ import Testing
         try await server.stop()
     }
 
-    @Test(.timeLimit(.minutes(1))) func givesUpOnSilentServer() async throws {
+    @Test(.timeLimit(.minutes(3 * Patience.factor))) func givesUpOnSilentServer() async throws {
         let server = try await ScriptedDNS.start { _ in [] }
         do {
             _ = try await server.ask(timeout: .milliseconds(100)) {

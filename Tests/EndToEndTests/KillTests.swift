@@ -14,7 +14,7 @@ import Testing
     /// `Scripts/chaos --single-kills` does so for longer.
     @Test func oneMemberEightyTimes() throws {
         let report = try SingleKills.run(count: 80, seed: 20_261_123)
-        #expect(report.acknowledged > 400, "the load was real")
+        #expect(report.acknowledged > 400 / Patience.factor, "the load was real")
     }
 
     @Test mutating func randomMembersOfThreeTwentyTimes() throws {
@@ -23,8 +23,7 @@ import Testing
         try cluster.startAll()
         try cluster.waitReady()
         for round in 0..<20 {
-            let ports = (0..<6).map { cluster.clientPorts[$0 % 3] }
-            let writers = writes.start(round: round, ports: ports)
+            let writers = try startLoad(writes, round: round, cluster: cluster)
             pause(milliseconds: 20...200)
             let victim = Int(random.next() % 3)
             cluster.killNine(victim)
@@ -44,8 +43,7 @@ import Testing
         try cluster.startAll()
         for round in 0..<10 {
             try cluster.waitReady()
-            let ports = (0..<6).map { cluster.clientPorts[$0 % 3] }
-            let writers = writes.start(round: round, ports: ports)
+            let writers = try startLoad(writes, round: round, cluster: cluster)
             pause(milliseconds: 50...300)
             for n in 0..<3 { cluster.killNine(n) }
             writers.wait()
@@ -54,6 +52,20 @@ import Testing
             for n in 0..<3 { try check(writes, round: round, cluster: cluster, on: n) }
         }
         #expect(writes.count > 500 / Patience.factor, "the load was real")
+    }
+
+    /// Returns when the round has writes to lose, however slow the disk is.
+    private func startLoad(
+        _ writes: AcknowledgedWrites, round: Int, cluster: KvdCluster
+    ) throws -> DispatchGroup {
+        let count = writes.count
+        let ports = (0..<6).map { cluster.clientPorts[$0 % 3] }
+        let writers = writes.start(round: round, ports: ports)
+        try waitUntil("writes in round \(round)") {
+            // An election can end all writers.
+            writes.count > count + 50 || writers.wait(timeout: .now()) == .success
+        }
+        return writers
     }
 
     private func check(

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Proxy
 
-@Suite(.timeLimit(.minutes(3))) struct FailoverTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct FailoverTests {
     private let unreachable = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
 
     @Test(arguments: ["GET", "PUT"])

@@ -6,7 +6,7 @@ import Testing
 @testable import Proxy
 
 /// Requests through a proxy, with members that send scripted answers.
-@Suite(.timeLimit(.minutes(3))) struct ForwardingTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct ForwardingTests {
     private let unreachable = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
 
     @Test func forwardsRequestAndAnswer() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Proxy
 
-@Suite(.timeLimit(.minutes(3))) struct RefreshTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct RefreshTests {
     private let unreachable = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
 
     /// A cluster's published client URLs, which a test can change.

@@ -2,7 +2,7 @@ import ProcessSupport
 import Soak
 import Testing
 
-@Suite(.timeLimit(.minutes(3))) struct SoakTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct SoakTests {
     /// The report of a run of 800 s. `change` makes the figures, given the elapsed share of the
     /// second half.
     private func samples(_ change: (inout Sample, Double) -> Void) -> [Sample] {

@@ -11,7 +11,7 @@ import Testing
 @testable import Transport
 
 /// TLS connections on loopback: which are refused, and how both sides explain it.
-@Suite(.timeLimit(.minutes(3))) struct HandshakeTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct HandshakeTests {
     private let directory: TemporaryDirectory
     private let authority: TestAuthority
     private let otherAuthority: TestAuthority

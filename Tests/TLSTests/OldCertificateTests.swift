@@ -2,12 +2,13 @@ import CertificateSupport
 import FixtureSupport
 import Foundation
 import NIOSSL
+import ProcessSupport
 import Testing
 
 @testable import TLS
 
 /// Certificates and keys in old formats, which etcd accepts.
-@Suite(.timeLimit(.minutes(3))) struct OldCertificateTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct OldCertificateTests {
     /// A way to create a CA, a key and a certificate, and the expected result of a call to `host`.
     struct Kind: Sendable, CustomTestStringConvertible {
         let testDescription: String

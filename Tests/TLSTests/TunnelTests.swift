@@ -4,13 +4,14 @@ import FixtureSupport
 import NIOCore
 import NIOPosix
 import Synchronization
+import ProcessSupport
 import Testing
 
 @testable import TLS
 @testable import Transport
 
 /// TLS through an HTTP proxy's `CONNECT`.
-@Suite(.timeLimit(.minutes(3))) struct TunnelTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct TunnelTests {
     private let directory: TemporaryDirectory
     private let files: TLSFiles
 

@@ -4,13 +4,14 @@ import NIOCore
 import NIOPosix
 import RaftModel
 import Synchronization
+import ProcessSupport
 import Testing
 
 @testable import Transport
 
 /// A member that does not answer costs little time, as the next one is asked meanwhile. The time
 /// limits are so long that waiting for one of them would fail the test.
-@Suite(.timeLimit(.minutes(2))) struct FirstAnswerTests {
+@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct FirstAnswerTests {
     private static let timeout = TimeAmount.minutes(4)
     private let client = PeerClient(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
 

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import RaftModel
 import Synchronization
+import ProcessSupport
 import Testing
 
 @testable import Transport
@@ -22,7 +23,7 @@ private final class ActiveCounter: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) { counter.add() }
 }
 
-@Suite(.timeLimit(.minutes(3))) struct ListenerTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct ListenerTests {
     private let group = MultiThreadedEventLoopGroup.singleton
 
     private func bind(
@@ -159,7 +160,7 @@ private final class ActiveCounter: ChannelInboundHandler {
     }
 }
 
-@Suite(.timeLimit(.minutes(3))) struct PeerClientTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct PeerClientTests {
     private let client = PeerClient(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
     private let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
 

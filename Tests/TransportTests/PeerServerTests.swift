@@ -1,12 +1,13 @@
 import Cluster
 import NIOCore
 import RaftModel
+import ProcessSupport
 import Testing
 
 @testable import Transport
 
 /// The peer port's answers over raw sockets, compared by their bytes where clients depend on them.
-@Suite(.timeLimit(.minutes(3))) struct PeerServerTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct PeerServerTests {
     /// A request and its expected answer.
     struct Exchange: CustomTestStringConvertible, Sendable {
         var name: String

@@ -7,7 +7,7 @@ import Testing
 @testable import Transport
 
 /// Real transports on loopback: the ways of messages, and the loss of connections.
-@Suite(.timeLimit(.minutes(3))) struct PeerTransportTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct PeerTransportTests {
     private func append(
         _ from: TestNode, _ to: TestNode, after index: UInt64, count: Int = 1, bytes: Int = 100
     ) -> Message {

@@ -4,12 +4,13 @@ import FixtureSupport
 import NIOCore
 import RaftModel
 import TLS
+import ProcessSupport
 import Testing
 
 @testable import Transport
 
 /// Members with TLS and a certificate each: all kinds of connections.
-@Suite(.serialized, .timeLimit(.minutes(3))) struct SecureTransportTests {
+@Suite(.serialized, .timeLimit(.minutes(3 * Patience.factor))) struct SecureTransportTests {
     private let directory: TemporaryDirectory
     private let security: PortSecurity
 

@@ -1,12 +1,13 @@
 import Cluster
 import NIOCore
 import RaftModel
+import ProcessSupport
 import Testing
 
 @testable import Transport
 
 /// Invalid and unusual requests to send a snapshot.
-@Suite(.timeLimit(.minutes(3))) struct SnapshotRequestTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct SnapshotRequestTests {
     private static let headers =
         "X-Etcd-Cluster-ID: c1\r\nX-Server-Version: 2.3.8\r\nX-Min-Cluster-Version: 2.2.0\r\n"
 

@@ -15,7 +15,7 @@ import Testing
 @testable import Transport
 
 /// Streams snapshots from one real transport to another, on loopback.
-@Suite(.serialized, .timeLimit(.minutes(3))) struct SnapshotTransferTests {
+@Suite(.serialized, .timeLimit(.minutes(3 * Patience.factor))) struct SnapshotTransferTests {
     private func send(_ source: MadeUpSource, from: TestNode, to: MemberID) async throws {
         let message = Message.snapshot(from: from.id, to: to)
         try await from.run { $0.sendSnapshot(message, source: source) }
@@ -196,31 +196,42 @@ import Testing
         }
     }
 
-    /// The peer answers as an etcd, closes the connection, or stays silent.
-    @Test(arguments: ["HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", nil, ""])
+    /// The peer answers as an etcd, or closes the connection.
+    @Test(arguments: ["HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", nil])
     func othersAnswersAreFailures(answer: String?) async throws {
         let server = try await RawServer.start { _ in answer.map { [Array($0.utf8)] } }
-        try await withNodes(
-            1,
-            change: {
-                $0.timing.snapshotAnswerMax = .milliseconds(300) * Patience.factor
-                $0.timing.snapshotSilenceMax = .milliseconds(300) * Patience.factor
+        try await withNodes(1) { try await expectFailure(from: $0[0], to: server) }
+        let heads = server.requestHeads
+        #expect(heads.first?.hasPrefix("GET /raft/snapshot/kvd?made-up-2097152 ") == true)
+        let head = try #require(heads.last)
+        #expect(head.hasPrefix("POST /raft/snapshot/kvd HTTP/1.1\r\n"))
+        #expect(head.lowercased().contains("x-etcd-cluster-id: c1"))
+        #expect(head.contains("Content-Length: "))
+        try await server.stop()
+    }
+
+    @Test func silenceIsAFailure() async throws {
+        let server = try await RawServer.start { _ in [] }
+        try await withNodes(1) {
+            $0.timing.snapshotAnswerMax = .milliseconds(300)
+            $0.timing.snapshotSilenceMax = .milliseconds(300)
+        } _: { nodes in
+            // On a busy machine the time may be over before the POST begins.
+            try await eventually("a POST is given up") {
+                try await expectFailure(from: nodes[0], to: server)
+                return server.requestHeads.contains { $0.hasPrefix("POST") }
             }
-        ) { nodes in
-            // An unknown sender, as its streams are not dialled.
-            try await nodes[0].run { [url = server.url] in
-                $0.addRemotes([Peer(id: MemberID(2), urls: [url])])
-            }
-            try await send(MadeUpSource(2 << 20), from: nodes[0], to: MemberID(2))
-            try await eventually("the report") { nodes[0].seen.snapshots == [false] }
-            let heads = server.requestHeads
-            #expect(heads.first?.hasPrefix("GET /raft/snapshot/kvd?made-up-2097152 ") == true)
-            let head = try #require(heads.last)
-            #expect(head.hasPrefix("POST /raft/snapshot/kvd HTTP/1.1\r\n"))
-            #expect(head.lowercased().contains("x-etcd-cluster-id: c1"))
-            #expect(head.contains("Content-Length: "))
         }
         try await server.stop()
+    }
+
+    /// Sends a snapshot, and waits until it is reported as failed.
+    private func expectFailure(from node: TestNode, to server: RawServer) async throws {
+        node.recorder.change { $0.snapshots = [] }
+        // An unknown sender, as its streams are not dialled.
+        try await node.run { $0.addRemotes([Peer(id: MemberID(2), urls: [server.url])]) }
+        try await send(MadeUpSource(2 << 20), from: node, to: MemberID(2))
+        try await eventually("the report") { node.seen.snapshots == [false] }
     }
 
     /// Sends a snapshot again and again through a proxy, which cuts it off after so many bytes.

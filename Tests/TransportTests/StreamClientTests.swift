@@ -1,12 +1,13 @@
 import Cluster
 import NIOCore
 import RaftModel
+import ProcessSupport
 import Testing
 
 @testable import Transport
 
 /// Streams from captured etcd members, and from faulty peers.
-@Suite(.timeLimit(.minutes(3))) struct StreamClientTests {
+@Suite(.timeLimit(.minutes(3 * Patience.factor))) struct StreamClientTests {
     /// A follower dials a server that replays the captured leader, in pieces of odd sizes.
     @Test(arguments: [1, 7, 64, 1000, 100_000])
     func readsCapturedStreams(_ pieceBytes: Int) async throws {
