@@ -10,7 +10,7 @@ long_tests+='|noStorm|crashesBeforeEveryCall|holdsWhatASortedArrayHolds|answersA
 long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 # Tests of whole processes in Scripts/test. The others are the step `processes` of Scripts/prove.
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
-main_processes+='|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s)'
+main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
 install_promtool() {

@@ -15,12 +15,13 @@ import Transport
 /// Starts the parts of a node in order, and stops them in the reverse of it.
 ///
 ///     start: data dir locked and ports bound (`StartupReservation`), data dir read, engine, log
-///            writer, ports served, time begins
+///            writer, time begins, ports served
 ///     stop:  leadership handed over, clients and peers refused, waiting requests answered, log
 ///            written and closed
 ///
 /// The locks come first, so that a second server with the same flags can name the process that has
-/// the data dir.
+/// the data dir. The ports come last, because a node that has not begun would drop the log batches
+/// that a request or a message causes.
 final class Server: Sendable {
     /// Why the process ends.
     enum End: Equatable, Sendable {
@@ -42,12 +43,10 @@ final class Server: Sendable {
     private final class Running {
         let node: ServerNode
         let parts: ServerNodeIO.Parts
-        /// The members of the cluster, if this one joins it with an empty log.
-        let hosts: [Peer]
         var listeners: [Listener] = []
 
-        init(_ node: ServerNode, _ parts: ServerNodeIO.Parts, hosts: [Peer]) {
-            (self.node, self.parts, self.hosts) = (node, parts, hosts)
+        init(_ node: ServerNode, _ parts: ServerNodeIO.Parts) {
+            (self.node, self.parts) = (node, parts)
         }
     }
 
@@ -107,6 +106,7 @@ final class Server: Sendable {
     private struct Seed: @unchecked Sendable {
         let configuration: ServerConfiguration
         let start: MemberStart<PosixStorage>
+        /// The members of the cluster, if this one joins it with an empty log.
         let hosts: [Peer]
         let manager: ServiceManager?
         let security: ServerSecurity
@@ -145,7 +145,8 @@ final class Server: Sendable {
         clients.reporter = metrics
         let parts = ServerNodeIO.Parts(
             writer: writer, peers: peers, clients: clients, backups: backups, metrics: metrics)
-        return NIOLoopBound(Running(node, parts, hosts: seed.hosts), eventLoop: loop)
+        node.begin(parts, hosts: seed.hosts)
+        return NIOLoopBound(Running(node, parts), eventLoop: loop)
     }
 
     private static func makeWriter(
@@ -209,7 +210,7 @@ final class Server: Sendable {
         return engine
     }
 
-    /// Serves the ports, peers first, and starts the clock.
+    /// Serves the ports, peers first.
     private static func serve(
         _ ports: ReservedPorts, _ security: ServerSecurity,
         _ running: NIOLoopBound<Running>, _ loop: any EventLoop
@@ -231,10 +232,6 @@ final class Server: Sendable {
             try port.serve(setup)
             log.info("listening for client requests on \(listener.url)")
         }
-        try loop.submit {
-            let running = running.value
-            running.node.begin(running.parts, hosts: running.hosts)
-        }.wait()
     }
 
     private static func startScrubbing(

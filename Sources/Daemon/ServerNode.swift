@@ -38,7 +38,7 @@ final class ServerNode {
 
     var engine: Engine { driver.engine }
 
-    /// Starts the clock.
+    /// Connects the parts and starts the clock. No input may reach the node before this.
     ///
     /// - Parameter hosts: the members of the cluster, if this one joins it with an empty log.
     func begin(_ parts: ServerNodeIO.Parts, hosts: [Peer]) {

@@ -112,16 +112,20 @@ final class ReplayedMembers: Sendable {
         state.withLock { $0.streams["\(kind) \(port)"] != nil }
     }
 
-    /// Posts a message with the headers of a 2.3.8. Returns the status.
     func post(_ message: Message) throws -> Int {
+        try Self.post(message, port: peerPort, cluster: Self.cluster)
+    }
+
+    /// Posts a message with the headers of a 2.3.8. Returns the status.
+    static func post(_ message: Message, port: Int, cluster: String) throws -> Int {
         let body = message.encoded()
         let head = """
             POST /raft HTTP/1.1\r
-            Host: 127.0.0.1:\(peerPort)\r
+            Host: 127.0.0.1:\(port)\r
             User-Agent: Go-http-client/1.1\r
             Content-Length: \(body.count)\r
             Content-Type: application/protobuf\r
-            X-Etcd-Cluster-Id: \(Self.cluster)\r
+            X-Etcd-Cluster-Id: \(cluster)\r
             X-Min-Cluster-Version: 2.2.0\r
             X-Server-From: \(message.from)\r
             X-Server-Version: 2.3.8\r
@@ -129,7 +133,7 @@ final class ReplayedMembers: Sendable {
             \r
 
             """
-        let client = try LoopbackHTTP(port: peerPort)
+        let client = try LoopbackHTTP(port: port)
         try client.send(Array(head.utf8) + body)
         return try client.readResponse(to: "POST").status
     }
