@@ -68,10 +68,8 @@ struct ReservedPort: Sendable {
             do {
                 // The setup of `serve` adds TLS.
                 listener = try Listener.bind(
-                    url, on: group, secure: { _ in }, setup: take
-                ).flatMap { listener in
-                    listener.setAccepting(!holdsClients).map { listener }
-                }.wait()
+                    url, on: group, isAccepting: !holdsClients, secure: { _ in }, setup: take
+                ).wait()
                 return
             } catch let error as ListenerError {
                 guard case .bind(EADDRINUSE) = error.code, ContinuousClock.now < deadline else {
@@ -87,7 +85,7 @@ struct ReservedPort: Sendable {
     /// Accepts connections, beginning with those that wait.
     func serve(_ setup: @escaping Listener.Setup) throws {
         self.setup.set(setup)
-        try listener.setAccepting(true).wait()
+        try listener.startAccepting().wait()
     }
 }
 

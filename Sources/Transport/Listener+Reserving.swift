@@ -3,9 +3,9 @@ package import NIOCore
 
 /// A port can be bound before the server can answer on it.
 extension Listener {
-    /// Without accepting, new connections wait in the system's queue.
-    package func setAccepting(_ isAccepting: Bool) -> EventLoopFuture<Void> {
-        channel.setOption(ChannelOptions.autoRead, value: isAccepting)
+    /// Accepts the connections that wait in the system's queue, and all later ones.
+    package func startAccepting() -> EventLoopFuture<Void> {
+        channel.setOption(ChannelOptions.autoRead, value: true)
     }
 
     /// Returns `setup`, after `secure` if the URL is `https`.

@@ -35,11 +35,12 @@ package struct Listener: Sendable {
     /// the machine, IPv6 and IPv4, as in etcd.
     ///
     /// - Parameters:
+    ///   - isAccepting: if false, connections wait in the system's queue until `startAccepting`.
     ///   - secure: adds TLS; required for an `https` URL.
     ///   - setup: adds the handlers above it.
     package static func bind(
-        _ url: EndpointURL, on group: any EventLoopGroup, secure: Setup? = nil,
-        setup: @escaping Setup
+        _ url: EndpointURL, on group: any EventLoopGroup, isAccepting: Bool = true,
+        secure: Setup? = nil, setup: @escaping Setup
     ) -> EventLoopFuture<Listener> {
         let loop = group.next()
         if url.scheme == .https, secure == nil {
@@ -49,6 +50,7 @@ package struct Listener: Sendable {
         let bind: Bind = { address in
             ServerBootstrap(group: group)
                 .serverChannelOption(.backlog, value: backlog)
+                .serverChannelOption(.autoRead, value: isAccepting)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .serverChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {

@@ -3,7 +3,7 @@ import ProcessSupport
 import RaftModel
 import Testing
 
-/// A leader posts entries to a member while it starts. The test is the leader of two members.
+/// Clients and a leader call a member while it starts. The test is the leader of two members.
 @Suite struct EarlyMessageTests {
     private let cluster: KvdCluster
     private let clusterID: String
@@ -30,10 +30,7 @@ import Testing
     }
 
     @Test func entriesThatComeDuringTheStartReachTheLog() throws {
-        // Many ports lengthen the start after the peer port is served.
-        let ports = try [cluster.clientPorts[0]] + FreePorts.take(200)
-        let urls = ports.map { "http://127.0.0.1:\($0)" }
-        try cluster.start(0, adding: ["--listen-client-urls", urls.joined(separator: ",")])
+        try startWithManyPorts()
         // The terms are above those of the member's own elections.
         try append("early", index: 3, term: 1000, afterTerm: 1)
         try waitUntil("the end of the start") {
@@ -46,6 +43,31 @@ import Testing
         try cluster.start(0)
         try waitForKey("early")
         try waitForKey("late")
+    }
+
+    @Test func clientsThatConnectDirectlyAfterTheBindAreAnswered() throws {
+        var clients: [LoopbackHTTP] = []
+        for port in try startWithManyPorts() {
+            try waitUntil("port \(port) is bound") {
+                // The pause between two polls would miss the moment.
+                for _ in 0..<1000 {
+                    guard let client = try? LoopbackHTTP(port: port) else { continue }
+                    clients.append(client)
+                    return true
+                }
+                return false
+            }
+        }
+        for client in clients { #expect(try client.request("GET", "/version").status == 200) }
+    }
+
+    /// Returns the client ports. Their number lengthens the start.
+    @discardableResult
+    private func startWithManyPorts() throws -> [Int] {
+        let ports = try ([cluster.clientPorts[0]] + FreePorts.take(200)).sorted()
+        let urls = ports.map { "http://127.0.0.1:\($0)" }
+        try cluster.start(0, adding: ["--listen-client-urls", urls.joined(separator: ",")])
+        return ports
     }
 
     /// Posts a committed put of `key` as soon as the peer port takes it.

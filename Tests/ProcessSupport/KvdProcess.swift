@@ -218,7 +218,8 @@ package enum FreePorts {
     private static let lockFile = open("/tmp/kvd-test-ports", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
 
     private static func canListen(on port: Int) -> Bool {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        // A process that another test starts meanwhile must not keep the port.
+        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         defer { close(socket) }
         return LoopbackAddress.with(port: port) { bind(socket, $0, $1) == 0 }
     }
