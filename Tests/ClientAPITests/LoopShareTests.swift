@@ -185,17 +185,18 @@ import Testing
             let light = try member.client()
             try writer.put("small", valueBytes: 1)
             member.loop.run()
-            var told = 0
-            for _ in 0..<10 where told < 100 {
-                try light.get("small")
-                #expect(try light.answersCount() == 1)
+            var portions: [Int] = []
+            for _ in 0..<1000 where portions.reduce(0, +) < 100 {
                 let more = try watchers.map { try $0.eventsCount() }.reduce(0, +)
-                #expect((1...40).contains(more))
-                told += more
-                // Sending took longer than the pause.
-                member.loop.advanceTime(by: .milliseconds(2))
+                if more > 0 {
+                    portions.append(more)
+                    try light.get("small")
+                    #expect(try light.answersCount() == 1)
+                }
+                member.turn()
             }
-            #expect(told == 100)
+            // The clock is read after 8 sends, and 16 take more than a portion's 500 µs.
+            #expect(portions == [16, 16, 16, 16, 16, 16, 4])
         }
     }
 

@@ -1,7 +1,6 @@
 internal import KVServer
 internal import KeyStore
 internal import NIOCore
-internal import Platform
 
 /// Sends events to watchers in portions, one in each turn of the event loop.
 ///
@@ -13,7 +12,7 @@ internal import Platform
 /// all other clients for tens of milliseconds. A stream collects events while it waits in line, so
 /// the more events come, the more of them share a send.
 extension ClientServer {
-    private static let portionNanoseconds: Int64 = 500_000
+    private static let portionTime = TimeAmount.microseconds(500)
     /// Sends and copies of events between two looks at the clock. Both take about equally long.
     private static let stepSendCount = 8
     private static let stepCopyCount = 256
@@ -35,11 +34,11 @@ extension ClientServer {
     }
 
     private func tellPortion() {
-        let end = MachineClock.monotonicNanoseconds + Self.portionNanoseconds
+        let end = eventLoop.now + Self.portionTime
         repeat {
             tellStep()
         } while notificationsWaiting.count > Self.waitingMax
-            || (hasMoreToTell && MachineClock.monotonicNanoseconds < end)
+            || (hasMoreToTell && eventLoop.now < end)
         sharedEvent.forget()
         tellMoreLater()
     }
