@@ -2,6 +2,11 @@
 
 . "$(dirname "${BASH_SOURCE[0]}")/sanitizers.sh"
 
+# The output of the last group of tests, and the list of all that failed.
+log=$(mktemp)
+failures=$(mktemp)
+trap 'rm -f "$log" "$failures"' EXIT
+
 # Suites that take minutes each. Only Scripts/prove runs them.
 long_suites='SimulationTests|FuzzingTests|ChaosTests|AbuseTests|SoakTests|DifferentialTests|KVCommandsTests'
 # Tests of the parts that take as long as all others together: the step `thorough` of Scripts/prove.
@@ -47,23 +52,38 @@ prepare_tests() {
     # What `swift test` runs, without its start and its lock.
     runner=("$(swift build "${build_flags[@]}" --show-bin-path)/kvdPackageTests.xctest"
         --testing-library swift-testing)
-    log=$(mktemp)
-    trap 'rm -f "$log"' EXIT
 }
 
-# run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. Shows the output only
-# if a test fails.
+# run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
+# their output and notes them for report_failures.
 run_tests() {
-    local what=$1 start=$SECONDS
+    local what=$1 start=$SECONDS status=0
     shift
     say "$what"
-    if ! "${runner[@]}" "$@" >"$log" 2>&1; then
-        cat "$log" >&2
-        (require_no_reports) || true
-        fail "$what: failed (output above)"
+    "${runner[@]}" "$@" >"$log" 2>&1 || status=$?
+    if [ $status = 0 ]; then
+        say "  $(sed -nE 's/.*(Test run with .*) passed after.*/\1/p' "$log" | tail -n 1), $((SECONDS - start)) s"
+    else
+        grep -avE '(Test|Suite) .* (started|passed after [0-9.]+ seconds)\.$' "$log" >&2 || true
+        { echo "$what"; failed_tests "$status"; } >>"$failures"
     fi
     require_no_reports
-    say "  $(sed -nE 's/.*(Test run with .*) passed after.*/\1/p' "$log" | tail -n 1), $((SECONDS - start)) s"
+}
+
+# failed_tests STATUS: lists each place at which a test of the last group failed.
+failed_tests() {
+    sed -nE 's/.* Test ([^ ]+|".*") recorded an issue.* at ([A-Za-z0-9+]+\.swift:[0-9]+):[0-9]+: .*/    \2  \1/p' \
+        "$log" | sort -u
+    grep -aq 'Test run with .* failed after' "$log" || echo "    the test program ended early, with status $1"
+}
+
+# Ends the script with the list of what failed, if anything did.
+report_failures() {
+    [ -s "$failures" ] || return 0
+    say ''
+    say "error: these failed (their output is above):"
+    sed 's/^/  /' "$failures" >&2
+    exit 1
 }
 
 # The tests of the parts.
