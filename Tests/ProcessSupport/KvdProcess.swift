@@ -121,7 +121,10 @@ package final class KvdCluster {
     }
 
     /// - Parameter peerPort: the new peer port, if the member has moved.
-    package func start(_ n: Int, adding more: [String] = [], peerPort: Int? = nil) throws {
+    package func start(
+        _ n: Int, adding more: [String] = [], peerPort: Int? = nil,
+        environment: [String: String] = [:]
+    ) throws {
         let names = peerPorts.indices.map {
             "\(namePrefix)\($0 + 1)=http://127.0.0.1:\(peerPorts[$0])"
         }
@@ -135,7 +138,8 @@ package final class KvdCluster {
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", names.joined(separator: ","),
             ] + extra + more,
-            clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"))
+            clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"),
+            environment: environment)
     }
 
     package func startAll() throws {
