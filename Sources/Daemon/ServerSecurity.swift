@@ -14,6 +14,11 @@ struct ServerSecurity: Sendable {
     /// The client port's files, if a proxy without files for the peer port connects to members with
     /// them.
     private var lent: PortSecurity?
+    private let protocolPolicy: TLSProtocolPolicy
+
+    private init(_ configuration: ServerConfiguration) {
+        protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
+    }
 
     /// The interval at which the files are checked for changes.
     private static let lookInterval = TimeAmount.seconds(3)
@@ -31,7 +36,7 @@ struct ServerSecurity: Sendable {
         _ configuration: ServerConfiguration, _ machine: HostEnvironment,
         _ findings: inout ConfigurationProblems
     ) -> ServerSecurity {
-        var security = ServerSecurity()
+        var security = ServerSecurity(configuration)
         let listening = configuration.listenClientURLs
         let isLending =
             configuration.mayBeProxy && !configuration.peerTLS.isUsed
@@ -66,8 +71,8 @@ struct ServerSecurity: Sendable {
         let settings = configuration.clientTLS
         guard (settings.certificateFile == nil) == (settings.keyFile == nil) else { return nil }
         do throws(TLSFaults) {
-            return try PortSecurity(
-                TLSFiles(.client, settings, isLending: true), logger: Logger(label: "etcdhttp"))
+            let files = TLSFiles(.client, settings, configuration, isLending: true)
+            return try PortSecurity(files, logger: Logger(label: "etcdhttp"))
         } catch {
             findings.faults += error.list.map(fault)
             return nil
@@ -81,7 +86,7 @@ struct ServerSecurity: Sendable {
     ) -> PortSecurity? {
         // Problems of the flags have been reported.
         guard (settings.certificateFile == nil) == (settings.keyFile == nil) else { return nil }
-        var files = TLSFiles(port, settings, isLending: isLending)
+        var files = TLSFiles(port, settings, configuration, isLending: isLending)
         let secure = urls.advertised.filter { $0.scheme == .https }
         do throws(TLSFaults) {
             if settings.isAutomatic, files.certificate == nil {
@@ -138,7 +143,9 @@ struct ServerSecurity: Sendable {
             let (names, file) = (hosts.joined(separator: ", "), own.files.certificate ?? "")
             Logger(label: "etcdmain").notice("made a self-signed certificate for \(names): \(file)")
         }
-        return own.files
+        var files = own.files
+        files.protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
+        return files
     }
 
     // MARK: - Connections
@@ -168,8 +175,9 @@ struct ServerSecurity: Sendable {
             return TransportSecurity(prepareClient: Self.calling(security))
         }
         do throws(TLSFaults) {
-            let anybody = try PortSecurity(
-                TLSFiles(port: .peer), logger: Logger(label: "etcdmain"))
+            var files = TLSFiles(port: .peer)
+            files.protocolPolicy = protocolPolicy
+            let anybody = try PortSecurity(files, logger: Logger(label: "etcdmain"))
             return TransportSecurity(prepareClient: Self.calling(anybody))
         } catch {
             // Members with http URLs can be reached without it.
@@ -202,16 +210,6 @@ struct ServerSecurity: Sendable {
                 for security in all { security.reloadIfChanged() }
             }
         }
-    }
-}
-
-extension TLSFiles {
-    fileprivate init(_ port: Port, _ settings: TLSSettings, isLending: Bool) {
-        self.init(
-            port: port, certificate: settings.certificateFile, key: settings.keyFile,
-            trustedCAs: settings.trustedCAFiles,
-            requiresClientCertificate: settings.requiresClientCertificate,
-            makesCalls: isLending || port != .client)
     }
 }
 

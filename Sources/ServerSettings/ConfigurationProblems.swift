@@ -20,7 +20,7 @@ extension ServerConfiguration {
         -> ConfigurationProblems
     {
         let isFirstStart = !machine.holdsMember(dataDirectory, walDirectory)
-        var findings = ConfigurationProblems()
+        var findings = accessFindings
         guard proxy.mode == .off else {
             findings.add(proxyTLSFindings)
             return findings

@@ -46,6 +46,14 @@ extension FlagDefinition {
         case .origins:
             _ = try AllowedOrigins(parsing: text)
             return text
+        case .tlsVersion:
+            guard text.isEmpty || TLSProtocolSettings.Version(rawValue: text) != nil else {
+                throw ValueError("unexpected TLS version", advice: "Use TLS1.2 or TLS1.3.")
+            }
+            return text
+        case .cipherSuites:
+            try CipherSuites.check(text)
+            return text
         case .oldAddress:
             return try OldAddress(text).description
         case .withdrawn:

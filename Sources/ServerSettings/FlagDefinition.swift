@@ -10,6 +10,10 @@ struct FlagDefinition: Sendable {
         case urls
         /// Comma-separated CORS origins, or `*`.
         case origins
+        /// A TLS version, or nothing for the default.
+        case tlsVersion
+        /// Comma-separated names of cipher suites.
+        case cipherSuites
         /// etcd 0.4's `IP:PORT`, which sets the given URL flag.
         case oldAddress(for: String)
         /// A flag of etcd 0.4 without effect. Takes any value or none.
@@ -75,7 +79,7 @@ struct FlagDefinition: Sendable {
     var isSetting: Bool {
         switch kind {
         case .oldAddress, .ignored, .withdrawn, .withoutEffect, .refused: false
-        case .text, .boolean, .unsigned, .choice, .urls, .origins:
+        case .text, .boolean, .unsigned, .choice, .urls, .origins, .tlsVersion, .cipherSuites:
             !["version", "interface"].contains(name)
         }
     }

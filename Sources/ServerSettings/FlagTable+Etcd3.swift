@@ -44,9 +44,6 @@ extension FlagTable {
                 unsafe-no-fsync
                 """)
         + without(
-            "kvd takes TLS 1.2 and 1.3, with ciphers that have no known weakness",
-            "cipher-suites tls-min-version tls-max-version")
-        + without(
             "kvd shows the certificate of -peer-cert-file when it calls other members",
             "peer-client-cert-file peer-client-key-file")
         + without("kvd makes such a certificate for one year", "self-signed-cert-validity")

@@ -127,6 +127,15 @@ enum FlagTable {
         .init(
             "peer-auto-tls", .boolean, default: "false", .security, since: "3.0",
             "As auto-tls, for the peer port; certificates of other members are not verified then."),
+        .init(
+            "tls-min-version", .tlsVersion, default: "TLS1.2", .security, since: "3.4",
+            "The oldest TLS version of both ports."),
+        .init(
+            "tls-max-version", .tlsVersion, .security, since: "3.4",
+            "The newest TLS version of both ports."),
+        .init(
+            "cipher-suites", .cipherSuites, .security, since: "3.2",
+            "The cipher suites of both ports for TLS 1.2, by Go's names."),
     ]
 
     private static let other: [FlagDefinition] = [

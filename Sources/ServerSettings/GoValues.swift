@@ -1,3 +1,5 @@
+internal import TextFormats
+
 /// Parses flag values by Go's rules, with Go's error texts.
 enum GoValues {
     /// Parses `1 t T TRUE true True` and their opposites. Returns nil for anything else.
@@ -33,6 +35,13 @@ enum GoValues {
             throw ValueError("value out of range")
         }
         return number
+    }
+}
+
+extension String {
+    /// The items of a comma-separated list, without the spaces around them.
+    var listItems: [String] {
+        split(separator: ",").map { String($0).trimmingSpaces() }.filter { !$0.isEmpty }
     }
 }
 

@@ -53,6 +53,9 @@ struct ServerArguments: ParsableArguments {
     @Option var peerTrustedCaFile: String = ""
     @Option var peerCaFile: String = ""
     @Option var peerAutoTls: Bool
+    @Option var tlsMinVersion: String = ""
+    @Option var tlsMaxVersion: String = ""
+    @Option var cipherSuites: String = ""
 
     @Option var debug: Bool
     @Option var logPackageLevels: String = ""

@@ -75,6 +75,7 @@ extension ServerConfiguration {
         proxy = arguments.proxySettings
         clientTLS = arguments.clientTLS
         peerTLS = arguments.peerTLS
+        tlsProtocol = TLSProtocolSettings(arguments)
 
         isDebugLogging = arguments.debug
         logPackageLevels = arguments.logPackageLevels

@@ -66,6 +66,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var proxy: ProxySettings
     package var clientTLS: TLSSettings
     package var peerTLS: TLSSettings
+    package var tlsProtocol: TLSProtocolSettings
 
     package var isDebugLogging: Bool
     /// `--log-package-levels` as given, possibly empty. Not validated, because etcd only warns.

@@ -61,6 +61,8 @@ enum UsageText {
         case .choice(let choices): " " + choices.joined(separator: "|")
         case .urls: " URL,…"
         case .origins: " ORIGIN,…"
+        case .tlsVersion: " TLS1.2|TLS1.3"
+        case .cipherSuites: " SUITE,…"
         case .oldAddress: " IP:PORT"
         case .text: " " + textPlaceholder(flag.name)
         case .ignored, .withdrawn, .withoutEffect, .refused: ""

@@ -67,7 +67,7 @@ struct Credentials: Sendable {
             configuration.certificateVerification = .noHostnameVerification
             configuration.trustRoots = trust
         }
-        return bounded(configuration)
+        return bounded(configuration, files)
     }
 
     private static func clientConfiguration(
@@ -81,13 +81,15 @@ struct Credentials: Sendable {
         }
         configuration.certificateVerification = files.isSelfSigned ? .none : .fullVerification
         configuration.trustRoots = trust
-        return bounded(configuration)
+        return bounded(configuration, files)
     }
 
     /// Applies the limits common to all connections.
-    private static func bounded(_ configuration: TLSConfiguration) -> TLSConfiguration {
+    private static func bounded(
+        _ configuration: TLSConfiguration, _ files: TLSFiles
+    ) -> TLSConfiguration {
         var configuration = configuration
-        configuration.minimumTLSVersion = .tlsv12
+        files.protocolPolicy.apply(to: &configuration)
         // An unresponsive peer must not delay closing the connection.
         configuration.shutdownTimeout = .seconds(1)
         return configuration

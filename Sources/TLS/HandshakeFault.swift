@@ -32,8 +32,8 @@ struct HandshakeFault: Error, Equatable, CustomStringConvertible {
         case .badCertificate(let who, let problems):
             "its certificate (\(who)) \(problems.joined(separator: ", and "))"
         case .refused(let alert): "it refuses this member's certificate\(own): \(alert)"
-        case .oldVersion: "it speaks no TLS version from 1.2 on: update it"
-        case .noCipher: "it and this member have no cipher in common: update it"
+        case .oldVersion: files.protocolPolicy.versionMismatch
+        case .noCipher: files.protocolPolicy.cipherMismatch
         case .notTLS where isServer: "what it sent is neither TLS nor HTTP"
         case .notTLS: "it answers without TLS: is it to be reached by http:// instead?"
         case .other(let words): "TLS: \(words)"

@@ -1,4 +1,4 @@
-/// The files that secure one port, as the flags name them.
+/// The files that secure one port and the rules for its connections, as the flags name them.
 package struct TLSFiles: Equatable, Sendable {
     package enum Port: Sendable {
         case client
@@ -20,6 +20,7 @@ package struct TLSFiles: Equatable, Sendable {
     /// Whether `--auto-tls` created the certificates. No authority signed them, so the peers'
     /// certificates are not verified either.
     package var isSelfSigned: Bool
+    package var protocolPolicy = TLSProtocolPolicy()
 
     package init(
         port: Port, certificate: String? = nil, key: String? = nil, trustedCAs: [String] = [],

@@ -1,0 +1,24 @@
+import ServerSettings
+import TLS
+
+extension TLSFiles {
+    /// - Parameter isLending: whether a proxy calls members with the files of its client port.
+    init(
+        _ port: Port, _ settings: TLSSettings, _ configuration: ServerConfiguration, isLending: Bool
+    ) {
+        self.init(
+            port: port, certificate: settings.certificateFile, key: settings.keyFile,
+            trustedCAs: settings.trustedCAFiles,
+            requiresClientCertificate: settings.requiresClientCertificate,
+            makesCalls: isLending || port != .client)
+        protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
+    }
+}
+
+extension TLSProtocolPolicy {
+    init(_ settings: TLSProtocolSettings) {
+        self.init(
+            allowsTLS12: settings.versions.contains(.tls12),
+            allowsTLS13: settings.versions.contains(.tls13), cipherSuites: settings.cipherSuites)
+    }
+}
