@@ -16,6 +16,7 @@ import PackageDescription
 ///     RaftModel   StorageIO   Logs   Metrics   values and their bytes; access to the disk
 ///     ProtoWire   Platform   Linearizability   varints; threads and clocks; a checker
 ///     CKvd   CLZ4   CCrypt   COpenSSL          C
+///     CRevocationList                          C
 ///     WebPage                                  the files of /ui/
 let features = ["ExistentialAny", "InternalImportsByDefault", "MemberImportVisibility"]
 let strict: [SwiftSetting] =
@@ -81,6 +82,7 @@ let package = Package(
     targets: [
         .target(name: "CKvd"),
         .target(name: "COpenSSL", linkerSettings: [.linkedLibrary("crypto")]),
+        .target(name: "CRevocationList", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "CAllocations"),
         .systemLibrary(name: "CEpoll", path: "Sources/BenchCore/CEpoll"),
         .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
@@ -117,8 +119,8 @@ let package = Package(
         module(
             "TLS",
             [
-                "COpenSSL", "Cluster", "Logs", "StorageIO", "TextFormats", log, nioCore, nioSSL,
-                nioTLS,
+                "COpenSSL", "CRevocationList", "Cluster", "Logs", "StorageIO", "TextFormats", log,
+                nioCore, nioPosix, nioSSL, nioTLS,
             ]),
         module("ServerSettings", ["Cluster", "Platform", "TextFormats", "WebPage", arguments]),
         module(

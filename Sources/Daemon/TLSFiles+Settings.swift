@@ -12,6 +12,12 @@ extension TLSFiles {
             requiresClientCertificate: settings.requiresClientCertificate,
             makesCalls: isLending || port != .client)
         protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
+        if settings.callingKeyFile != nil {
+            callingCertificate = settings.callingCertificateFile
+            callingKey = settings.callingKeyFile
+        }
+        revocationList = settings.revocationListFile
+        (allowedCommonNames, allowedHosts) = (settings.allowedCommonNames, settings.allowedHosts)
     }
 }
 

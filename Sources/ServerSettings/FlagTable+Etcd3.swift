@@ -43,9 +43,6 @@ extension FlagTable {
                 initial-election-tick-advance pre-vote socket-reuse-address socket-reuse-port
                 unsafe-no-fsync
                 """)
-        + without(
-            "kvd shows the certificate of -peer-cert-file when it calls other members",
-            "peer-client-cert-file peer-client-key-file")
         + without("kvd makes such a certificate for one year", "self-signed-cert-validity")
         + without(
             "kvd does not compare a caller's address with its certificate", "",
@@ -66,19 +63,9 @@ extension FlagTable {
         return flags(names, isBoolean: false) + flags(booleans, isBoolean: true)
     }
 
-    /// Ignoring these would weaken access control or show clients an empty store.
+    /// Ignoring these would weaken access control, or show clients an empty store.
     private static let refused: [FlagDefinition] =
         refuse(
-            "client-crl-file peer-crl-file",
-            "kvd reads no revocation lists, and would let revoked certificates in",
-            advice: "Have the certificates issued by a new CA, and remove the flag.")
-        + refuse(
-            """
-            client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname
-            """,
-            "kvd lets in every certificate that the trusted CA has signed",
-            advice: "Use a CA that signs nothing else, and remove the flag.")
-        + refuse(
             "config-file", "kvd reads no configuration file",
             advice: "Give its settings as flags, or as variables that begin with ETCD_.")
         + refuse(

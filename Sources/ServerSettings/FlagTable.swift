@@ -128,6 +128,25 @@ enum FlagTable {
             "peer-auto-tls", .boolean, default: "false", .security, since: "3.0",
             "As auto-tls, for the peer port; certificates of other members are not verified then."),
         .init(
+            "peer-client-cert-file", .text, .security, since: "3.4",
+            "Certificate for calls to other members (PEM). Without it: peer-cert-file."),
+        .init("peer-client-key-file", .text, .security, since: "3.4", "Its private key (PEM)."),
+        .init(
+            "client-crl-file", .text, .security, since: "3.3",
+            "Revoked certificates of clients (PEM or DER)."),
+        .init(
+            "peer-crl-file", .text, .security, since: "3.3",
+            "Revoked certificates of peers (PEM or DER)."),
+        .init(
+            "client-cert-allowed-hostname", .text, .security, since: "3.4",
+            "Takes only clients whose certificate is for one of these hosts."),
+        .init(
+            "peer-cert-allowed-hostname", .text, .security, since: "3.4",
+            "Takes only peers whose certificate is for one of these hosts."),
+        .init(
+            "peer-cert-allowed-cn", .text, .security, since: "3.3",
+            "Takes only peers whose certificate has one of these common names."),
+        .init(
             "tls-min-version", .tlsVersion, default: "TLS1.2", .security, since: "3.4",
             "The oldest TLS version of both ports."),
         .init(

@@ -53,6 +53,13 @@ struct ServerArguments: ParsableArguments {
     @Option var peerTrustedCaFile: String = ""
     @Option var peerCaFile: String = ""
     @Option var peerAutoTls: Bool
+    @Option var peerClientCertFile: String = ""
+    @Option var peerClientKeyFile: String = ""
+    @Option var clientCrlFile: String = ""
+    @Option var peerCrlFile: String = ""
+    @Option var clientCertAllowedHostname: String = ""
+    @Option var peerCertAllowedHostname: String = ""
+    @Option var peerCertAllowedCn: String = ""
     @Option var tlsMinVersion: String = ""
     @Option var tlsMaxVersion: String = ""
     @Option var cipherSuites: String = ""

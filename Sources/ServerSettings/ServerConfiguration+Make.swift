@@ -130,7 +130,9 @@ extension ServerArguments {
         TLSSettings(
             certificateFile: certFile.nilIfEmpty, keyFile: keyFile.nilIfEmpty,
             trustedCAFiles: [trustedCaFile, caFile].filter { !$0.isEmpty },
-            requiresClientCertificate: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls)
+            requiresClientCertificate: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls,
+            revocationListFile: clientCrlFile.nilIfEmpty,
+            allowedHosts: clientCertAllowedHostname.listItems)
     }
 
     fileprivate var peerTLS: TLSSettings {
@@ -138,7 +140,11 @@ extension ServerArguments {
             certificateFile: peerCertFile.nilIfEmpty, keyFile: peerKeyFile.nilIfEmpty,
             trustedCAFiles: [peerTrustedCaFile, peerCaFile].filter { !$0.isEmpty },
             requiresClientCertificate: peerClientCertAuth || !peerCaFile.isEmpty,
-            isAutomatic: peerAutoTls)
+            isAutomatic: peerAutoTls, callingCertificateFile: peerClientCertFile.nilIfEmpty,
+            callingKeyFile: peerClientKeyFile.nilIfEmpty,
+            revocationListFile: peerCrlFile.nilIfEmpty,
+            allowedCommonNames: peerCertAllowedCn.listItems,
+            allowedHosts: peerCertAllowedHostname.listItems)
     }
 }
 

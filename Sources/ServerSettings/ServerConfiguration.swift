@@ -134,10 +134,18 @@ package struct TLSSettings: Equatable, Sendable {
     package var requiresClientCertificate: Bool
     /// `auto-tls`. Configured certificate files take precedence.
     package var isAutomatic: Bool
+    /// The certificate for outgoing connections, or nil to use `certificateFile`.
+    package var callingCertificateFile: String?
+    package var callingKeyFile: String?
+    package var revocationListFile: String?
+    /// Empty to allow any.
+    package var allowedCommonNames: [String] = []
+    /// Empty to allow any.
+    package var allowedHosts: [String] = []
 
     /// Whether any TLS flag of this port is set.
     package var isUsed: Bool {
         certificateFile != nil || keyFile != nil || !trustedCAFiles.isEmpty
-            || requiresClientCertificate || isAutomatic
+            || requiresClientCertificate || isAutomatic || callingCertificateFile != nil
     }
 }

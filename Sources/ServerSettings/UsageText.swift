@@ -76,6 +76,8 @@ enum UsageText {
         case "name", "interface": return "NAME"
         case "initial-cluster": return "NAME=URL,…"
         case "discovery", "discovery-proxy", "advertise-url": return "URL"
+        case "client-cert-allowed-hostname", "peer-cert-allowed-hostname": return "HOST,…"
+        case "peer-cert-allowed-cn": return "NAME,…"
         case "dns-server": return "HOST:PORT"
         case "discovery-srv": return "DOMAIN"
         case "log-package-levels": return "PACKAGE=LEVEL,…"

@@ -71,8 +71,8 @@ struct CertificateChecks {
         if !leaf.allows(.server) {
             faults.append(own(.usage("serverAuth", of: "clients of this port")))
         }
-        // A member uses the same certificate to call the others.
-        if files.port == .peer, files.requiresClientCertificate, !leaf.allows(.client) {
+        let isForCalls = files.port == .peer && files.callingCertificate == nil
+        if isForCalls, files.requiresClientCertificate, !leaf.allows(.client) {
             faults.append(own(.usage("clientAuth", of: "other members, when this one calls them,")))
         }
         if !leaf.allowsSignatures {

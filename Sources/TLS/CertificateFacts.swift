@@ -20,7 +20,9 @@ struct CertificateFacts: Sendable {
     let addresses: [String]
     /// The subject's common name. It counts as the host name if the certificate has no other names.
     let commonName: String?
-    private let hasNames: Bool
+    /// Whether it has the field subjectAltName.
+    let hasNames: Bool
+    let serialNumber: [UInt8]
     /// The signature's algorithm.
     let signature: String
     /// Unix seconds.
@@ -37,11 +39,21 @@ struct CertificateFacts: Sendable {
         issuer = Self.bounded(String(cString: facts.pointee.issuer))
         commonName = facts.pointee.common_name.map { Self.bounded(String(cString: $0)) }
         (dnsNames, addresses) = Self.names(facts)
+        serialNumber = certificate.serialNumber
         hasNames = facts.pointee.names_count > 0
         signature = facts.pointee.signature.map { String(cString: $0) } ?? "unknown"
         notBefore = Int64(certificate.notValidBefore)
         notAfter = Int64(certificate.notValidAfter)
         (keyUsage, extendedKeyUsage) = (facts.pointee.key_usage, facts.pointee.extended_key_usage)
+    }
+
+    /// Reads the certificate of a connection's other side. Returns nil without a legible one. Call
+    /// it on the channel's loop.
+    init?(peerOf channel: any Channel) {
+        guard let certificate = try? channel.pipeline.syncOperations.nioSSL_peerCertificate(),
+            let facts = try? CertificateFacts(certificate)
+        else { return nil }
+        self = facts
     }
 
     private static func names(

@@ -8,6 +8,7 @@ struct Credentials: Sendable {
     /// This member's certificate, followed by intermediate ones. Empty if none is configured.
     let own: [CertificateFacts]
     let trusted: [CertificateFacts]
+    let revoked: RevocationList?
     /// For accepted connections, or nil without a certificate.
     let server: NIOSSLContext?
     /// For outgoing connections, or nil if the files are not used for any.
@@ -18,12 +19,9 @@ struct Credentials: Sendable {
     /// Reads the files, which blocks. Throws all faults at once.
     init(_ files: TLSFiles) throws(TLSFaults) {
         var reader = Reader(files: files)
-        var chain: [NIOSSLCertificate] = []
-        var key: NIOSSLPrivateKey?
-        if let path = files.certificate {
-            chain = reader.certificates(path, flag: files.flag("cert-file"))
-        }
-        if let path = files.key { key = reader.key(path, flag: files.flag("key-file")) }
+        let serving = reader.identity(files.serving)
+        let calling = files.callingCertificate == nil ? serving : reader.identity(files.calling)
+        revoked = files.revocationList.flatMap { reader.revocationList($0) }
         let roots = files.trustedCAs.flatMap {
             reader.certificates($0, flag: files.flag("trusted-ca-file"))
         }
@@ -31,23 +29,21 @@ struct Credentials: Sendable {
         let trust: NIOSSLTrustRoots =
             !roots.isEmpty
             ? .certificates(roots) : isSystemAsked ? reader.systemTrust() : .certificates([])
-        let own = reader.facts(chain, files.certificate ?? "", flag: files.flag("cert-file"))
         trusted = reader.facts(
             roots, files.trustedCAs.first ?? "", flag: files.flag("trusted-ca-file"))
         guard reader.faults.isEmpty else { throw TLSFaults(list: reader.faults) }
         self.files = files
-        self.own = own
-        let identity = key.map { (chain, $0) }
+        own = serving.facts
         do throws(TLSFault) {
-            server = try identity.map { identity throws(TLSFault) in
-                try Self.context(Self.serverConfiguration(files, identity, trust), files, own)
+            server = try serving.pair.map { pair throws(TLSFault) in
+                try Self.context(Self.serverConfiguration(files, pair, trust), files, serving)
             }
             guard files.makesCalls else {
                 (client, clientWithoutNames) = (nil, nil)
                 return
             }
-            var configuration = Self.clientConfiguration(files, identity, trust)
-            client = try Self.context(configuration, files, own)
+            var configuration = Self.clientConfiguration(files, calling.pair, trust)
+            client = try Self.context(configuration, files, calling)
             configuration.certificateVerification = .noHostnameVerification
             clientWithoutNames = files.isSelfSigned ? nil : DeferredContext(configuration)
         } catch {
@@ -96,21 +92,24 @@ struct Credentials: Sendable {
     }
 
     private static func context(
-        _ configuration: TLSConfiguration, _ files: TLSFiles, _ own: [CertificateFacts]
+        _ configuration: TLSConfiguration, _ files: TLSFiles, _ identity: Identity
     ) throws(TLSFault) -> NIOSSLContext {
         do {
             return try NIOSSLContext(configuration: configuration)
         } catch {
-            throw fault(error, files, own.first)
+            throw fault(error, files, identity)
         }
     }
 
     /// Explains a refusal by BoringSSL. Each file was readable on its own, so either they do not
     /// belong together or they do not suit TLS.
     private static func fault(
-        _ error: any Error, _ files: TLSFiles, _ leaf: CertificateFacts?
+        _ error: any Error, _ files: TLSFiles, _ identity: Identity
     ) -> TLSFault {
-        guard let key = files.key, let certificate = files.certificate, let leaf else {
+        let paths = identity.paths
+        guard let key = paths.key, let certificate = paths.certificate,
+            let leaf = identity.facts.first
+        else {
             return TLSFault(
                 code: .other("BoringSSL refuses it: \(error)"), flag: files.flag("trusted-ca-file"),
                 file: files.trustedCAs.joined(separator: ","))
@@ -118,12 +117,20 @@ struct Credentials: Sendable {
         if case NIOSSLError.failedToLoadPrivateKey = error {
             return TLSFault(
                 code: .keyMismatch(certificate: certificate, subject: leaf.subject),
-                flag: files.flag("key-file"), file: key)
+                flag: paths.keyFlag, file: key)
         }
         return TLSFault(
             code: leaf.allowsSignatures
                 ? .other("BoringSSL refuses it: \(error)") : .noSignatures(leaf.subject),
-            flag: files.flag("cert-file"), file: certificate)
+            flag: paths.certificateFlag, file: certificate)
+    }
+
+    /// A certificate with its intermediate ones, and its key.
+    private struct Identity {
+        let paths: TLSFiles.Identity
+        /// nil without a key.
+        let pair: ([NIOSSLCertificate], NIOSSLPrivateKey)?
+        let facts: [CertificateFacts]
     }
 
     /// Reads files and collects their faults.
@@ -138,6 +145,23 @@ struct Credentials: Sendable {
                 add(.unreadable(error.problem), path, flag)
                 return nil
             }
+        }
+
+        mutating func identity(_ paths: TLSFiles.Identity) -> Identity {
+            let flag = paths.certificateFlag
+            let chain = paths.certificate.map { certificates($0, flag: flag) } ?? []
+            let privateKey = paths.key.flatMap { key($0, flag: paths.keyFlag) }
+            return Identity(
+                paths: paths, pair: privateKey.map { (chain, $0) },
+                facts: facts(chain, paths.certificate ?? "", flag: flag))
+        }
+
+        mutating func revocationList(_ path: String) -> RevocationList? {
+            let flag = files.admissionFlag("crl-file")
+            guard let bytes = bytes(path, flag: flag) else { return nil }
+            let list = RevocationList(bytes)
+            if list == nil { add(.malformedRevocationList, path, flag) }
+            return list
         }
 
         mutating func certificates(_ path: String, flag: String) -> [NIOSSLCertificate] {

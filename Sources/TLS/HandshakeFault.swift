@@ -41,7 +41,8 @@ struct HandshakeFault: Error, Equatable, CustomStringConvertible {
     }
 
     private var own: String {
-        files.certificate.map { " (\(files.flag("cert-file")) \($0))" } ?? ""
+        let identity = isServer ? files.serving : files.calling
+        return identity.certificate.map { " (\(identity.certificateFlag) \($0))" } ?? ""
     }
 }
 

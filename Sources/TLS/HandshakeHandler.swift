@@ -1,10 +1,6 @@
-internal import Cluster
-internal import Logging
-internal import Logs
 internal import NIOCore
 internal import NIOSSL
 internal import NIOTLS
-internal import TextFormats
 
 /// Follows the TLS handler: limits the duration of the handshake, logs why one failed, and replaces
 /// TLS errors by readable ones for the handlers after it.
@@ -56,8 +52,8 @@ final class HandshakeHandler: ChannelInboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent {
-            guard isForHost(context) else {
-                fail(fault(NIOSSLExtraError.failedToValidateHostname, context), context.channel)
+            if let refusal = refusalOfServer(context) {
+                fail(refusal, context.channel)
                 return context.close(promise: nil)
             }
             end()
@@ -84,20 +80,23 @@ final class HandshakeHandler: ChannelInboundHandler {
         context.fireErrorCaught(fault)
     }
 
-    /// The other side's certificate.
-    private func peer(_ context: ChannelHandlerContext) -> CertificateFacts? {
-        let certificate = try? context.pipeline.syncOperations.nioSSL_peerCertificate()
-        return certificate.flatMap { try? CertificateFacts($0) }
-    }
-
-    private func isForHost(_ context: ChannelHandlerContext) -> Bool {
-        guard comparesName, let host else { return true }
-        return peer(context)?.isFor(host) ?? false
+    /// Returns why the server that was called is refused although its certificate is trusted.
+    private func refusalOfServer(_ context: ChannelHandlerContext) -> HandshakeFault? {
+        // The rules of a client port are about clients, and not about the members behind a proxy.
+        let files = credentials.files
+        let isRestricted = files.port == .peer && files.restrictsCertificates
+        guard let host, comparesName || isRestricted else { return nil }
+        guard let peer = CertificateFacts(peerOf: context.channel),
+            !comparesName || peer.isFor(host)
+        else { return fault(NIOSSLExtraError.failedToValidateHostname, context) }
+        guard isRestricted, let objection = credentials.objection(to: peer) else { return nil }
+        return HandshakeFault(.badCertificate(peer.description, [objection]), host: host, files)
     }
 
     private func fault(_ error: any Error, _ context: ChannelHandlerContext) -> HandshakeFault {
         HandshakeFault(
-            error, peer: peer(context), host: host, credentials, now: PortSecurity.unixSeconds())
+            error, peer: CertificateFacts(peerOf: context.channel), host: host, credentials,
+            now: PortSecurity.unixSeconds())
     }
 
     private func end() {
@@ -116,12 +115,6 @@ final class HandshakeHandler: ChannelInboundHandler {
         promise?.fail(fault)
         promise = nil
         guard let plain, plain.hasSeenTLS || fault.rule == .timedOut else { return }
-        let caller = channel.remoteAddress?.ipAddress?.withoutIPv4Mapping ?? "?"
-        // The port differs each time. In metadata it does not keep repeated lines from being
-        // merged.
-        security.logger.log(
-            level: fault.rule == .ended ? .info : .warning,
-            "refused a TLS connection from \(caller): \(fault)",
-            metadata: channel.remoteAddress?.port.map { ["port": "\($0)"] })
+        security.logRefusal(fault, channel)
     }
 }

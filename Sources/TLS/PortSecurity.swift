@@ -3,6 +3,7 @@ internal import Logs
 package import NIOCore
 internal import NIOSSL
 internal import Synchronization
+internal import TextFormats
 
 #if canImport(Glibc)
     internal import Glibc
@@ -112,6 +113,18 @@ package final class PortSecurity: Sendable {
             plain, NIOSSLServerHandler(context: context),
             HandshakeHandler(self, credentials, guarding: plain, timeout: handshakeTimeout),
         ])
+        guard credentials.files.restrictsCertificates else { return }
+        try channel.pipeline.syncOperations.addHandler(AdmissionHandler(self, credentials))
+    }
+
+    func logRefusal(_ fault: HandshakeFault, _ channel: any Channel) {
+        let caller = channel.remoteAddress?.ipAddress?.withoutIPv4Mapping ?? "?"
+        // The port differs each time. In metadata it does not keep repeated lines from being
+        // merged.
+        logger.log(
+            level: fault.rule == .ended ? .info : .warning,
+            "refused a TLS connection from \(caller): \(fault)",
+            metadata: channel.remoteAddress?.port.map { ["port": "\($0)"] })
     }
 
     /// Adds TLS to an established connection to `host`, a name or an address. Call it on the

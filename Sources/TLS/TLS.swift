@@ -11,6 +11,8 @@
 ///          └─ call(channel, host)  ───────────────────▶ NIOSSLClientHandler ─▶ HandshakeHandler
 ///
 ///     CertificateChecks       problems of the member's own certificates, found at the start
+///     AdmissionHandler        follows on ports with allowed names or a revocation list
+///     TLSProtocolPolicy       the versions and cipher suites that the flags allow
 ///     HandshakeFault          why a handshake failed: which certificate, which rule
 ///     SystemTrust             this machine's trusted authorities, used if no flag names any
 ///     SelfSignedCertificate   --auto-tls: a certificate that is kept in the data dir

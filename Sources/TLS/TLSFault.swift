@@ -9,6 +9,7 @@ package struct TLSFault: Error, Equatable, Sendable, CustomStringConvertible {
         /// The file has no PEM block of this kind.
         case empty(Kind)
         case malformed(Kind, String)
+        case malformedRevocationList
         /// The key is protected by a passphrase, and a server cannot ask for one.
         case encryptedKey
         case keyMismatch(certificate: String, subject: String)
@@ -49,6 +50,7 @@ package struct TLSFault: Error, Equatable, Sendable, CustomStringConvertible {
         case .unreadable(let words): "cannot be read: \(words)"
         case .empty(let kind): "has no \(kind.rawValue) in PEM (-----BEGIN \(kind.blockName)-----)"
         case .malformed(let kind, let words): "has a \(kind.rawValue) that cannot be read: \(words)"
+        case .malformedRevocationList: "has no revocation list, or one that cannot be read"
         case .encryptedKey:
             "the private key is encrypted, and there is nobody to ask for a passphrase"
         case .keyMismatch(let certificate, let subject):
@@ -81,6 +83,8 @@ package struct TLSFault: Error, Equatable, Sendable, CustomStringConvertible {
         case .unreadable: "Check the path, and that the user that kvd runs as may read it."
         case .empty, .malformed:
             "Give a PEM file; `openssl x509 -in FILE -inform der` makes one of a DER file."
+        case .malformedRevocationList:
+            "Give lists in PEM or DER; `openssl crl -text -in FILE` shows one."
         case .encryptedKey:
             "Write it without: `openssl pkey -in \(file) -out NEW`, readable by kvd's user only."
         case .keyMismatch:

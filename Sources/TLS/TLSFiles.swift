@@ -21,6 +21,14 @@ package struct TLSFiles: Equatable, Sendable {
     /// certificates are not verified either.
     package var isSelfSigned: Bool
     package var protocolPolicy = TLSProtocolPolicy()
+    /// The certificate for outgoing connections, or nil to use `certificate`.
+    package var callingCertificate: String?
+    package var callingKey: String?
+    package var revocationList: String?
+    /// The other side's certificate must have one of these common names. Empty for any.
+    package var allowedCommonNames: [String] = []
+    /// The other side's certificate must be for one of these hosts. Empty for any.
+    package var allowedHosts: [String] = []
 
     package init(
         port: Port, certificate: String? = nil, key: String? = nil, trustedCAs: [String] = [],
@@ -39,7 +47,39 @@ package struct TLSFiles: Equatable, Sendable {
     /// Returns the name of this port's flag, such as `--peer-cert-file` for `cert-file`.
     func flag(_ name: String) -> String { port == .peer ? "--peer-\(name)" : "--\(name)" }
 
-    var all: [String] { [certificate, key].compactMap { $0 } + trustedCAs }
+    /// As `flag`, for the flags whose names begin with `client-` on the client port.
+    func admissionFlag(_ name: String) -> String { flag(port == .peer ? name : "client-\(name)") }
+
+    var all: [String] {
+        [certificate, key, callingCertificate, callingKey, revocationList].compactMap { $0 }
+            + trustedCAs
+    }
+
+    /// Whether a certificate needs more than the signature of a trusted CA.
+    var restrictsCertificates: Bool {
+        revocationList != nil || !allowedCommonNames.isEmpty || !allowedHosts.isEmpty
+    }
+
+    /// The paths of a certificate and its key, and their flags.
+    struct Identity {
+        let certificate: String?
+        let key: String?
+        let certificateFlag: String
+        let keyFlag: String
+    }
+
+    var serving: Identity {
+        Identity(
+            certificate: certificate, key: key, certificateFlag: flag("cert-file"),
+            keyFlag: flag("key-file"))
+    }
+
+    var calling: Identity {
+        guard let callingCertificate else { return serving }
+        return Identity(
+            certificate: callingCertificate, key: callingKey,
+            certificateFlag: flag("client-cert-file"), keyFlag: flag("client-key-file"))
+    }
 
     /// The trusted authorities, for messages.
     var trustText: String {
