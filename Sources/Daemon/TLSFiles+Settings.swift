@@ -16,6 +16,8 @@ extension TLSFiles {
             callingCertificate = settings.callingCertificateFile
             callingKey = settings.callingKeyFile
         }
+        checksCallerAddress =
+            port == .peer ? configuration.checksPeerAddresses : configuration.checksClientAddresses
         revocationList = settings.revocationListFile
         (allowedCommonNames, allowedHosts) = (settings.allowedCommonNames, settings.allowedHosts)
     }

@@ -71,6 +71,9 @@ struct FlagDefinition: Sendable {
         }
     }
 
+    /// Whether etcd 3 added the flag. Its use shows that kvd replaces one.
+    var isOfEtcd3: Bool { since.hasPrefix("3.") }
+
     var isWithoutEffect: Bool {
         if case .withoutEffect = kind { true } else { false }
     }

@@ -1,18 +1,23 @@
 /// Flags that etcd 3 added. The v2 API needs none of them, but deployments that switch from etcd 3
-/// to kvd may set them. Source: `etcd --help` of 3.4.23 and 3.5.16.
+/// to kvd may set them. Source: the flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
     static let ofEtcd3 = withoutEffect + refused
 
+    private static let v3Only = "it concerns the v3 API only, which kvd does not have"
+
+    /// None of these keeps a caller of the v2 API or of the peer port out.
     private static let withoutEffect: [FlagDefinition] =
         without(
-            "it concerns the v3 API only, which kvd does not have",
+            v3Only, "experimental-gRPC-addr experimental-auto-compaction-retention",
+            booleans: "experimental-v3demo", since: "2.3")
+        + without(
+            v3Only,
             """
             quota-backend-bytes backend-batch-interval backend-batch-limit
             backend-bbolt-freelist-type max-txn-ops max-concurrent-streams grpc-keepalive-min-time
             grpc-keepalive-interval grpc-keepalive-timeout auto-compaction-retention
             auto-compaction-mode auth-token auth-token-ttl bcrypt-cost client-cert-file
-            client-key-file experimental-gRPC-addr experimental-auto-compaction-retention
-            experimental-backend-bbolt-freelist-type
+            client-key-file experimental-backend-bbolt-freelist-type
             experimental-bootstrap-defrag-threshold-megabytes
             experimental-compact-hash-check-time experimental-compaction-batch-limit
             experimental-compaction-sleep-interval experimental-corrupt-check-time
@@ -21,15 +26,29 @@ extension FlagTable {
             experimental-distributed-tracing-service-name experimental-downgrade-check-time
             experimental-max-learners experimental-snapshot-catchup-entries
             experimental-warning-apply-duration experimental-warning-unary-request-duration
-            experimental-watch-progress-notify-interval
+            experimental-watch-progress-notify-interval bootstrap-defrag-threshold-megabytes
+            compact-hash-check-time compaction-batch-limit compaction-sleep-interval
+            corrupt-check-time distributed-tracing-address distributed-tracing-instance-id
+            distributed-tracing-sampling-rate distributed-tracing-service-name
+            downgrade-check-time feature-gates max-learners snapshot-catchup-entries
+            warning-apply-duration warning-unary-request-duration watch-progress-notify-interval
             """,
             booleans: """
-                enable-grpc-gateway experimental-v3demo experimental-compact-hash-check-enabled
+                enable-grpc-gateway experimental-compact-hash-check-enabled
                 experimental-enable-distributed-tracing experimental-enable-lease-checkpoint
                 experimental-enable-lease-checkpoint-persist experimental-initial-corrupt-check
                 experimental-memory-mlock experimental-stop-grpc-service-on-defrag
-                experimental-txn-mode-write-with-shared-buffer
+                experimental-txn-mode-write-with-shared-buffer enable-distributed-tracing
+                memory-mlock next-cluster-version-compatible
                 """)
+        + without(
+            "it concerns discovery by the v3 API only, which kvd does not have",
+            """
+            discovery-token discovery-cacert discovery-cert discovery-key discovery-user
+            discovery-password discovery-dial-timeout discovery-request-timeout
+            discovery-keepalive-time discovery-keepalive-timeout
+            """,
+            booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
         + without("kvd always serves the v2 API", "v2-deprecation", booleans: "enable-v2")
         + without(
             "kvd logs to standard error in the form of etcd 2; -debug logs more",
@@ -44,20 +63,15 @@ extension FlagTable {
                 unsafe-no-fsync
                 """)
         + without("kvd makes such a certificate for one year", "self-signed-cert-validity")
-        + without(
-            "kvd does not compare a caller's address with its certificate", "",
-            booleans: """
-                experimental-peer-skip-client-san-verification peer-skip-client-san-verification
-                """)
 
     private static func without(
-        _ why: String, _ names: String, booleans: String = ""
+        _ why: String, _ names: String, booleans: String = "", since: String = "3.0"
     ) -> [FlagDefinition] {
         func flags(_ names: String, isBoolean: Bool) -> [FlagDefinition] {
             names.split(whereSeparator: \.isWhitespace).map {
                 FlagDefinition(
                     String($0), .withoutEffect(isBoolean: isBoolean, why: why), .etcd3,
-                    since: "3.0", "Without effect.")
+                    since: since, "Without effect.")
             }
         }
         return flags(names, isBoolean: false) + flags(booleans, isBoolean: true)
@@ -75,6 +89,9 @@ extension FlagTable {
             "discovery-srv-name",
             "kvd looks for the services etcd-server and etcd-server-ssl only",
             advice: "Name the records so, or name the members with -initial-cluster.")
+        + refuse(
+            "discovery-endpoints", "kvd has no discovery by the v3 API",
+            advice: "Use -discovery, or name the members with -initial-cluster.")
         + refuse(
             "experimental-enable-v2v3", "kvd cannot read v2 keys that etcd keeps in its v3 store",
             advice: "Copy the keys from the running etcd by its v2 API, and remove the flag.")

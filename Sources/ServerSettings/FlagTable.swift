@@ -147,6 +147,12 @@ enum FlagTable {
             "peer-cert-allowed-cn", .text, .security, since: "3.3",
             "Takes only peers whose certificate has one of these common names."),
         .init(
+            "peer-skip-client-san-verification", .boolean, default: "false", .security,
+            since: "3.5", "Takes peers whose certificate is not for the address they call from."),
+        .init(
+            "experimental-peer-skip-client-san-verification", .boolean, default: "false", .security,
+            since: "3.3", "The older name of peer-skip-client-san-verification."),
+        .init(
             "tls-min-version", .tlsVersion, default: "TLS1.2", .security, since: "3.4",
             "The oldest TLS version of both ports."),
         .init(

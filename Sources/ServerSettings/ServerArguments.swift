@@ -60,6 +60,8 @@ struct ServerArguments: ParsableArguments {
     @Option var clientCertAllowedHostname: String = ""
     @Option var peerCertAllowedHostname: String = ""
     @Option var peerCertAllowedCn: String = ""
+    @Option var peerSkipClientSanVerification: Bool
+    @Option var experimentalPeerSkipClientSanVerification: Bool
     @Option var tlsMinVersion: String = ""
     @Option var tlsMaxVersion: String = ""
     @Option var cipherSuites: String = ""

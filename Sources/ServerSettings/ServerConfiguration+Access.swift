@@ -8,6 +8,7 @@ extension ServerConfiguration {
         // A proxy has no peer port, and applies the rules to the members that it calls.
         findings.add(
             certificateFindings(peerTLS, prefix: "peer-", proxy.mode == .off ? listenPeerURLs : []))
+        findings.warnings += trustedCANotes
         if (peerTLS.callingCertificateFile == nil) != (peerTLS.callingKeyFile == nil) {
             let flags = ["peer-client-cert-file", "peer-client-key-file"].map(spelling)
             findings.faults.append(

@@ -19,6 +19,7 @@ extension ServerConfiguration {
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
+        if let flag = configuration.flagOfEtcd3 { configuration.followEtcd3(sign: flag) }
         return configuration
     }
 
@@ -76,6 +77,9 @@ extension ServerConfiguration {
         clientTLS = arguments.clientTLS
         peerTLS = arguments.peerTLS
         tlsProtocol = TLSProtocolSettings(arguments)
+        skipsPeerAddressCheck =
+            arguments.peerSkipClientSanVerification
+            || arguments.experimentalPeerSkipClientSanVerification
 
         isDebugLogging = arguments.debug
         logPackageLevels = arguments.logPackageLevels
@@ -130,7 +134,7 @@ extension ServerArguments {
         TLSSettings(
             certificateFile: certFile.nilIfEmpty, keyFile: keyFile.nilIfEmpty,
             trustedCAFiles: [trustedCaFile, caFile].filter { !$0.isEmpty },
-            requiresClientCertificate: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls,
+            isCertificateDemandedByFlag: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls,
             revocationListFile: clientCrlFile.nilIfEmpty,
             allowedHosts: clientCertAllowedHostname.listItems)
     }
@@ -139,7 +143,7 @@ extension ServerArguments {
         TLSSettings(
             certificateFile: peerCertFile.nilIfEmpty, keyFile: peerKeyFile.nilIfEmpty,
             trustedCAFiles: [peerTrustedCaFile, peerCaFile].filter { !$0.isEmpty },
-            requiresClientCertificate: peerClientCertAuth || !peerCaFile.isEmpty,
+            isCertificateDemandedByFlag: peerClientCertAuth || !peerCaFile.isEmpty,
             isAutomatic: peerAutoTls, callingCertificateFile: peerClientCertFile.nilIfEmpty,
             callingKeyFile: peerClientKeyFile.nilIfEmpty,
             revocationListFile: peerCrlFile.nilIfEmpty,

@@ -67,6 +67,9 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var clientTLS: TLSSettings
     package var peerTLS: TLSSettings
     package var tlsProtocol: TLSProtocolSettings
+    /// The flag or file that shows that kvd replaces an etcd 3, or nil. See `followEtcd3`.
+    package internal(set) var etcd3Sign: String?
+    var skipsPeerAddressCheck: Bool
 
     package var isDebugLogging: Bool
     /// `--log-package-levels` as given, possibly empty. Not validated, because etcd only warns.
@@ -131,7 +134,8 @@ package struct TLSSettings: Equatable, Sendable {
     package var keyFile: String?
     /// `trusted-ca-file` and the deprecated `ca-file`.
     package var trustedCAFiles: [String]
-    package var requiresClientCertificate: Bool
+    /// `client-cert-auth`, or the deprecated `ca-file`.
+    package let isCertificateDemandedByFlag: Bool
     /// `auto-tls`. Configured certificate files take precedence.
     package var isAutomatic: Bool
     /// The certificate for outgoing connections, or nil to use `certificateFile`.
@@ -142,6 +146,12 @@ package struct TLSSettings: Equatable, Sendable {
     package var allowedCommonNames: [String] = []
     /// Empty to allow any.
     package var allowedHosts: [String] = []
+    /// The rule of etcd 3.4 and later.
+    var isCertificateDemandedByCA = false
+
+    package var requiresClientCertificate: Bool {
+        isCertificateDemandedByFlag || (isCertificateDemandedByCA && !trustedCAFiles.isEmpty)
+    }
 
     /// Whether any TLS flag of this port is set.
     package var isUsed: Bool {

@@ -27,8 +27,9 @@ struct HandshakeFault: Error, Equatable, CustomStringConvertible {
         case .ended: "it ended the connection during the TLS handshake"
         case .timedOut: "it did not finish the TLS handshake in time"
         case .noCertificate:
-            "it showed no certificate, which \(files.flag("client-cert-auth")) asks for: give "
-                + "it one that \(files.trustText) signed"
+            "it showed no certificate, which \(files.flag("client-cert-auth")) asks for, and in "
+                + "the place of etcd 3 a trusted CA alone: give it one that \(files.trustText) "
+                + "signed"
         case .badCertificate(let who, let problems):
             "its certificate (\(who)) \(problems.joined(separator: ", and "))"
         case .refused(let alert): "it refuses this member's certificate\(own): \(alert)"

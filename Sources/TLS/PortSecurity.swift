@@ -113,7 +113,9 @@ package final class PortSecurity: Sendable {
             plain, NIOSSLServerHandler(context: context),
             HandshakeHandler(self, credentials, guarding: plain, timeout: handshakeTimeout),
         ])
-        guard credentials.files.restrictsCertificates else { return }
+        let files = credentials.files
+        let checksAddress = files.requiresClientCertificate && files.checksCallerAddress
+        guard files.restrictsCertificates || checksAddress else { return }
         try channel.pipeline.syncOperations.addHandler(AdmissionHandler(self, credentials))
     }
 

@@ -11,7 +11,7 @@
 ///          └─ call(channel, host)  ───────────────────▶ NIOSSLClientHandler ─▶ HandshakeHandler
 ///
 ///     CertificateChecks       problems of the member's own certificates, found at the start
-///     AdmissionHandler        follows on ports with allowed names or a revocation list
+///     AdmissionHandler        follows on ports that check names, revocations or addresses
 ///     TLSProtocolPolicy       the versions and cipher suites that the flags allow
 ///     HandshakeFault          why a handshake failed: which certificate, which rule
 ///     SystemTrust             this machine's trusted authorities, used if no flag names any

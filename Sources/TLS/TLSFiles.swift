@@ -29,6 +29,8 @@ package struct TLSFiles: Equatable, Sendable {
     package var allowedCommonNames: [String] = []
     /// The other side's certificate must be for one of these hosts. Empty for any.
     package var allowedHosts: [String] = []
+    /// Whether a caller's certificate must be for the address that it calls from.
+    package var checksCallerAddress = false
 
     package init(
         port: Port, certificate: String? = nil, key: String? = nil, trustedCAs: [String] = [],
