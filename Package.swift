@@ -162,8 +162,9 @@ let package = Package(
         module(
             "Daemon",
             [
-                "ClientAPI", "Cluster", "Discovery", "HTTPServer", "KVServer", "KeyStore", "Logs",
-                "Metrics", "Node", "Platform", "Proxy", "RaftModel", "ServerSettings",
+                "ClientAPI", "Cluster", "DataDirTools", "Discovery", "HTTPServer", "KVServer",
+                "KeyStore", "Logs", "Metrics", "Node", "Platform", "Proxy", "RaftModel",
+                "ServerSettings",
                 "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats",
                 "Transport", log, nioCore, nioPosix,
             ]),

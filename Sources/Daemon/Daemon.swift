@@ -1,6 +1,7 @@
 /// The server process: reads flags, connects the parts, starts and stops them.
 ///
 ///     Daemon                     reads flags and environment, starts a `Server`, waits for its end
+///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
 ///     StartupReservation,        take the locks and the ports before anything is written
 ///     ReservedPorts
 ///     Server                     starts and stops the parts in order
@@ -55,16 +56,21 @@ package enum Daemon {
         var notes: [ConfigurationNote] = []
         let reason = ProxyReason.find(&configuration, machine, &notes)
         write(notes)
+        let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
+        if let etcd3 { configuration.followEtcd3(sign: etcd3.databasePath) }
         var findings = configuration.findings(machine)
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
             reservation = reserve(configuration, isProxy: reason != nil)
         }
-        // Without a reservation, the start only checks the certificates and makes none.
+        // The reservation has waited for an etcd that is ending.
+        if let etcd3 { findings.add(etcd3.findings) }
+        // A start that will fail only checks the certificates and makes none.
         var checked = configuration
-        checked.isCheckOnly = reservation == nil
+        checked.isCheckOnly = reservation == nil || !findings.faults.isEmpty
         let security = ServerSecurity.load(checked, machine, &findings)
-        write(findings.notes)
+        // The reason for an end is the last line, where people look for it.
+        write(findings.warnings + findings.faults.flatMap(\.notes))
         guard findings.faults.isEmpty else { exit(1) }
         if configuration.isCheckOnly {
             print("kvd would start with these flags and variables: nothing is wrong with them")

@@ -33,7 +33,7 @@ package struct FuzzTarget: Sendable {
         .wire, .appendStream, .messageStream, .httpRequest, .peerRequest, .keysForm, .requestTarget,
         .memberJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log, .segments,
         .archive,
-        .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore,
+        .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
     ]
 
     package static func named(_ name: String) -> FuzzTarget? {

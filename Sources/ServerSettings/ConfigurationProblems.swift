@@ -7,6 +7,8 @@ package struct ConfigurationProblems: Equatable, Sendable {
     /// The server starts, but probably not as intended.
     package var warnings: [ConfigurationNote] = []
 
+    package init() {}
+
     /// The log lines for all of them.
     package var notes: [ConfigurationNote] { faults.flatMap(\.notes) + warnings }
 }
@@ -60,7 +62,16 @@ extension ServerConfiguration {
 }
 
 extension ConfigurationProblems {
-    mutating func add(_ other: ConfigurationProblems) {
+    package mutating func warn(_ text: String) {
+        warnings.append(ConfigurationNote(.warning, text))
+    }
+
+    /// Adds a fault of the start.
+    package mutating func refuse(_ text: String, advice: String? = nil) {
+        faults.append(ConfigurationFault(.start, text, advice: advice))
+    }
+
+    package mutating func add(_ other: ConfigurationProblems) {
         faults += other.faults
         warnings += other.warnings
     }

@@ -1,7 +1,16 @@
 /// Flags that etcd 3 added. The v2 API needs none of them, but deployments that switch from etcd 3
 /// to kvd may set them. Source: the flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
-    static let ofEtcd3 = withoutEffect + refused
+    static let ofEtcd3 = v2Switches + refused + withoutEffect
+
+    private static let v2Switches: [FlagDefinition] = [
+        .init(
+            "enable-v2", .boolean, default: "true", .etcd3, since: "3.2",
+            "An error if false, as kvd has no other API. Some data dirs of etcd 3 need it set."),
+        .init(
+            "v2-deprecation", .text, default: "not-yet", .etcd3, since: "3.5",
+            "An error unless not-yet, as the later stages switch the v2 API off."),
+    ]
 
     private static let v3Only = "it concerns the v3 API only, which kvd does not have"
 
@@ -49,7 +58,6 @@ extension FlagTable {
             discovery-keepalive-time discovery-keepalive-timeout
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
-        + without("kvd always serves the v2 API", "v2-deprecation", booleans: "enable-v2")
         + without(
             "kvd logs to standard error in the form of etcd 2; -debug logs more",
             "logger log-level log-output log-outputs log-format log-rotation-config-json",

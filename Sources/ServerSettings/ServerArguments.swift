@@ -66,6 +66,9 @@ struct ServerArguments: ParsableArguments {
     @Option var tlsMaxVersion: String = ""
     @Option var cipherSuites: String = ""
 
+    @Option var enableV2: Bool
+    @Option var v2Deprecation: String = ""
+
     @Option var debug: Bool
     @Option var logPackageLevels: String = ""
     @Option var forceNewCluster: Bool

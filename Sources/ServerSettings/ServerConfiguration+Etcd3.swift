@@ -27,6 +27,21 @@ extension ServerConfiguration {
         FlagTable.all.first { $0.isOfEtcd3 && setFlags.contains($0.name) }.map { spelling($0.name) }
     }
 
+    /// Returns a fault for each flag that switches the v2 API off.
+    func v2SwitchFaults(_ arguments: ServerArguments) -> [ConfigurationFault] {
+        let stage = arguments.v2Deprecation
+        return [
+            ("enable-v2", "false", "true", !arguments.enableV2),
+            ("v2-deprecation", stage, "not-yet", !stage.isEmpty && stage != "not-yet"),
+        ].filter(\.3).map { flag, value, wanted, _ in
+            ConfigurationFault(
+                .check,
+                "\(spelling(flag))=\(value) switches the v2 API off, and kvd serves no other",
+                advice: "Keep etcd for programs that use the v3 API. If the v2 API is wanted, set "
+                    + "\(spelling(flag))=\(wanted): users of the v3 API do not protect it.")
+        }
+    }
+
     /// Returns a line for each port with a trusted CA alone, as its meaning depends on the sign.
     var trustedCANotes: [ConfigurationNote] {
         let peerURLs = proxy.mode == .off ? listenPeerURLs : []

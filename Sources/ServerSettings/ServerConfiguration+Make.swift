@@ -19,6 +19,7 @@ extension ServerConfiguration {
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
+        faults += configuration.v2SwitchFaults(arguments)
         if let flag = configuration.flagOfEtcd3 { configuration.followEtcd3(sign: flag) }
         return configuration
     }

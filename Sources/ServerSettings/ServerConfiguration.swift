@@ -9,6 +9,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var isDataDirectoryDefault: Bool
     /// nil for a directory inside the data dir.
     package var walDirectory: String?
+    /// The log's directory.
+    package var walPath: String { walDirectory ?? "\(dataDirectory)/member/wal" }
     /// Log entries between snapshots, at least 1.
     package var snapshotEntryCount: UInt64
     package var heartbeatInterval: Duration

@@ -1,0 +1,48 @@
+import DataDirTools
+import FixtureSupport
+import Foundation
+import StorageIO
+import Testing
+
+/// Reads the databases of real etcd servers.
+@Suite struct V3StoreTests {
+    private let directory: TemporaryDirectory
+
+    init() throws { directory = try TemporaryDirectory() }
+
+    /// - Parameter change: changes the database's bytes first.
+    private func read(_ name: String, _ change: (inout Data) -> Void = { _ in }) throws -> V3Store {
+        try Fixture.unpack(name, into: directory)
+        let path = V3Store.path(in: "\(directory.path)/\(name)")
+        var bytes = try Data(contentsOf: URL(filePath: path))
+        change(&bytes)
+        try bytes.write(to: URL(filePath: path))
+        return try V3Store(
+            path, walPath: "\(directory.path)/\(name)/member/wal", storage: PosixStorage())
+    }
+
+    @Test func findsALiveKeyBehindDeletedOnes() throws {
+        let store = try read("v3.4.23-v3-auth")
+        #expect(store.newestKey == Array("/service/db/leader".utf8))
+        #expect(store.isAuthEnabled && store.hasMembers)
+    }
+
+    @Test(arguments: ["v3.4.23-v3-unused", "v3.4.23-auth"])
+    func deletedKeysAndV2DataAreNoV3Keys(_ name: String) throws {
+        let store = try read(name)
+        #expect(store.newestKey == nil && !store.isAuthEnabled)
+    }
+
+    @Test func findsKeysThatOnlyTheLogHas() throws {
+        let whole = try #require(try read("v3.5.16-v2-log-only").newestKey)
+        #expect(try read("v3.5.16-v2-log-only") { $0 = Data() }.newestKey == whole)
+    }
+
+    @Test(arguments: [40, 4096 + 40]) func oneIntactMetaPageIsEnough(_ offset: Int) throws {
+        #expect(try read("v3.4.23-v3-auth") { $0[offset] ^= 1 }.newestKey != nil)
+    }
+
+    @Test(arguments: [50, 8192]) func aCutFileIsAnError(_ size: Int) throws {
+        #expect(throws: DumpError.self) { try read("v3.4.23-v3-auth") { $0 = $0.prefix(size) } }
+    }
+}

@@ -1,0 +1,67 @@
+import Foundation
+import ProcessSupport
+import Testing
+
+/// A folder and ports, on which one member after the other is started.
+struct StartBench {
+    let folder: TemporaryFolder
+    private let ports: [Int]
+
+    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(2)) }
+
+    /// Unpacks a data dir of `Fixtures/etcd` to `path` in the folder, and returns its whole path.
+    @discardableResult
+    func unpack(_ name: String, to path: String = "data") throws -> String {
+        let target = folder.path(path)
+        try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: true)
+        let archive = ProcessSupport.packageFolder.appending(path: "Fixtures/etcd/\(name).tar.gz")
+        let tar = try Command.run(
+            "/usr/bin/env", ["tar", "xzf", archive.path, "--strip-components", "1", "-C", target])
+        try #require(tar.status == 0, "\(tar.errors)")
+        return target
+    }
+
+    private func start(_ flags: [String]) throws -> KvdProcess {
+        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
+        return try KvdProcess(
+            arguments: [
+                "--name", "m1", "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                "--initial-cluster", "m1=\(peer)", "--heartbeat-interval", "20",
+                "--election-timeout", "200",
+            ] + flags, clientPort: ports[0], logPath: folder.path("log"))
+    }
+
+    /// Expects that `--check` passes, and that a start takes a write. Returns the output of both.
+    @discardableResult
+    func expectStart(_ flags: [String]) throws -> [String] {
+        let check = try start(flags + ["--check"])
+        #expect(check.wait() == 0, "\(check.log)")
+        let checked = check.log
+        let member = try start(flags)
+        try member.waitReady()
+        member.kill(SIGTERM)
+        member.wait()
+        return [checked, member.log]
+    }
+
+    /// Expects that both `--check` and a start fail with `words` in their last two lines.
+    func expectRefusal(_ flags: [String], _ words: String...) throws {
+        for more in [["--check"], []] {
+            let process = try start(flags + more)
+            try waitUntil("an end; its log:\n\(process.log)") {
+                !process.isRunning || process.log.contains("listening for client requests")
+            }
+            process.kill(SIGKILL)
+            try #require(process.wait() == 1, "\(process.log)")
+            let end = process.log.split(separator: "\n").suffix(2).joined(separator: "\n")
+            for word in words { #expect(end.contains(word), "\(more): \(process.log)") }
+        }
+    }
+
+    /// The paths of everything in the folder but the servers' output.
+    func contents() throws -> Set<String> {
+        Set(try FileManager.default.subpathsOfDirectory(atPath: folder.url.path))
+            .subtracting(["log"])
+    }
+}
