@@ -1,6 +1,7 @@
 /// The server process: reads flags, connects the parts, starts and stops them.
 ///
 ///     Daemon                     reads flags and environment, starts a `Server`, waits for its end
+///     DataDirectoryChecks        finds a misplaced log, and for --check what would end a start
 ///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
 ///     StartupReservation,        take the locks and the ports before anything is written
 ///     ReservedPorts
@@ -59,6 +60,7 @@ package enum Daemon {
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
         if let etcd3 { configuration.followEtcd3(sign: etcd3.databasePath) }
         var findings = configuration.findings(machine)
+        findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
             reservation = reserve(configuration, isProxy: reason != nil)

@@ -7,13 +7,19 @@ package import StorageIO
 /// The state that a start would load from a member's files. Changes nothing and takes no lock.
 package struct StartPreview {
     private let source: StateSource
+    /// The index that the member had applied, if the log ends before it.
+    package let lostIndex: UInt64?
 
     /// Throws if the snapshots and the log do not add up to a state.
     package init(
         _ dataDirectory: String, walPath: String, storage: some FileStorage
     ) throws(DumpError) {
         let files = MemberFiles(memberPath: "\(dataDirectory)/member", walPath: walPath)
+        // Before the log, which then contains what a running server has applied.
+        let mark = try files.mark(storage)
         source = try StateSource.load(files, until: .end, storage, Progress(nil))
+        let applied = mark?.member == source.metadata.memberID ? mark?.values.commit ?? 0 : 0
+        lostIndex = applied > source.tail.last?.index ?? source.state.appliedIndex ? applied : nil
     }
 
     /// Whether clients have left keys or users by the v2 API.

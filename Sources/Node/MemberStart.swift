@@ -75,30 +75,38 @@ package struct MemberStart<Disk: FileStorage> {
         do throws(DataDirectoryError) { isThere = try directory.hasWAL() } catch {
             throw RecoveryError(error)
         }
-        if !isThere { try checkNoMemberLived(in: directory) }
+        if !isThere {
+            try checkNoMemberLived(
+                in: directory.path, walPath: directory.walPath, storage: directory.storage)
+        }
         return isThere
     }
 
     /// A dir without a log, but with a member's other files, has lost its log. A new member in it
     /// could found an empty cluster in place of a full one.
-    private static func checkNoMemberLived(
-        in directory: DataDirectory<Disk>
+    ///
+    /// - Parameter otherSigns: further files that only a member leaves.
+    package static func checkNoMemberLived(
+        in path: String, walPath: String, storage: Disk, otherSigns: [String] = []
     ) throws(RecoveryError) {
         let signs = try RecoveryError.disk { () throws(StorageError) -> [String] in
-            let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
-            var signs = try snapshots.list().map { snapshots.path(of: $0) }
-            for path in [directory.markPath, directory.votePath]
-            where try directory.storage.kind(of: path) != nil { signs.append(path) }
+            var signs: [String] = []
+            if try storage.kind(of: "\(path)/member/snap") == .directory {
+                let snapshots = SnapshotDirectory("\(path)/member/snap", storage: storage)
+                signs = try snapshots.list().map { snapshots.path(of: $0) }
+            }
+            for file in ["\(path)/member/mark", "\(path)/member/vote"]
+            where try storage.kind(of: file) != nil { signs.append(file) }
             return signs
         }
-        guard let sign = signs.first else { return }
+        guard let sign = signs.first ?? otherSigns.first else { return }
         throw RecoveryError(
             "etcdmain",
             """
-            \(directory.walPath) holds no log, but \(sign) says that a member lived here: its log \
-            was deleted or moved. Put it back, or restore the member from a backup, or remove it \
-            from the cluster and add it again with an empty data dir; to begin a new member here, \
-            remove \(directory.memberPath)
+            \(walPath) holds no log, but \(sign) says that a member lived here: its log was \
+            deleted or moved. Name its place with --wal-dir, or put it back, or restore the member \
+            from a backup, or remove it from the cluster and add it again with an empty data dir; \
+            to begin a new member here, remove \(path)/member
             """)
     }
 

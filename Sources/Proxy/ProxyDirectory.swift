@@ -24,11 +24,9 @@ package struct ProxyDirectory<IO: FileStorage>: Sendable {
     package static func open(
         _ dataDirectory: String, storage: IO
     ) throws(DataDirectoryError) -> ProxyDirectory {
-        switch try DataDirectoryKind.inspect(dataDirectory, storage: storage) {
-        case .memberAndProxy: throw DataDirectoryError(.memberAndProxy, path: dataDirectory)
-        case .member, .tooOld, .farTooOld:
-            throw DataDirectoryError(.isMember, path: dataDirectory)
-        case .empty, .proxy: break
+        let kind = try DataDirectoryKind.inspect(dataDirectory, storage: storage)
+        if let code = kind.objection(toProxy: true) {
+            throw DataDirectoryError(code, path: dataDirectory)
         }
         let path = "\(dataDirectory)/proxy"
         do throws(StorageError) {

@@ -53,10 +53,10 @@ extension ServerConfiguration {
     }
 
     /// Returns a flag's name as it was set: an option or a variable.
-    func spelling(_ flag: String) -> String { settingVariables[flag] ?? "--\(flag)" }
+    package func spelling(_ flag: String) -> String { settingVariables[flag] ?? "--\(flag)" }
 
     /// Returns a setting to copy, in the form in which the flag was set.
-    func line(_ flag: String, _ value: String) -> String {
+    package func line(_ flag: String, _ value: String) -> String {
         settingVariables[flag].map { "\($0)=\(value)" } ?? "--\(flag) \(value)"
     }
 }

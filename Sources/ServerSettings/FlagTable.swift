@@ -182,8 +182,7 @@ enum FlagTable {
     private static let ownFlags: [FlagDefinition] = [
         .init(
             "check", .boolean, default: "false", .own, since: "kvd 0.1",
-            "Says what is wrong with flags and environment, all of it, and exits: "
-                + "0 if nothing is."),
+            "Says what is wrong with flags, environment and data dir, and exits: 0 if nothing is."),
         .init(
             "interface", .text, .own, since: "kvd 0.1",
             "The interface whose address $private_ipv4 and $public_ipv4 stand for, in URLs, where "

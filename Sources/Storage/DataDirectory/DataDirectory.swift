@@ -113,6 +113,18 @@ public enum DataDirectoryKind: Sendable {
         }
     }
 
+    /// Returns why a member or a proxy cannot use a dir of this kind, or nil if it can.
+    package func objection(toProxy isProxy: Bool) -> DataDirectoryError.Code? {
+        switch self {
+        case .empty: nil
+        case .memberAndProxy: .memberAndProxy
+        case .member: isProxy ? .isMember : nil
+        case .proxy: isProxy ? nil : .isProxy
+        case .tooOld: isProxy ? .isMember : .tooOld
+        case .farTooOld: isProxy ? .isMember : .farTooOld
+        }
+    }
+
     /// etcd 0.4 has `conf` and `log`, or `standby_info`, at the top.
     private static func isVersion04(_ names: [String]) -> Bool {
         names.contains("standby_info") || (names.contains("conf") && names.contains("log"))

@@ -41,7 +41,7 @@ public struct DataDirectoryError: Error, Equatable, Sendable, CustomStringConver
         case .memberAndProxy: "invalid datadir. Both member and proxy directories exist."
         case .isProxy: "data dir \(path) belongs to a proxy."
         case .isMember: "data dir \(path) belongs to a member."
-        case .tooOld: "data dir \(path) has the layout of etcd 2.0.0."
+        case .tooOld: "data dir \(path) has the layout of etcd 2.0.0, or of a member dir."
         case .farTooOld: "data dir \(path) has the layout of etcd 0.4."
         case .inUse(let processID?): "data dir \(path) is in use by process \(processID)."
         case .inUse(nil): "data dir \(path) is in use by another process."
@@ -56,7 +56,9 @@ public struct DataDirectoryError: Error, Equatable, Sendable, CustomStringConver
         case .memberAndProxy: "Move the one that is not wanted out of \(path)."
         case .isProxy: "Start with --proxy on, or choose another --data-dir."
         case .isMember: "Start without --proxy, or choose another --data-dir."
-        case .tooOld: "Start etcd 2.0.1 to 2.3.8 on it once, which moves them into member/."
+        case .tooOld:
+            "If it is the member dir of a data dir, name that one. Otherwise move all that it "
+                + "holds into a new directory member/ inside it."
         case .farTooOld:
             "Start etcd 2.0.13 on it once, which migrates it, and take the directory that makes."
         case .inUse: "Stop that process, or choose another --data-dir."

@@ -21,13 +21,8 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
     package init(
         _ path: String, storage: IO, walPath: String? = nil
     ) throws(DataDirectoryError) {
-        switch try DataDirectoryKind.inspect(path, storage: storage) {
-        case .memberAndProxy: throw DataDirectoryError(.memberAndProxy, path: path)
-        case .proxy: throw DataDirectoryError(.isProxy, path: path)
-        case .tooOld: throw DataDirectoryError(.tooOld, path: path)
-        case .farTooOld: throw DataDirectoryError(.farTooOld, path: path)
-        case .empty, .member: break
-        }
+        let kind = try DataDirectoryKind.inspect(path, storage: storage)
+        if let code = kind.objection(toProxy: false) { throw DataDirectoryError(code, path: path) }
         (self.storage, self.path) = (storage, path)
         self.walPath = walPath ?? "\(path)/member/wal"
         do throws(StorageError) {
