@@ -1,5 +1,6 @@
 package import HTTPServer
 package import Logs
+package import NIOCore
 package import WebPage
 
 /// The client port's limits and settings.
@@ -29,6 +30,10 @@ package struct ClientServerConfiguration: Sendable {
 
     /// Passwords that may wait to be hashed, about 3 s of work. Beyond that, requests are refused.
     package var passwordsWaitingMax = 64
+
+    /// Returns the common name in the certificate of a connection with TLS. nil if such names do
+    /// not stand for users.
+    package var commonName: (@Sendable (any Channel) -> String?)?
 
     /// Set by `/config/local/log`.
     package var logLevels = LogLevels.shared

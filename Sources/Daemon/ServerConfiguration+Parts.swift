@@ -10,6 +10,7 @@ import ServerSettings
 import StateRecovery
 import Storage
 import StorageIO
+import TLS
 
 /// The configurations of the server's parts.
 extension ServerConfiguration {
@@ -40,6 +41,9 @@ extension ServerConfiguration {
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
         port.version = ProductVersion.own
+        if etcd3Sign != nil, clientTLS.isCertificateDemandedByFlag {
+            port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
+        }
         let room = (DescriptorLimit.raise() - DescriptorLimit.kept) / descriptorsEach
         port.connections.connectionsMax = min(connectionsMax ?? .max, max(1, room))
         if let wanted = connectionsMax, wanted > room {

@@ -119,6 +119,12 @@ package final class PortSecurity: Sendable {
         try channel.pipeline.syncOperations.addHandler(AdmissionHandler(self, credentials))
     }
 
+    /// Returns the common name in the certificate of a connection's other side, or nil. Call it on
+    /// the channel's loop.
+    package static func commonName(ofPeerOf channel: any Channel) -> String? {
+        CertificateFacts(peerOf: channel)?.commonName
+    }
+
     func logRefusal(_ fault: HandshakeFault, _ channel: any Channel) {
         let caller = channel.remoteAddress?.ipAddress?.withoutIPv4Mapping ?? "?"
         // The port differs each time. In metadata it does not keep repeated lines from being

@@ -24,6 +24,11 @@ extension ClientServer {
                 guard try gate.directory.allows(identity, access, engine.tree) else {
                     return false
                 }
+                if identity == .guest, let holder = try certificateHolder(ticket),
+                    try !gate.directory.allows(holder, access, engine.tree)
+                {
+                    return false
+                }
                 if keys.operation == .watch {
                     gate.watchAccess = WatchAccess(
                         identity: identity, key: Array(key), isRecursive: keys.isRecursive)
@@ -33,6 +38,16 @@ extension ClientServer {
         } catch {
             return .answer(keysAnswer(to: error))
         }
+    }
+
+    /// Returns the user that the connection's certificate names. etcd 3 gives a request without
+    /// credentials that user's rights, so it must not get more as a guest.
+    private func certificateHolder(_ ticket: Ticket) throws(AuthFault) -> AuthDirectory.Identity? {
+        guard configuration.commonName != nil,
+            let name = connection(at: ticket.connection)?.commonName,
+            let user = try gate.directory.user(name, engine.tree)
+        else { return nil }
+        return .user(name, hash: user.value.passwordHash)
     }
 
     /// For requests that only the role root may make.

@@ -60,6 +60,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     /// The client speaks TLS.
     let isSecure: Bool
+    /// The common name in the client's certificate, if it may stand for a user.
+    lazy var commonName: [UInt8]? = {
+        guard isSecure, let channel = context?.channel else { return nil }
+        return server.configuration.commonName?(channel).map { Array($0.utf8) }
+    }()
 
     init(_ server: ClientServer, _ leftover: DecoderLeftover, isSecure: Bool) {
         self.server = server

@@ -1,0 +1,160 @@
+import CertificateSupport
+import Foundation
+import ProcessSupport
+import Testing
+
+/// With the flags of an etcd 3, no caller gets in that etcd keeps out.
+@Suite(.serialized, .timeLimit(.minutes(5 * Patience.factor))) struct Etcd3AccessTests {
+    private let bench: StartBench
+    private let authority: TestAuthority
+    private let own: TestAuthority.Issued
+    private let client: String
+    private let peer: String
+    private let proxy: String
+
+    init() throws {
+        bench = try StartBench()
+        authority = try TestAuthority("one", in: bench.folder.path("one"))
+        own = try authority.issue("m1")
+        let urls = try FreePorts.take(3).map { "https://127.0.0.1:\($0)" }
+        (client, peer, proxy) = (urls[0], urls[1], urls[2])
+    }
+
+    /// Starts a member or its proxy with a trusted CA for both ports, and no `--client-cert-auth`.
+    private func start(
+        _ flags: [String] = [], variables: [String: String] = [:], isProxy: Bool = false
+    ) throws -> KvdProcess {
+        let (name, url) = isProxy ? ("proxy", proxy) : ("data", client)
+        let files = ["", "peer-"].flatMap { port in
+            [
+                "--\(port)cert-file", own.certificate, "--\(port)key-file", own.key,
+                "--\(port)trusted-ca-file", authority.certificate,
+            ]
+        }
+        let process = try KvdProcess(
+            arguments: [
+                "--name", "m1", "--data-dir", bench.folder.path(name), "--listen-client-urls", url,
+                "--advertise-client-urls", url, "--listen-peer-urls", peer,
+                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
+                "--heartbeat-interval", "20", "--election-timeout", "200",
+                "--proxy", isProxy ? "on" : "off",
+            ] + files + flags, clientPort: 0, logPath: bench.folder.path("\(name).log"),
+            environment: variables)
+        try waitUntil("a write; its log:\n\(process.log)") {
+            try #require(process.isRunning, "\(process.log)")
+            return try status("\(url)/v2/keys/ready", own, ["-XPUT"]) / 100 == 2
+        }
+        return process
+    }
+
+    /// Runs `body`, and ends the process.
+    private func running(_ process: KvdProcess, _ body: () throws -> Void) throws {
+        try withExtendedLifetime(process, body)
+    }
+
+    /// Returns 0 if there is no answer.
+    private func status(
+        _ url: String, _ issued: TestAuthority.Issued?, _ more: [String] = []
+    ) throws -> Int {
+        let shown = issued.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
+        let result = try Command.run(
+            "/usr/bin/curl",
+            ["-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", url]
+                + ["--cacert", authority.certificate] + shown + more)
+        return try #require(Int(result.output))
+    }
+
+    /// Compares the answers of the member's client port and peer port.
+    private func expect(
+        _ wanted: [Int], _ issued: TestAuthority.Issued?, _ more: [String] = [],
+        at place: SourceLocation = #_sourceLocation
+    ) throws {
+        let seen = try [client, peer].map { try status("\($0)/version", issued, more) }
+        #expect(seen == wanted, sourceLocation: place)
+    }
+
+    @Test func aTrustedCAAloneDemandsCertificatesOnlyWithASignOfEtcd3() throws {
+        try running(try start()) { try expect([200, 200], nil) }
+        try running(try start(variables: ["ETCD_ENABLE_V2": "true"])) {
+            try expect([0, 0], nil)
+            try expect([200, 200], own)
+        }
+    }
+
+    @Test func theDataDirIsASignAtEveryStart() throws {
+        try bench.unpack("v3.4.23-v2")
+        for _ in 0..<2 {
+            try running(try start()) { try expect([0, 0], nil) }
+        }
+    }
+
+    @Test func aProxyFollowsEtcd3Too() throws {
+        let member = try start()
+        let front = try start(["--logger", "zap", "--tls-min-version", "TLS1.3"], isProxy: true)
+        defer { withExtendedLifetime((member, front)) {} }
+        let elsewhere = try authority.issue("elsewhere", names: "IP:127.0.0.9")
+        #expect(try status("\(proxy)/version", nil) == 0)
+        #expect(try status("\(proxy)/version", elsewhere) == 0)
+        #expect(try status("\(proxy)/version", own, ["--tls-max", "1.2"]) == 0)
+    }
+
+    @Test func aPeersCertificateMustBeForItsAddress() throws {
+        let elsewhere = try authority.issue("elsewhere", names: "IP:127.0.0.9")
+        try running(try start(["--enable-v2"])) {
+            try expect([200, 0], elsewhere)
+        }
+        try running(try start(["--experimental-peer-skip-client-san-verification"])) {
+            try expect([200, 200], elsewhere)
+        }
+    }
+
+    @Test func versionsAndCipherSuitesHoldForBothPorts() throws {
+        let old = ["--tls-max", "1.2", "--ciphers"]
+        let suites = "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_RSA_WITH_3DES_EDE_CBC_SHA"
+        try running(
+            try start(["--tls-max-version", "TLS1.2"], variables: ["ETCD_CIPHER_SUITES": suites])
+        ) {
+            try expect([200, 200], own, old + ["ECDHE-ECDSA-CHACHA20-POLY1305"])
+            try expect([0, 0], own, old + ["ECDHE-ECDSA-AES128-GCM-SHA256"])
+            try expect([0, 0], own, ["--tlsv1.3"])
+        }
+        try running(try start(["--tls-min-version", "TLS1.3"])) {
+            try expect([0, 0], own, ["--tls-max", "1.2"])
+        }
+    }
+
+    @Test func revokedAndUnnamedCertificatesAreRefusedAndWriteNothing() throws {
+        let unnamed = try authority.issue("unnamed", names: "IP:127.0.0.1")
+        let revoked = try authority.issue("revoked")
+        let list = try authority.revoke([revoked])
+        let member = try start([
+            "--client-crl-file", list, "--peer-crl-file", list, "--client-cert-allowed-hostname",
+            "localhost", "--peer-cert-allowed-cn", "m1,revoked",
+        ])
+        defer { withExtendedLifetime(member) {} }
+        try expect([200, 200], own)
+        for issued in [unnamed, revoked] {
+            try expect([0, 0], issued)
+            #expect(try status("\(client)/v2/keys/k", issued, ["-XPUT"]) == 0)
+        }
+        #expect(try status("\(client)/v2/keys/k?quorum=true", own) == 404)
+    }
+
+    @Test func aCertificateGetsNoMoreThanItsUser() throws {
+        let member = try start(["--enable-v2", "--client-cert-auth"])
+        defer { withExtendedLifetime(member) {} }
+        for (path, body) in [
+            ("users/root", #"{"user":"root","password":"r"}"#),
+            ("roles/app", #"{"role":"app","permissions":{"kv":{"write":["/app/*"]}}}"#),
+            ("users/app", #"{"user":"app","password":"a","roles":["app"]}"#), ("enable", ""),
+        ] {
+            try waitUntil("\(path) is made") {
+                try status("\(client)/v2/auth/\(path)", own, ["-XPUT", "-d", body]) / 100 == 2
+            }
+        }
+        let app = try authority.issue("app")
+        #expect(try status("\(client)/v2/keys/app/k", app, ["-XPUT"]) == 201)
+        #expect(try status("\(client)/v2/keys/other", app, ["-XPUT"]) == 401)
+        #expect(try status("\(client)/v2/keys/other", own, ["-XPUT"]) == 201)
+    }
+}
