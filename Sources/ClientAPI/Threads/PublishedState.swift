@@ -45,9 +45,11 @@ final class StatePublication: Sendable {
         _ = newest.withLock { newest in
             let old = newest
             newest = state
+            // One reader may take the new state as soon as the lock is free. All others must see
+            // the new number by then, or they would answer later requests from the old state.
+            number.wrappingAdd(1, ordering: .releasing)
             return old
         }
-        number.wrappingAdd(1, ordering: .releasing)
     }
 
     /// Brings a reader's copy up to date.
