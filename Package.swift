@@ -7,10 +7,10 @@ import PackageDescription
 ///     Daemon   KVCommands                      the server; what kvctl and etcdctl do
 ///     Proxy   Discovery   Fuzzing              --proxy; how new members meet; fuzz targets
 ///     ClientAPI   Transport   Simulation       the client port; the peer port; whole clusters
-///     HTTPServer   Node   DataDirTools         safe requests; a running member; data dirs
+///     Node   DataDirTools                      a running member; data dirs
 ///     KVServer   StateRecovery                 the engine: persist, send, apply; a member's start
 ///     StateMachine   TLS   ServerSettings      what entries add up to; certificates; flags
-///     Auth                                     users, roles and their rights
+///     Auth   HTTPServer                        users, roles and their rights; safe requests
 ///     Cluster   KVClient   BenchCore           members, ids, versions; client; load generator
 ///     Raft   Storage   KeyStore   TextFormats  consensus; log and snapshots; keys; JSON and dates
 ///     RaftModel   StorageIO   Logs   Metrics   values and their bytes; access to the disk
@@ -119,8 +119,8 @@ let package = Package(
         module(
             "TLS",
             [
-                "COpenSSL", "CRevocationList", "Cluster", "Logs", "StorageIO", "TextFormats", log,
-                nioCore, nioPosix, nioSSL, nioTLS,
+                "COpenSSL", "CRevocationList", "Cluster", "HTTPServer", "Logs", "StorageIO",
+                "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
             ]),
         module("ServerSettings", ["Cluster", "Platform", "TextFormats", "WebPage", arguments]),
         module(
@@ -250,7 +250,8 @@ let package = Package(
             "EndToEndTests",
             [
                 "CertificateSupport", "Chaos", "ClientAPI", "GoldenSupport", "Platform",
-                "ProcessSupport", "RaftModel", "Storage", "StorageIO", "kvd", "kvd-dump",
+                "ProcessSupport", "RaftModel", "Storage", "StorageIO", "kvd", "kvd-dump", nioCore,
+                nioEmbedded, nioSSL,
             ]),
         tests(
             "FuzzingTests",

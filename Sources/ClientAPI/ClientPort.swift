@@ -277,14 +277,22 @@ package final class ClientPort {
     }
 
     /// To be called after the engine was stopped and its last answers delivered. Refuses what comes
-    /// too late; ends when the clients have been sent everything.
+    /// too late; ends when the clients have everything, or after `stopTimeout`.
     package func finish() -> EventLoopFuture<Void> {
         isFinished = true
         shared.setServers([])
-        guard !threads.isEmpty else { return eventLoop.makeSucceededVoidFuture() }
+        if let home { return home.drain() }
         tickers.forEach { $0.cancel() }
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        return exchange().flatMap { bound.value.exchange() }.map { bound.value.address.value = nil }
+        return exchange().flatMap { bound.value.exchange() }.flatMap { bound.value.drainThreads() }
+            .map { bound.value.address.value = nil }
+    }
+
+    private func drainThreads() -> EventLoopFuture<Void> {
+        let drained = threads.map { thread in
+            thread.server.eventLoop.flatSubmit { [server = thread.server] in server.value.drain() }
+        }
+        return EventLoopFuture.andAllComplete(drained, on: eventLoop)
     }
 
     /// Ends when all threads have taken what was sent to them, and what they asked has been taken.

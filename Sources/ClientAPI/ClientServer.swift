@@ -216,6 +216,17 @@ final class ClientServer {
         flush()
     }
 
+    /// To be called after `stop`. Succeeds when all connections have closed, and cuts those that
+    /// are still open after `stopTimeout`.
+    func drain() -> EventLoopFuture<Void> {
+        let timeout = TimeAmount(configuration.connections.stopTimeout)
+        let deadline = eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
+            for place in places { place.connection?.cut() }
+        }
+        let closed = places.compactMap { $0.connection?.context?.channel.closeFuture }
+        return EventLoopFuture.andAllComplete(closed, on: eventLoop).map { deadline.cancel() }
+    }
+
     // MARK: - Connections
 
     /// Returns the connection's number in tickets, and the number of its first request.

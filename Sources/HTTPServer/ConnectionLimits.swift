@@ -12,6 +12,8 @@ package struct ConnectionLimits: Sendable {
     package var bodyTimeout = Duration.seconds(600)
     /// A client may read nothing of its answer for so long.
     package var unreadAnswerTimeout = Duration.seconds(60)
+    /// A server that stops waits so long for clients to take their answers.
+    package var stopTimeout = Duration.seconds(5)
 
     /// The limit of the target, and of a header field with its name. Some clients send values in
     /// the query, and etcd limits only the sum of all fields.

@@ -19,12 +19,11 @@ package final class ConnectionRefusal: ChannelInboundHandler {
         let answer =
             "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
             + "Retry-After: 1\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
-        let channel = context.channel
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: answer + body)), promise: nil)
-        // Unread input would reset the connection, and the client could lose the answer. So only
-        // this side closes at first.
-        context.close(mode: .output, promise: nil)
-        context.eventLoop.scheduleTask(in: .milliseconds(500)) { channel.close(promise: nil) }
+        context.write(wrapOutboundOut(ByteBuffer(string: answer + body)), promise: nil)
+        // TLS begins its handshake after this call. Until then it would close without the answer.
+        context.eventLoop.assumeIsolated().execute {
+            context.closeGracefully(.refusal, expectsInput: true)
+        }
     }
 
     /// Ignores the request.

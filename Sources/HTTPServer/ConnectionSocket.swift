@@ -32,7 +32,7 @@ package struct ConnectionSocket {
 
     /// Whether `channel` has sent all that was flushed to it.
     package func isDrained(_ channel: any Channel) -> Bool {
-        !mayHaveQueued || (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) == 0
+        !mayHaveQueued || channel.queuedBytes == 0
     }
 
     /// Sends what the socket takes at once, and moves the reader index of `bytes` past it. The

@@ -52,12 +52,14 @@ package struct ConnectionTimeouts {
     /// The client reads its answer.
     package mutating func isTaking() { unsentSince = nil }
 
-    /// - Parameter unsent: the number of bytes that wait for the client.
+    /// - Parameter unsent: the number of bytes that wait for the client. It rises and falls while
+    ///   a long answer is made, so each fall counts as progress.
     package mutating func isAnswerUnread(
         unsent: Int, _ limits: ConnectionLimits, now: Int64
     ) -> Bool {
+        defer { self.unsent = unsent }
         guard let since = unsentSince, unsent >= self.unsent else {
-            (unsentSince, self.unsent) = (now, unsent)
+            unsentSince = now
             return false
         }
         return now - since > limits.unreadAnswerTimeout.inNanoseconds

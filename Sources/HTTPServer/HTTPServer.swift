@@ -5,6 +5,7 @@
 ///     headers ─▶ HeadFacts ─▶ RequestFault?     the headers that kvd needs, found in one pass
 ///     ConnectionLimits, ConnectionTimeouts      how much and how slowly a client may send and read
 ///     CrossOrigins, HostNames                   which web pages may send requests
+///     ConnectionCloser                          closes without cutting a response, on all ports
 ///     ConnectionSocket                          sends past the channel, also for peer streams
 ///
 /// `ClientAPI` and `Proxy` handle the requests.

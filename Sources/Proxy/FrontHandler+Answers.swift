@@ -2,12 +2,6 @@ internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
-
 /// Sends answers to the client: those of members and the proxy's own.
 extension FrontHandler {
     // MARK: - From the member
@@ -34,7 +28,7 @@ extension FrontHandler {
         current.status = head.status.code
         // A member that answers early does not read the rest of the request.
         if !current.exchange.hasEnded { current.framing.keepsAlive = false }
-        if hasInputEnded || server.isStopping { current.framing.keepsAlive = false }
+        if isLastAnswer { current.framing.keepsAlive = false }
         var answer = ForwardedHead.answer(head, framing: &current.framing)
         current.endsWithConnection =
             current.framing.isHTTP10 && !answer.headers.contains(name: "content-length")
@@ -64,12 +58,13 @@ extension FrontHandler {
 
     // MARK: - Answers
 
+    /// A client that has closed its sending side still gets the answers to its queued requests.
+    private var isLastAnswer: Bool { server.isStopping || (hasInputEnded && queue.isEmpty) }
+
     func answer(_ answer: LocalAnswer) {
         guard var current, let context else { return }
         current.exchange.finish()
-        if !current.exchange.hasEnded || hasInputEnded || server.isStopping {
-            current.framing.keepsAlive = false
-        }
+        if !current.exchange.hasEnded || isLastAnswer { current.framing.keepsAlive = false }
         var headers = HTTPHeaders(answer.fields.map { ($0.name, $0.value) })
         headers.add(name: "Date", value: server.date)
         headers.add(name: "Content-Length", value: "\(answer.body.count)")
@@ -91,39 +86,11 @@ extension FrontHandler {
         guard let context, let ended = current else { return }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         current = nil
-        guard ended.framing.keepsAlive, !hasInputEnded, !server.isStopping else {
-            return close(context, lingers: !ended.exchange.hasEnded)
+        guard ended.framing.keepsAlive, !isLastAnswer else {
+            return close(expectsInput: !ended.exchange.hasEnded)
         }
         takeFromQueue()
         refuseIfDue()
         resumeReading()
-    }
-
-    private func close(_ context: ChannelHandlerContext, lingers: Bool) {
-        isEnding = true
-        queue.removeAll()
-        guard lingers else { return context.close(promise: nil) }
-        // Closing with unread input would reset the connection, and the client could lose the
-        // answer.
-        context.close(mode: .output, promise: nil)
-        resumeReading()
-        let channel = context.channel
-        context.eventLoop.scheduleTask(in: .milliseconds(500)) { channel.close(promise: nil) }
-    }
-
-    /// Closes the connection in the middle of an answer, so that it does not look complete.
-    func cut() {
-        guard let context, let current else { return }
-        server.meter.cut()
-        if current.endsWithConnection {
-            // Here the end of the connection marks the end of the body. A reset shows the error.
-            let socket = context.channel as? any SocketOptionProvider
-            _ = socket?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
-        }
-        isEnding = true
-        current.backend?.abandon()
-        self.current?.backend = nil
-        context.flush()
-        context.close(promise: nil)
     }
 }

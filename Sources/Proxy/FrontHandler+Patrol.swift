@@ -1,9 +1,14 @@
 internal import HTTPServer
 internal import NIOCore
 
-/// Timeouts of a connection, and its end when the proxy stops.
+/// Timeouts of a connection.
 extension FrontHandler {
-    var isIdle: Bool { current == nil && isBetweenRequests && !timeouts.isHeadOpen }
+    /// Whether no request and no answer is under way.
+    var isIdle: Bool {
+        current == nil && isBetweenRequests && !timeouts.isHeadOpen && !isEnding
+            && context?.channel.queuedBytes == 0
+    }
+
     var lastUsedAt: Int64 { timeouts.lastUsedAt }
 
     /// Checks the timeouts. Called several times a second.
@@ -21,21 +26,15 @@ extension FrontHandler {
             if current?.exchange.isAnswering == true { return cut() }
             return refuse(.tooSlow)
         }
-        guard !context.channel.isWritable else { return timeouts.isTaking() }
-        let unsent = (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
-        guard timeouts.isAnswerUnread(unsent: unsent, limits, now: now) else { return }
-        server.cutReader()
-        cut()
-    }
-
-    /// Closes the connection after the current answer, or at once if there is none or it is a
-    /// watch.
-    func stop() {
-        guard let current, !current.isWatch else {
-            context?.close(promise: nil)
+        let channel = context.channel
+        // A watcher may be behind by as much as the channel takes.
+        let isBehind = current?.isWatch == true ? !channel.isWritable : channel.queuedBytes > 0
+        guard isBehind else { return timeouts.isTaking() }
+        guard timeouts.isAnswerUnread(unsent: channel.undeliveredBytes, limits, now: now) else {
             return
         }
+        server.cutReader()
+        if current != nil { server.meter.cut() }
+        closeNow()
     }
-
-    func closeNow() { context?.close(promise: nil) }
 }

@@ -127,7 +127,7 @@ final class FrontHandler: ChannelDuplexHandler {
         if case .inputClosed? = event as? ChannelEvent {
             hasInputEnded = true
             // Without a pending answer, or on a watch, a half-closed connection counts as closed.
-            if current?.isWatch ?? true { context.close(promise: nil) }
+            if current?.isWatch ?? true { stop() }
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -187,6 +187,7 @@ final class FrontHandler: ChannelDuplexHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
+        if context.channel.isWritable { timeouts.isTaking() }
         current?.backend?.resumeReading()
         context.fireChannelWritabilityChanged()
     }
@@ -213,6 +214,7 @@ final class FrontHandler: ChannelDuplexHandler {
         server.meter.began(head.method.rawValue)
         timeouts.began(at: server.now)
         if let fault = facts.fault(version: head.version) { return refuse(LocalAnswer(fault)) }
+        if hasInputEnded, current?.isWatch == true { return close() }
         if let local = server.localAnswer(to: head) {
             current?.local = local
             current?.exchange.finish()

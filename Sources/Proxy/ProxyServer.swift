@@ -37,9 +37,6 @@ package final class ProxyServer {
     private var stopped: EventLoopPromise<Void>?
     private var hasStopped = false
 
-    /// The time limit for pending requests when the proxy stops.
-    private static let stopMax = TimeAmount.seconds(2)
-
     /// - Parameters:
     ///   - learnt: saved peer URLs, which are asked before the configured ones.
     ///   - directory: where to save peer URLs, or nil not to save them.
@@ -94,8 +91,8 @@ package final class ProxyServer {
             FrontHandler(self, leftover))
     }
 
-    /// Stops accepting requests and lets pending ones finish within `stopMax`. The future succeeds
-    /// once all connections have ended.
+    /// Stops accepting requests and lets pending ones finish within `stopTimeout`. The future
+    /// succeeds once all connections have ended.
     package func stop() -> EventLoopFuture<Void> {
         eventLoop.assertInEventLoop()
         let stopped = self.stopped ?? eventLoop.makePromise(of: Void.self)
@@ -105,7 +102,8 @@ package final class ProxyServer {
         refresh?.stop()
         patrol?.cancel()
         for connection in connections.values { connection.stop() }
-        let deadline = eventLoop.assumeIsolated().scheduleTask(in: Self.stopMax) { [self] in
+        let timeout = TimeAmount(configuration.port.stopTimeout)
+        let deadline = eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
             for connection in connections.values { connection.closeNow() }
         }
         endIfEmpty()
@@ -158,7 +156,7 @@ package final class ProxyServer {
                 "refused a client: \(port.connectionsMax) connections are open (--max-connections)")
             return false
         }
-        oldest.closeNow()
+        oldest.close(.total(.zero))
         return true
     }
 

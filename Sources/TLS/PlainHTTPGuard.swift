@@ -1,4 +1,5 @@
 internal import Cluster
+internal import HTTPServer
 internal import Logging
 internal import Logs
 internal import NIOCore
@@ -60,14 +61,8 @@ final class PlainHTTPGuard: ChannelInboundHandler {
         let answer =
             "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"
             + "Content-Length: \(body.utf8.count)\r\nConnection: close\r\n\r\n\(body)"
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: answer)), promise: nil)
-        // The client may still be sending. Closing at once would reset the connection and lose the
-        // answer.
-        context.close(mode: .output, promise: nil)
-        context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(500)) {
-            // `context.close` skips the TLS handler, which would wait for close_notify.
-            context.close(promise: nil)
-        }
+        context.write(wrapOutboundOut(ByteBuffer(string: answer)), promise: nil)
+        context.closeGracefully(.refusal, expectsInput: true)
     }
 
     private static func host(of context: ChannelHandlerContext) -> String {

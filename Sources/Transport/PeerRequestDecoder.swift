@@ -11,12 +11,8 @@ struct PeerRequestDecoder: ByteToMessageDecoder {
 
     /// Shared with the handler that answers.
     final class Drain {
-        /// Set after the last answer. Later input is read and dropped: closing with unread input
-        /// would reset the connection, and the caller would lose the answer.
+        /// Set after the last answer. The input that has arrived by then is dropped.
         var isOpen = false
-        fileprivate var bytes = 0
-        /// More than a sender has in flight. The connection is closed after it.
-        fileprivate static let bytesMax = 16 << 20
     }
 
     /// NIO decodes all of a buffer before a handler can stop it, and chunks of one byte take 150
@@ -40,7 +36,7 @@ struct PeerRequestDecoder: ByteToMessageDecoder {
         context: ChannelHandlerContext, buffer: inout ByteBuffer
     ) throws -> DecodingState {
         guard !drain.isOpen else {
-            discard(&buffer, context)
+            buffer.moveReaderIndex(forwardBy: buffer.readableBytes)
             return .needMoreData
         }
         let count = min(buffer.readableBytes, seenCount + Self.pieceBytes)
@@ -60,15 +56,9 @@ struct PeerRequestDecoder: ByteToMessageDecoder {
         context: ChannelHandlerContext, buffer: inout ByteBuffer, seenEOF: Bool
     ) throws -> DecodingState {
         guard !drain.isOpen else {
-            discard(&buffer, context)
+            buffer.moveReaderIndex(forwardBy: buffer.readableBytes)
             return .needMoreData
         }
         return try decoder.decodeLast(context: context, buffer: &buffer, seenEOF: seenEOF)
-    }
-
-    private func discard(_ buffer: inout ByteBuffer, _ context: ChannelHandlerContext) {
-        drain.bytes += buffer.readableBytes
-        buffer.moveReaderIndex(forwardBy: buffer.readableBytes)
-        if drain.bytes > Drain.bytesMax { context.close(promise: nil) }
     }
 }

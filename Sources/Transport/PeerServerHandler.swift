@@ -1,3 +1,4 @@
+internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
@@ -23,6 +24,8 @@ final class PeerServerHandler: ChannelInboundHandler {
     private var requestSince: NIODeadline?
     /// Size of the incomplete body in memory.
     private var postBytes = 0
+    private var hasInputEnded = false
+    private var isDecoding = false
 
     private init(_ transport: PeerTransport, _ drain: PeerRequestDecoder.Drain, isSecure: Bool) {
         (self.transport, self.drain, self.isSecure) = (transport, drain, isSecure)
@@ -32,6 +35,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     static func install(on channel: any Channel, _ transport: PeerTransport, isSecure: Bool) throws
     {
         try SocketOptions.apply(to: channel, silenceMax: transport.configuration.timing.silenceMax)
+        try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         let queueMax = transport.configuration.bounds.streamQueueBytesMax
         try channel.syncOptions?.setOption(
             .writeBufferWaterMark, value: .init(low: queueMax / 2, high: queueMax))
@@ -101,6 +105,15 @@ final class PeerServerHandler: ChannelInboundHandler {
         context.fireChannelInactive()
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case .inputClosed? = event as? ChannelEvent else { return }
+        hasInputEnded = true
+        // The reader of a stream has hung up. Other callers may wait for their answers.
+        if stream != nil { return close() }
+        let isSavingSnapshot = reception != nil && requestSince == nil
+        if !isDecoding, !isSavingSnapshot { closeAfterAnswers() }
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if error is PeerRequestDecoder.IsTLS { transport.receivedTLS(from: context.remoteAddress) }
         if error is HTTPParserError {
@@ -114,7 +127,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     /// Closes the connection if it is silent, or its request incomplete, for too long. Streams have
     /// their own check.
     func tick(now: NIODeadline, _ timing: TransportConfiguration.Timing) {
-        guard connection.mayTimeOut else { return }
+        guard connection.mayTimeOut, !drain.isOpen else { return }
         if reception == nil, let requestSince, now - requestSince > timing.requestMax {
             return close()
         }
@@ -130,7 +143,20 @@ final class PeerServerHandler: ChannelInboundHandler {
     /// Whether the connection can be closed when there are too many: it has no stream or snapshot.
     var isEvictable: Bool { connection.mayTimeOut && reception == nil }
 
-    func close() { context?.close(promise: nil) }
+    func close() { context?.cutConnection(resets: false) }
+
+    /// Closes the connection after a moment for the last messages and answers.
+    func stop() {
+        drain.isOpen = true
+        context?.closeGracefully(.stream)
+    }
+
+    private func closeAfterAnswers(expectsInput: Bool = false) {
+        guard !drain.isOpen else { return }
+        drain.isOpen = true
+        context?.closeGracefully(
+            .stall(transport.configuration.timing.silenceMax), expectsInput: expectsInput)
+    }
 
     private func run(_ action: PeerServerConnection.Action, _ context: ChannelHandlerContext) {
         switch action {
@@ -169,15 +195,18 @@ final class PeerServerHandler: ChannelInboundHandler {
     /// Decodes a long message on another thread. Nothing is read from the socket meanwhile.
     private func decode(_ body: ByteBuffer, _ context: ChannelHandlerContext) {
         setReads(false, context.channel)
+        isDecoding = true
         SnapshotTransfer.threads.runIfActive(eventLoop: transport.eventLoop) {
             PeerServerConnection.decode(body)
         }.assumeIsolated().whenComplete { [self] result in
             let message = (try? result.get()).flatMap { $0 }
+            isDecoding = false
             endPost()
             if let context = self.context {
                 setReads(true, context.channel)
                 let rules = transport.rules
                 run(connection.decoded(message, rules, standing: transport.standing(of:)), context)
+                if hasInputEnded { closeAfterAnswers() }
             }
             release(message)
         }
@@ -224,10 +253,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             into: &buffer, date: CivilTime.now.httpDate, omitsBody: answer.omitsBody,
             closes: answer.closes)
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
-        guard answer.closes else { return }
-        drain.isOpen = true
-        // Sends the answer before the connection ends.
-        context.close(mode: .output, promise: nil)
+        if answer.closes { closeAfterAnswers(expectsInput: true) }
     }
 
     private func open(

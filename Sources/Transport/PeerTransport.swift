@@ -192,7 +192,7 @@ package final class PeerTransport {
         for sender in snapshotSenders { sender.stop() }
         snapshotSenders = []
         (links, remotes) = ([], [])
-        for connection in Array(connections.values) { connection.close() }
+        for connection in Array(connections.values) { connection.stop() }
         return EventLoopFuture.whenAllComplete(closing, on: eventLoop).map { _ in }
     }
 

@@ -14,6 +14,7 @@ final class ServedStream {
     let peer: MemberID
     /// Whether the peer is a kvd, by the request's headers.
     let isKvds: Bool
+    private let context: ChannelHandlerContext
     private let channel: any Channel
     private var socket: ConnectionSocket
     private let messagesMax: Int
@@ -47,7 +48,7 @@ final class ServedStream {
         self.kind = kind
         self.peer = peer
         self.isKvds = isKvds
-        channel = context.channel
+        (self.context, channel) = (context, context.channel)
         socket = ConnectionSocket(context, isSecure: isSecure)
         // The head of the answer went through the channel.
         socket.noteQueued()
@@ -120,7 +121,7 @@ final class ServedStream {
             }
             flush()
         }
-        let waiting = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+        let waiting = channel.queuedBytes
         let departed = writtenBytes - min(writtenBytes, UInt64(waiting))
         if departed > departedBytes || waiting == 0 {
             departedBytes = departed
@@ -132,11 +133,11 @@ final class ServedStream {
     /// Ends the answer and closes the connection.
     func end() {
         channel.writeAndFlush(ByteBuffer(string: "0\r\n\r\n"), promise: nil)
-        channel.close(promise: nil)
+        context.closeGracefully(.stream)
     }
 
     /// Closes the connection without an end of the answer.
-    func abort() { channel.close(promise: nil) }
+    func abort() { context.cutConnection(resets: false) }
 
     private func beginChunkIfNeeded() {
         guard !isChunkOpen else { return }

@@ -1,5 +1,6 @@
 import ClientAPI
 import GoldenSupport
+import HTTPServer
 import NIOCore
 import ProcessSupport
 import Synchronization
@@ -15,6 +16,7 @@ import Testing
     ) throws {
         var configuration = ClientServerConfiguration()
         configuration.unsentBytesMax = 1 << 20
+        configuration.connections.stopTimeout = .milliseconds(200)
         try SingleNode.with(configuration) { node in
             try node.onLoop { _, server in server.backupProvider = maker }
             try body(node, RawClient(port: node.port))
@@ -157,8 +159,21 @@ import Testing
         try withNode(maker) { node, client in
             try client.send(request)
             #expect(try client.head().status == 200)
-            try node.onLoop { _, server in server.stop() }
+            try node.onLoop { _, server in
+                server.stop()
+                _ = server.finish()
+            }
             #expect(client.endsWithin(milliseconds: 10_000))
+        }
+    }
+
+    /// An orderly end of the connection would be the end of the body.
+    @Test func aFailureResetsAnHTTP10Connection() throws {
+        let maker = BackupMaker { [facts] in PiecesStream(facts, [[1, 2, 3]], fails: true) }
+        try withNode(maker) { _, client in
+            try client.send("GET /v2/admin/backup HTTP/1.0\r\n\r\n")
+            #expect(client.endsWithin(milliseconds: 10_000 * Patience.factor))
+            #expect(client.wasReset)
         }
     }
 }

@@ -22,8 +22,7 @@ extension ConnectionHandler {
     }
 
     func open(_ start: BodyOpening, _ framing: AnswerFraming, _ number: UInt32) {
-        server.writeHeadOfStream(start.answer, framing: framing, into: &outgoing)
-        wantFlush()
+        sendHeadOfStream(start.answer, framing)
         server.meter.ended(
             order.start(of: number), start.answer.status,
             now: MachineClock.monotonicNanoseconds)
@@ -39,6 +38,12 @@ extension ConnectionHandler {
         new.resume()
     }
 
+    func sendHeadOfStream(_ answer: Answer, _ framing: AnswerFraming) {
+        server.writeHeadOfStream(answer, framing: framing, into: &outgoing)
+        bodyEndsWithConnection = framing.isHTTP10
+        wantFlush()
+    }
+
     private func take(_ step: BodyTransfer.Step, isHTTP10: Bool) {
         guard let context, transfer != nil else { return }
         switch step {
@@ -52,7 +57,7 @@ extension ConnectionHandler {
             if !isHTTP10 { outgoing.writeString(ChunkEnd.text) }
             finishBody(isHTTP10: isHTTP10)
             server.flush()
-        case .failed: context.close(promise: nil)
+        case .failed: cut()
         }
     }
 }

@@ -4,10 +4,14 @@ internal import NIOCore
 /// Closes connections that take too long to send a request or to read an answer. Watches and idle
 /// connections may stay.
 extension ConnectionHandler {
-    /// Whether no request is under way.
+    /// Whether no request and no answer is under way.
     var isIdle: Bool {
         order.inFlightCount == 0 && intake.isIdle && !timeouts.isHeadOpen && watch == nil
-            && transfer == nil
+            && transfer == nil && !isClosing && isSent
+    }
+
+    private var isSent: Bool {
+        outgoing.readableBytes == 0 && context.map { socket.isDrained($0.channel) } ?? true
     }
 
     /// Monotonic nanoseconds.
@@ -15,29 +19,28 @@ extension ConnectionHandler {
 
     /// Called about once a second.
     func patrol(now: Int64) {
-        guard let context else { return }
+        guard let channel = context?.channel, !isClosing else { return }
         if timeouts.isRequestTooSlow(server.configuration.connections, now: now) {
             timeouts.ended()
             run(intake.failed(.tooSlow))
         }
         // Bytes in the kernel's buffers are not counted. A watcher may be behind up to its limit.
-        let unsent = unsentBytes
-        guard unsent > (watch == nil ? 0 : server.configuration.unsentBytesMax) else {
+        let queued = socket.mayHaveQueued ? channel.queuedBytes : 0
+        guard queued > (watch == nil ? 0 : server.configuration.unsentBytesMax) else {
             return timeouts.isTaking()
         }
-        guard
-            timeouts.isAnswerUnread(unsent: unsent, server.configuration.connections, now: now)
-        else { return }
+        // They do show progress, as a slow client can read megabytes before the channel notices.
+        let limits = server.configuration.connections
+        guard timeouts.isAnswerUnread(unsent: channel.undeliveredBytes, limits, now: now) else {
+            return
+        }
         server.cutReader()
-        context.close(promise: nil)
+        cut()
     }
 
     /// Bytes that wait in this process. A small number counts as none.
-    var unsentBytes: Int {
-        guard !isWritable, let options = context?.channel.syncOptions else { return 0 }
-        return (try? options.getOption(.bufferedWritableBytes)) ?? 0
-    }
+    var unsentBytes: Int { isWritable ? 0 : context?.channel.queuedBytes ?? 0 }
 
     /// Makes room for another connection.
-    func evict() { context?.close(promise: nil) }
+    func evict() { close(.total(.zero)) }
 }

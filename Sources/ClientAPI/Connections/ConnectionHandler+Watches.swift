@@ -3,12 +3,6 @@ internal import KeyStore
 internal import NIOCore
 internal import NIOHTTP1
 
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
-
 /// The request that holds a connection as a watch.
 ///
 ///     asked ──▶ open, live                     events come from the engine
@@ -86,8 +80,7 @@ extension ConnectionHandler {
             return false
         }
         let answer = Answer.keys(.ok, storeIndex: started.storeIndex, at: started.appliedAt)
-        server.writeHeadOfStream(answer, framing: framing, into: &outgoing)
-        wantFlush()
+        sendHeadOfStream(answer, framing)
         self.watch?.isOpen = true
         return true
     }
@@ -127,8 +120,7 @@ extension ConnectionHandler {
         if watch.isStream, unsentBytes > server.configuration.unsentBytesMax {
             // The client has not read earlier events. It would never catch up, only use memory.
             server.meter.cutStream()
-            context.close(promise: nil)
-            return
+            return cut()
         }
         let bytes = event.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10)
         write(bytes, isLast: !watch.isStream, context)
@@ -142,20 +134,6 @@ extension ConnectionHandler {
         cancelWatch()
         self.watch = watch
         endWatch(last, number: watch.number)
-    }
-
-    /// Ends the connection within the response, as etcd does when it stops. After a complete
-    /// response without an event, a client would not try another member.
-    func cutWatch() {
-        guard let watch, let context else { return }
-        cancelWatch()
-        flush(all: true)
-        if watch.isHTTP10 {
-            // The end of an HTTP/1.0 connection is the end of the response, so it has to be reset.
-            let socket = context.channel as? any SocketOptionProvider
-            _ = socket?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
-        }
-        context.close(promise: nil)
     }
 
     /// Ends the response with the text in `last`.

@@ -42,7 +42,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
     /// Parts of requests in the current read.
     private var partsInRead = 0
     var timeouts: ConnectionTimeouts
-    private var socket = ConnectionSocket()
+    private(set) var socket = ConnectionSocket()
+    /// The last answer is on its way, and the connection closes after it.
+    var isClosing = false
+    /// An answer without a length has begun, which only HTTP/1.0 has.
+    var bodyEndsWithConnection = false
 
     /// A larger buffer is freed after it was sent.
     private static let keptBytesMax = 64 << 10
@@ -153,10 +157,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
         if case .inputClosed? = event as? ChannelEvent {
             order.inputEnded()
             // A watcher that closes its sending side has hung up.
-            if watch != nil {
-                context.close(promise: nil)
-                return
-            }
+            if watch != nil { return cutWatch() }
             advance()
             server.flush()
         }
@@ -166,6 +167,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         isWritable = context.channel.isWritable
         if isWritable {
+            timeouts.isTaking()
             transfer?.resume()
             if watch?.hasMorePast == true { waitForTurn() }
         }
@@ -233,9 +235,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             case .sendContinue:
                 outgoing.writeString("HTTP/1.1 100 Continue\r\n\r\n")
                 wantFlush()
-            case .close(let lingers):
-                flush(all: true)
-                close(context, lingers: lingers)
+            case .close(let lingers): close(expectsInput: lingers)
             }
         }
     }
@@ -443,29 +443,5 @@ final class ConnectionHandler: ChannelDuplexHandler {
         }
         share.endBatch()
         if wasFull { advance() }
-    }
-
-    func stop() {
-        cutWatch()
-        // There are no more turns for slices.
-        if outgoing.readableBytes > 0 { flush(all: true) }
-        order.end()
-        // The member does not wait for the end of a stream, or for a password to be hashed.
-        if transfer != nil || paused?.request.head.headers.contains(name: "Authorization") == true {
-            context?.close(promise: nil)
-        }
-        advance()
-    }
-
-    private func close(_ context: ChannelHandlerContext, lingers: Bool) {
-        guard lingers else {
-            context.close(promise: nil)
-            return
-        }
-        // The client may still be sending. If the connection closed with unread input, it would be
-        // reset, and the answer could be lost. So only this side closes at first.
-        context.close(mode: .output, promise: nil)
-        let channel = context.channel
-        context.eventLoop.scheduleTask(in: .milliseconds(500)) { channel.close(promise: nil) }
     }
 }
