@@ -7,6 +7,10 @@ log=$(mktemp)
 failures=$(mktemp)
 trap 'rm -f "$log" "$failures"' EXIT
 
+# Set by `under`: the words before the command of the tests, and their description.
+conditions=()
+conditions_text=
+
 # Suites that take minutes each. Only Scripts/prove runs them.
 long_suites='SimulationTests|FuzzingTests|ChaosTests|AbuseTests|SoakTests|DifferentialTests|KVCommandsTests'
 # Tests of the parts that take as long as all others together: the step `thorough` of Scripts/prove.
@@ -15,7 +19,8 @@ long_tests+='|noStorm|crashesBeforeEveryCall|holdsWhatASortedArrayHolds|answersA
 long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 # Tests of whole processes in Scripts/test. The others are the step `processes` of Scripts/prove.
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
-main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s)'
+main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s'
+main_processes+='|ClosingTests/theLastAnswer)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
 install_promtool() {
@@ -46,21 +51,23 @@ prepare_tests() {
     install_promtool || say "skipped: promtool could not be installed: no test of the alerts"
     # openssl makes certificates, and curl is a client with TLS.
     apt_install openssl curl || fail "openssl and curl could not be installed (see above)"
+    # ip and tc make the link of Scripts/under, which says so if they are missing.
+    apt_install iproute2 >/dev/null 2>&1 || true
     cd "$root"
     sanitize "$1"
     quietly "building kvd and its tests (debug${1:+, $1})" swift build --build-tests "${build_flags[@]}"
     # What `swift test` runs, without its start and its lock.
-    runner=("$(swift build "${build_flags[@]}" --show-bin-path)/kvdPackageTests.xctest"
-        --testing-library swift-testing)
+    programs=$(swift build "${build_flags[@]}" --show-bin-path)
+    runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
 # their output and notes them for report_failures.
 run_tests() {
-    local what=$1 start=$SECONDS status=0
+    local what=$1$conditions_text start=$SECONDS status=0
     shift
     say "$what"
-    "${runner[@]}" "$@" >"$log" 2>&1 || status=$?
+    "${conditions[@]}" "${runner[@]}" "$@" >"$log" 2>&1 || status=$?
     if [ $status = 0 ]; then
         say "  $(sed -nE 's/.*(Test run with .*) passed after.*/\1/p' "$log" | tail -n 1), $((SECONDS - start)) s"
     else
@@ -101,6 +108,50 @@ run_parts() {
         --filter "^($servers)\." --skip "$long_tests"
     run_tests "running the tests of peer port, discovery and proxy" \
         --filter "^($sockets)\." --skip "$long_tests"
+}
+
+# The tests of Scripts/test.
+run_main_tests() {
+    run_parts
+    run_tests "running the tests of whole processes" --filter "$main_processes"
+}
+
+# under CONDITION COMMAND...: runs a function of this file under a condition of Scripts/under, or says why not.
+under() {
+    local status=0 outer=("${conditions[@]}") outer_text=$conditions_text
+    "$root/Scripts/under" "$1" true || status=$?
+    # Scripts/under has said what this machine lacks.
+    [ $status != 77 ] || return 0
+    local conditions=("${outer[@]}" "$root/Scripts/under" "$1") conditions_text="$outer_text [$1]"
+    "${@:2}"
+}
+
+# run_chaos ROUNDS: rounds of faults from a fixed seed, in the build of the tests.
+run_chaos() {
+    local what="running $1 rounds of chaos$conditions_text" start=$SECONDS
+    say "$what"
+    if "${conditions[@]}" "$programs/kvd-chaos" --rounds "$1" --seed 1 >"$log" 2>&1; then
+        say "  passed, $((SECONDS - start)) s"
+    else
+        cat "$log" >&2
+        echo "$what" >>"$failures"
+    fi
+}
+
+# All tests of whole processes that need no browser, and chaos.
+run_all_processes() {
+    run_tests "running the tests of whole processes" --filter '^EndToEndTests\.' --skip BrowserTests
+    run_tests "running the tests of kvctl and the manual" --filter '^(DocsTests|KVCommandsTests)\.'
+    run_chaos 12
+}
+
+# The tests that each condition affects most.
+run_short_conditions() {
+    local what='running a choice of whole processes' suite='^EndToEndTests\.'
+    under link run_tests "$what" --filter "$suite(ClosingTests/theLastAnswer|BackupTests|SnapshotTests)"
+    under stalls run_tests "$what" --filter "$suite(QuickStartTests|EarlyMessageTests|KillTests/allThreeAtOnce)"
+    under threads run_tests "$what" --filter "$suite(ClosingTests|MemberChangeTests)"
+    under link under stalls under threads run_chaos 3
 }
 
 run_long_tests() {
