@@ -148,7 +148,8 @@ run_all_processes() {
 # The tests that each condition affects most.
 run_short_conditions() {
     local what='running a choice of whole processes' suite='^EndToEndTests\.'
-    under link run_tests "$what" --filter "$suite(ClosingTests/theLastAnswer|BackupTests|SnapshotTests)"
+    under link run_tests "$what" \
+        --filter "$suite(ClosingTests/theLastAnswer|BackupTests/aBackupMakes|SnapshotTests/aLaggingMember)"
     under stalls run_tests "$what" --filter "$suite(QuickStartTests|EarlyMessageTests|KillTests/allThreeAtOnce)"
     under threads run_tests "$what" --filter "$suite(ClosingTests|MemberChangeTests)"
     under link under stalls under threads run_chaos 3
