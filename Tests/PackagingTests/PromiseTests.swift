@@ -4,17 +4,20 @@ import Testing
 
 @testable import ServerSettings
 
-/// Programs, scripts and boards made for the oldest promised version find what they look for.
+/// Programs, scripts and boards made for a released version find what they look for.
 ///
-/// `Fixtures/kvd/73b9b07.txt` lists what that version had, a name a line behind its kind.
+/// `Fixtures/kvd/73b9b07.txt` lists what that version had, a name a line behind its kind. The list
+/// of a later commit has what it added.
 @Suite struct PromiseTests {
     private static let root = ProcessSupport.packageFolder
 
     private static func promised(_ kind: String) throws -> [String] {
-        let file = root.appending(path: "Fixtures/kvd/73b9b07.txt")
-        let names = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
+        let lists = try ReleasedDataDirTests.commits.map {
+            try String(contentsOf: root.appending(path: "Fixtures/kvd/\($0).txt"), encoding: .utf8)
+        }
+        let names = lists.flatMap { $0.split(separator: "\n") }
             .filter { $0.hasPrefix("\(kind) ") }.map { String($0.dropFirst(kind.count + 1)) }
-        try #require(!names.isEmpty, "no \(kind) in \(file.path)")
+        try #require(!names.isEmpty, "no \(kind) in Fixtures/kvd")
         return names
     }
 

@@ -2,27 +2,44 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// The data dirs of a cluster that the oldest promised version wrote, and what that version
+/// The data dirs of a cluster that a released version wrote, and what that version
 /// answered. `Fixtures/kvd/make-data-dirs` explains both.
-final class OldestDataDirs {
+final class ReleasedDataDirs {
     private let folder: TemporaryFolder
     private let expected: [String: Any]
+    private let fixture: URL
     private var members: [KvdProcess] = []
 
     /// Unpacks `Fixtures/kvd/NAME.tar.gz`.
     init(_ name: String) throws {
         folder = try TemporaryFolder()
-        let fixture = ProcessSupport.packageFolder.appending(path: "Fixtures/kvd/\(name)")
+        fixture = ProcessSupport.packageFolder.appending(path: "Fixtures/kvd/\(name)")
         let json = try Data(contentsOf: fixture.appendingPathExtension("expected.json"))
         expected = try #require(try JSONSerialization.jsonObject(with: json) as? [String: Any])
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
-        tar.arguments = [
+        try Self.run([
             "tar", "xzf", fixture.appendingPathExtension("tar.gz").path,
             "--strip-components", "1", "-C", folder.url.path,
-        ]
-        let (status, text) = try tar.runToEnd()
+        ])
+    }
+
+    private static func run(_ command: [String]) throws {
+        let process = Process()
+        process.executableURL = URL(filePath: "/usr/bin/env")
+        process.arguments = command
+        let (status, text) = try process.runToEnd()
         try #require(status == 0, "\(text)")
+    }
+
+    /// Replaces the dir of a single member by one that is restored from `NAME.ksnap`.
+    func restoreBackup() throws {
+        let dump = ProcessSupport.executable("kvd-dump").path
+        let backup = fixture.appendingPathExtension("ksnap").path
+        try FileManager.default.removeItem(atPath: folder.path("m1"))
+        try Self.run([dump, "verify", backup])
+        try Self.run([
+            dump, "restore", "--from", backup, "--to", folder.path("m1"), "--name", "m1",
+            "--initial-cluster", "m1=http://127.73.9.7:2380",
+        ])
     }
 
     private var answers: [String: Any] { expected["answers"] as? [String: Any] ?? [:] }

@@ -1,0 +1,37 @@
+import ProcessSupport
+import Testing
+
+/// Data dirs and backups of released versions open without loss, and go on as those of this one.
+///
+/// One test at a time, as the members have their old peer URLs.
+@Suite(.serialized) struct ReleasedDataDirTests {
+    static let commits = ["73b9b07", "467216b"]
+
+    @Test(arguments: commits, ["stopped", "killed", "log"])
+    func opens(commit: String, kind: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-\(kind)")
+        // The second start reads what the first one wrote.
+        for _ in 1...2 {
+            try dirs.start()
+            try dirs.compareLoad()
+            try dirs.compareAnswers()
+            try dirs.takeSnapshots()
+            dirs.kill()
+        }
+    }
+
+    @Test func aBackupIsRestored() throws {
+        let dirs = try ReleasedDataDirs("467216b-stopped")
+        try dirs.restoreBackup()
+        try dirs.start()
+        try dirs.compareAnswers()
+    }
+
+    @Test(arguments: commits) func passwordsAndRightsStay(commit: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-stopped")
+        try dirs.start()
+        let (client, anna) = (try dirs.client(), [String: String].basic("anna", "pass:wörd"))
+        #expect(try client.request("GET", "/v2/keys/text", headers: anna).status == 200)
+        #expect(try client.request("GET", "/v2/keys/empty", headers: anna).status == 401)
+    }
+}
