@@ -238,7 +238,7 @@ let package = Package(
             "DataDirToolsTests",
             [
                 "Cluster", "DataDirTools", "FixtureSupport", "KeyStore", "Platform", "RaftModel",
-                "StateMachine", "StateRecovery", "Storage", "StorageIO",
+                "StateMachine", "StateRecovery", "Storage", "StorageIO", log,
             ]),
         tests(
             "DifferentialTests",

@@ -1,3 +1,5 @@
+import RaftModel
+import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
@@ -25,6 +27,32 @@ extension Progress {
         begin("reading \(path)", totalBytes: 0)
         return try DumpError.catching { () throws(SnapshotLoadError) in
             try LoadedSnapshot.read(path, storage: storage) { add($0) }
+        }
+    }
+
+    /// Returns the newest intact snapshot, or nil if there is none.
+    func readNewestSnapshot(
+        _ files: MemberFiles, _ storage: some FileStorage
+    ) throws(DumpError) -> LoadedSnapshot? {
+        let (directory, names) = try files.snapshots(storage)
+        for name in names {
+            if let loaded = try? readSnapshot(directory.path(of: name), storage) { return loaded }
+        }
+        return nil
+    }
+
+    /// See `CopiedLog.read`.
+    func readCopiedLog(
+        _ files: MemberFiles, after snapshot: LoadedSnapshot?, mark: CommitMarkContents?,
+        _ storage: some FileStorage
+    ) throws(DumpError) -> CopiedLog? {
+        begin("reading \(files.walPath)", totalBytes: 0)
+        let record = WALSnapshotRecord(
+            index: snapshot?.image.index ?? 0, term: snapshot?.image.term ?? 0)
+        return try DumpError.catching { () throws(WALError) in
+            try CopiedLog.read(
+                files.walPath, storage: storage, after: record, of: snapshot?.header?.cluster,
+                mark: mark, progress: { add($0) })
         }
     }
 }

@@ -42,7 +42,7 @@ package struct Restoration {
                 "--name \(name) is not in --initial-cluster, which has "
                     + "\(members.map(\.name).joined(separator: ", ")).")
         }
-        let state = try load(storage, progress)
+        let (state, notes) = try load(storage, progress)
         guard state.appliedIndex > 0 else {
             throw DumpError(
                 "\(source): nothing is committed by then, so there is nothing to restore.")
@@ -51,6 +51,7 @@ package struct Restoration {
         let cluster = ClusterID(members: members.map(\.id))
         try write(image, own.id, cluster, storage, progress)
         progress.end()
+        for note in notes { output.line("\(source): \(note)") }
         output.line(
             "\(target): member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
                 + "(term \(image.term)), \(image.nodeCount) nodes, hash "
@@ -85,16 +86,22 @@ package struct Restoration {
 
     // MARK: The store
 
+    /// Returns the state, and sentences for the operator.
     private func load(
         _ storage: some FileStorage, _ progress: Progress
-    ) throws(DumpError) -> MemberState {
+    ) throws(DumpError) -> (MemberState, notes: [String]) {
         let kind = try DumpError.catching { () throws(StorageError) in
             try storage.kind(of: source)
         }
+        if kind != .file, restorePoint == .end {
+            let saved = try SavedState.load(
+                source, wal: walDirectory, archive: archive, storage, progress)
+            return (saved.state, saved.notes)
+        }
         guard kind == .file else {
-            return try StateSource.load(
-                source, wal: walDirectory, archive: archive, until: restorePoint, storage, progress
-            ).state
+            let earlier = try StateSource.load(
+                source, wal: walDirectory, archive: archive, until: restorePoint, storage, progress)
+            return (earlier.state, [])
         }
         guard restorePoint == .end, archive == nil else {
             throw .usage(
@@ -105,7 +112,7 @@ package struct Restoration {
         let state = MemberState()
         state.acceptsAnyVersion = true
         state.restore(snapshot.image, monotonic: 0)
-        return state
+        return (state, [])
     }
 
     /// Returns the state with exactly these members, none of which has started yet. All members

@@ -5,6 +5,8 @@ import Storage
 package import StorageIO
 
 /// `verify`: reads every byte of a member's files, and tells for each file whether it is intact.
+///
+/// The traces of copying a running member's dir are reported, but are no damage: see `CopiedLog`.
 package struct Verification<IO: FileStorage> {
     private let storage: IO
     private let output: Output
@@ -63,7 +65,15 @@ package struct Verification<IO: FileStorage> {
     /// Returns whose log it is.
     private mutating func log(_ files: MemberFiles) throws(DumpError) -> MemberID? {
         let check = try LogCheck.run(files, storage, progress)
-        report(check, files.walPath)
+        let scan = check.scan
+        if let notes = try notesOfCopy(files, check) {
+            report(scan, scan.damage.filter { !scan.isTraceOfCopying($0) }, files.walPath)
+            reportCopy(scan.damage.filter(scan.isTraceOfCopying), notes, files.walPath)
+            return check.replay.metadata?.memberID
+        }
+        // After damage, records do not follow each other.
+        let damage = scan.damage.isEmpty ? check.problem.map { [$0] } ?? [] : scan.damage
+        report(scan, damage, files.walPath)
         if let applied = check.lostIndex {
             bad(
                 files.walPath,
@@ -73,15 +83,39 @@ package struct Verification<IO: FileStorage> {
         return check.replay.metadata?.memberID
     }
 
-    private mutating func report(_ check: LogCheck, _ directory: String) {
-        let scan = check.scan
-        // Behind damage, records do not follow each other.
-        let damage = scan.damage.isEmpty ? check.problem.map { [$0] } ?? [] : scan.damage
+    /// Returns nil unless the dir looks like a usable copy of a running member's dir.
+    private func notesOfCopy(_ files: MemberFiles, _ check: LogCheck) throws(DumpError) -> [String]?
+    {
+        guard let last = check.scan.segments.last, !check.isWhole || last.isClosed,
+            check.scan.segments.contains(where: { $0.writer == .kvd })
+        else { return nil }
+        let mark = try files.mark(storage)
+        let snapshot = try progress.readNewestSnapshot(files, storage)
+        guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
+        else { return nil }
+        guard log.notes.isEmpty else {
+            return log.notes + ["--force-new-cluster and kvd-dump restore open it"]
+        }
+        guard check.scan.damage.contains(where: check.scan.isTraceOfCopying) else { return nil }
+        return ["the newest snapshot and the log after it are whole; older states may be missing"]
+    }
+
+    private func reportCopy(_ traces: [WALError], _ notes: [String], _ directory: String) {
+        for trace in traces {
+            let problem = trace.recordNumber > 0 ? "the data are of another moment" : trace.problem
+            output.line("\(trace.file): INCOMPLETE: \(Self.place(trace))\(problem)")
+        }
+        for note in notes { output.line("\(directory): INCOMPLETE: \(note)") }
+    }
+
+    private mutating func report(
+        _ scan: LogScanSummary, _ damage: [WALError], _ directory: String
+    ) {
         for segment in scan.segments {
             let path = "\(directory)/\(segment.name)"
             let own = damage.filter { $0.file == path }
             for error in own { bad(path, Self.text(error)) }
-            guard own.isEmpty else { continue }
+            guard own.isEmpty, !scan.damage.contains(where: { $0.file == path }) else { continue }
             var detail = "\(segment.recordCount) records"
             if let indices = segment.indices {
                 detail += ", entries \(indices.lowerBound) to \(indices.upperBound)"
@@ -100,9 +134,12 @@ package struct Verification<IO: FileStorage> {
     }
 
     private static func text(_ error: WALError) -> String {
-        guard error.recordNumber > 0 else { return "\(error.problem). \(error.advice)" }
-        return "at byte \(error.offsetBytes) (record \(error.recordNumber)): \(error.problem). "
-            + error.advice
+        "\(place(error))\(error.problem). \(error.advice)"
+    }
+
+    private static func place(_ error: WALError) -> String {
+        guard error.recordNumber > 0 else { return "" }
+        return "at byte \(error.offsetBytes) (record \(error.recordNumber)): "
     }
 
     // MARK: The other files
@@ -166,6 +203,14 @@ package struct Verification<IO: FileStorage> {
             path,
             "it is member \(owner)'s, the log is member \(member)'s. Put back the file that "
                 + "belongs here.")
+    }
+}
+
+extension LogScanSummary {
+    /// A running member releases old segments, so a copier can miss them.
+    fileprivate func isTraceOfCopying(_ error: WALError) -> Bool {
+        if case .missingSegment = error.code { return true }
+        return gaps.contains(error) || reuses.contains(error)
     }
 }
 

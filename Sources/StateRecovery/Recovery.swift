@@ -79,13 +79,14 @@ package struct Recovery<IO: FileStorage> {
     private static func read(
         _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> Recovery {
+        let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
         let problem: RecoveryError
         // Holds the lock of a log that is then salvaged.
         var refused: Recovery?
         do throws(RecoveryError) {
             let found = try load(directory, options)
             refused = found
-            if !found.isRejoining, !found.isFounding {
+            if !found.isRejoining, !found.isFounding, !isCopy {
                 try found.log.checkNothingIsMissing(in: directory)
                 if options.rejoins {
                     options.logger.notice("--rejoin: the log is whole; starting as without it")
@@ -100,6 +101,7 @@ package struct Recovery<IO: FileStorage> {
         }
         guard options.rejoins, problem.isDamage, !isUnderWay else { throw problem }
         options.logger.warning("--rejoin: \(problem)")
+        try updateVoteRecord(directory)
         try Salvage.run(directory, options)
         withExtendedLifetime(refused) {}
         return try load(directory, options)
@@ -156,7 +158,8 @@ extension RecoveredLog {
             the log in \(directory.walPath) ends at index \(lastIndex), but this member had \
             applied entries up to \(applied) (\(directory.markPath)): entries that were \
             acknowledged are missing at its end. Start it with --rejoin to fetch them from its \
-            peers, or restore the data dir from a backup
+            peers, or restore the data dir from a backup. If this is a copy of a running member's \
+            dir, --force-new-cluster makes a new cluster from it
             """, isDamage: true)
     }
 }

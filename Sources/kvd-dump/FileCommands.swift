@@ -6,7 +6,8 @@ struct VerifyCommand: ParsableCommand {
         commandName: "verify", abstract: "Read every byte and say whether it is what was written.",
         discussion: """
             A line a file: the log's segments, snapshots (their keys hashed anew), the vote record \
-            and the mark. Exit status 1: something is damaged.
+            and the mark. Exit status 1: something is damaged. INCOMPLETE marks the traces that \
+            copying the dir of a running member leaves; they alone end with 0.
             """)
     @Argument(help: "A data dir, its member dir, its wal dir, or one snapshot file.")
     var path: String

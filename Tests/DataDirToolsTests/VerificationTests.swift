@@ -5,7 +5,7 @@ import Testing
 
 @testable import DataDirTools
 
-/// `verify` calls a log whole exactly if a start takes it.
+/// `verify` calls a log whole exactly if a start takes it. `LiveCopyTests` has the incomplete ones.
 @Suite struct VerificationTests {
     static let ids = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(0xc1))
 
@@ -47,11 +47,12 @@ import Testing
             let verified = try member.verify()
             let read = member.segmentsThatAStartReads()
             counts[read != nil, default: 0] += 1
+            let isIncomplete = verified.text.contains("INCOMPLETE")
             // `verify` reads also those segments that a start does not need.
-            if let read, let followers, read <= followers {
-                #expect(!verified.isWell, "seed \(seed): \(verified.text)")
+            if let read, read > followers ?? -1 {
+                #expect(verified.isWell, "seed \(seed): \(verified.text)")
             } else {
-                #expect(verified.isWell == (read != nil), "seed \(seed): \(verified.text)")
+                #expect(!verified.isWell || isIncomplete, "seed \(seed): \(verified.text)")
             }
         }
         #expect(counts.values.allSatisfy { $0 > 25 }, "\(counts)")

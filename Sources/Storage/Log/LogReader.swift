@@ -10,8 +10,9 @@ public import StorageIO
 ///                                                  anything else                  damage
 ///     in the last one, only zeros from there on                                   clean
 ///     in the last one, in batches with markers     a later marker says durable    damage
+///                                                  a later segment's marker       damage
 ///                                                  old data of a recycled file    clean
-///                                                  neither                        torn: cut
+///                                                  else                           torn: cut
 ///     in the last one, in etcd's plain frames      intact records follow          damage
 ///                                                  the file ends in the record    torn: cut
 ///                                                  3.x frames and a zero sector   torn: cut

@@ -41,6 +41,10 @@ package struct LogScanSummary: Sendable {
         /// First and last index of its entries.
         package var indices: ClosedRange<UInt64>?
         package var writer = RecoveryReport.Writer.etcd2
+
+        /// Whether kvd had cut the file to its data, which it does before it begins the next one.
+        package var isClosed: Bool { writer == .kvd && endBytes == sizeBytes }
+        var isOpen: Bool { writer == .kvd && endBytes < sizeBytes }
     }
 
     /// The segments that were read, in order.
@@ -49,6 +53,11 @@ package struct LogScanSummary: Sendable {
     package var cut: RecoveryReport.Cut?
     /// The errors that would fail a recovery. The scan continues after each.
     package var damage: [WALError] = []
+    /// The errors in `damage` that a copier causes when it reads the open segment up to its end,
+    /// and then reads data that were written later.
+    package var gaps: [WALError] = []
+    /// The errors in `damage` that a copier causes when it reads a segment that is being recycled.
+    package var reuses: [WALError] = []
     /// Whether the visitor ended the scan.
     package var isCutShort = false
     /// Other files in the log's directory.

@@ -61,9 +61,10 @@ package struct LogScan<IO: FileStorage> {
         for (i, name) in all.enumerated().dropFirst(first) {
             if let previous, name.sequence != previous.sequence + 1 {
                 rolling = nil
-                summary.damage.append(
-                    WALError(
-                        .missingSegment(sequence: previous.sequence + 1), file: directory))
+                let error = WALError(
+                    .missingSegment(sequence: previous.sequence + 1), file: directory)
+                summary.damage.append(error)
+                if followsOpenSegment { summary.gaps.append(error) }
                 if isOver { break }
             }
             // A running server may have released it since it was listed.
@@ -125,10 +126,10 @@ package struct LogScan<IO: FileStorage> {
                 case .wrong where retriedAt != scanner.offset:
                     break
                 case .wrong(let code, let offset, let recordNumber, let goodIndices):
-                    summary.damage.append(
-                        WALError(
-                            code, file: path, offsetBytes: offset, recordNumber: recordNumber,
-                            goodIndices: goodIndices))
+                    let error = WALError(
+                        code, file: path, offsetBytes: offset, recordNumber: recordNumber,
+                        goodIndices: goodIndices)
+                    try record(error, of: scanner)
                     guard !isOver, try passDamage(&scanner) else { return scanner }
                     continue
                 }
@@ -138,6 +139,27 @@ package struct LogScan<IO: FileStorage> {
             // Reads again, because a running server may have been writing here.
             retriedAt = scanner.offset
             scanner.window = try SegmentWindow(try storage.open(path, for: .reading))
+        }
+    }
+
+    private var followsOpenSegment: Bool { summary.segments.last?.isOpen == true }
+
+    /// Records damage, and whether a copier can have caused it.
+    private mutating func record(
+        _ error: WALError, of scanner: SegmentScanner
+    ) throws(StorageError) {
+        let tail = try scanner.window.examineTail(at: scanner.offset, sequence: scanner.sequence)
+        var isGap = try scanner.isAtUnwrittenBatch(tail)
+        if case .corrupt(.crc) = error.code, error.offsetBytes == 0 { isGap = followsOpenSegment }
+        // After a gap the copier can have met the writer again, at any byte.
+        if let last = summary.gaps.last, last.file == error.file, last.offsetBytes > 0 {
+            isGap = true
+        }
+        summary.damage.append(error)
+        if isGap {
+            summary.gaps.append(error)
+        } else if tail.isReused || summary.reuses.last?.file == error.file {
+            summary.reuses.append(error)
         }
     }
 

@@ -58,6 +58,8 @@ enum SegmentEnd {
         // The batch is complete, so this is no torn write. It also has a valid marker, so it cannot
         // be cut in the middle.
         guard !scanner.isInsideBatch else { return false }
+        // A later segment has overwritten an unknown number of batches.
+        guard !tail.isReused else { return false }
         if scanner.hasMarkers || tail.hasMarker { return tail.durable <= scanner.offset }
         guard try !scanner.intactRecordsFollow() else { return false }
         if case .cutShort = reason { return true }

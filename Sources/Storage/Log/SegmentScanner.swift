@@ -169,6 +169,22 @@ struct SegmentScanner {
             && WALMarker.decode(frame.data) == nil
     }
 
+    /// Whether the bytes at the stop are those of a log that ends there.
+    ///
+    /// A write fills its last page with zeros, and a copier reads whole sectors. Damage rarely
+    /// begins exactly at the start of a batch and leaves only zeros.
+    func isAtUnwrittenBatch(_ tail: SegmentTail) throws(StorageError) -> Bool {
+        guard hasMarkers, !isInsideBatch else { return false }
+        let sectorRest = WALFormat.sectorBytes - offset % WALFormat.sectorBytes
+        let rest = try window.bytes(at: offset, wanted: sectorRest).prefix(sectorRest)
+        if rest.allSatisfy({ $0 == 0 }) { return true }
+        // In a recycled file, old data follow a batch that ends with its page.
+        guard offset.isMultiple(of: WALFormat.pageBytes), offset < oldDataEnd, !tail.isBegun,
+            !tail.isReused
+        else { return false }
+        return try !isAtBrokenMarker()
+    }
+
     /// Continues at `offset`, with an unknown crc.
     mutating func skip(to offset: Int) {
         self.offset = offset

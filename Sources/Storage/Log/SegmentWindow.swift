@@ -76,8 +76,10 @@ final class SegmentWindow {
             let piece = try bytes(at: from, wanted: min(Self.chunkBytes, sizeBytes - from))
             let used = kvd_count_without_trailing_zeros(piece.baseAddress, piece.count)
             if used > 0 { tail.dataEnd = max(tail.dataEnd, from + used) }
-            markers(in: piece, at: from, sequence: sequence) { marker in
-                if Int(clamping: marker.offset) == offset {
+            markers(in: piece, at: from, sequenceMin: sequence) { marker in
+                if marker.sequence > sequence {
+                    tail.isReused = true
+                } else if Int(clamping: marker.offset) == offset {
                     tail.isBegun = true
                 } else if Int(clamping: marker.offset) > offset {
                     if !tail.hasMarker { tail.nextMarker = Int(clamping: marker.offset) }
@@ -92,7 +94,7 @@ final class SegmentWindow {
     }
 
     private func markers(
-        in piece: UnsafeRawBufferPointer, at start: Int, sequence: UInt64,
+        in piece: UnsafeRawBufferPointer, at start: Int, sequenceMin: UInt64,
         _ body: (WALMarker) -> Void
     ) {
         var from = 0
@@ -103,7 +105,7 @@ final class SegmentWindow {
             guard hit + WALMarker.sizeBytes <= piece.count else { return }
             let data = UnsafeRawBufferPointer(
                 rebasing: piece[hit..<(hit + WALMarker.sizeBytes)])
-            if let marker = WALMarker.decode(data), marker.sequence == sequence {
+            if let marker = WALMarker.decode(data), marker.sequence >= sequenceMin {
                 // The length word and the record's header lie between the frame's start and the
                 // marker.
                 let header = start + hit - Int(clamping: marker.offset)
@@ -126,4 +128,6 @@ struct SegmentTail: Equatable {
     var nextMarker = 0
     /// The largest `durable` of the later markers.
     var durable = 0
+    /// Whether a marker of a later segment follows: the file was recycled while a copier read it.
+    var isReused = false
 }

@@ -1,0 +1,68 @@
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// The state after the last entry that a member has saved, for a new cluster.
+///
+/// The commit index in a log lags behind the answers to clients. So this includes the entries that
+/// are not known to be committed, as `--force-new-cluster` does.
+struct SavedState {
+    let state: MemberState
+    /// See `CopiedLog.notes`.
+    let notes: [String]
+
+    /// Takes the arguments of `StateSource.load`.
+    static func load(
+        _ path: String, wal: String?, archive: String?, _ storage: some FileStorage,
+        _ progress: Progress
+    ) throws(DumpError) -> SavedState {
+        let files = try MemberFiles.find(path, wal: wal, storage: storage)
+        // Before the log, which then contains what a running member has applied.
+        let mark = try files.mark(storage)
+        if archive == nil, let saved = try fromNewestSnapshot(files, mark, storage, progress) {
+            return saved
+        }
+        // This tries older snapshots and the archive, and explains damage.
+        let source = try StateSource.load(path, wal: wal, archive: archive, storage, progress)
+        let committed = source.state.appliedIndex
+        try apply(source.tail, to: source.state, files)
+        if let mark, mark.member == source.metadata.memberID,
+            mark.values.commit > source.state.appliedIndex
+        {
+            throw DumpError(
+                "\(files.walPath) has lost its end: the member had applied entries up to "
+                    + "\(mark.values.commit). What is left can be had with --at-index \(committed)."
+            )
+        }
+        return SavedState(state: source.state, notes: [])
+    }
+
+    private static func fromNewestSnapshot(
+        _ files: MemberFiles, _ mark: CommitMarkContents?, _ storage: some FileStorage,
+        _ progress: Progress
+    ) throws(DumpError) -> SavedState? {
+        let snapshot = try progress.readNewestSnapshot(files, storage)
+        guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
+        else { return nil }
+        let state = MemberState()
+        state.acceptsAnyVersion = true
+        if let snapshot { state.restore(snapshot.image, monotonic: 0) }
+        try apply(log.entries, to: state, files)
+        return SavedState(state: state, notes: log.notes)
+    }
+
+    private static func apply(
+        _ entries: [Entry], to state: MemberState, _ files: MemberFiles
+    ) throws(DumpError) {
+        for entry in entries {
+            guard case .unknown(let text) = state.apply(entry, monotonic: 0, wall: 0) else {
+                continue
+            }
+            throw DumpError(
+                "\(files.walPath): entry \(entry.index) is not of the v2 API: \(text). What is in "
+                    + "front of it can be had with --at-index \(entry.index - 1).")
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import Logging
+import RaftModel
+import Storage
+import StorageIO
+
+extension Recovery {
+    /// `--force-new-cluster`: prepares a copy of a running member's dir for `load`.
+    ///
+    /// Returns whether the dir is such a copy, whose log may end before the applied index. Leaves a
+    /// damaged dir unchanged, so that `load` refuses it.
+    static func adoptCopy(
+        _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> Bool {
+        let mark = try RecoveryError.disk { () throws(StorageError) in
+            try CommitMark.look(at: directory.markPath, storage: directory.storage)
+        }
+        let (snapshot, cluster) = try newestIntactSnapshot(directory)
+        let copy = try RecoveryError.log { () throws(WALError) in
+            try CopiedLog.read(
+                directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
+                mark: mark)
+        }
+        guard let copy, !copy.notes.isEmpty else { return false }
+        for note in copy.notes { options.logger.warning("--force-new-cluster: \(note)") }
+        if copy.needsNewSegments { try replaceLog(by: copy, after: snapshot, directory, options) }
+        return true
+    }
+
+    /// `--rejoin` takes the term and the vote from the vote record. In a copy that record can be
+    /// older than the log, so this brings it up to date.
+    static func updateVoteRecord(_ directory: DataDirectory<IO>) throws(RecoveryError) {
+        var (owner, saved) = (MemberID?.none, HardState.empty)
+        // `Salvage` reports a log that cannot be read.
+        _ = try? LogScan.run(directory.walPath, storage: directory.storage) { record in
+            guard record.isIntact else { return true }
+            if record.type == .metadata, owner == nil {
+                owner = try? WALMetadata.decode(record.data).memberID
+            }
+            if record.type == .state, let state = try? HardState.decode(record.data),
+                state.term > saved.term || (state.term == saved.term && state.vote != .none)
+            {
+                saved = state
+            }
+            return true
+        }
+        try RecoveryError.disk { [owner, saved] () throws(StorageError) in
+            let (path, storage) = (directory.votePath, directory.storage)
+            guard let owner, let found = try VoteRecord.look(at: path, storage: storage),
+                found.member == owner,
+                saved.term > found.term || (saved.term == found.term && found.vote == .none)
+            else { return }
+            var record = try VoteRecord.open(path, storage: storage, member: owner)
+            try record.store(term: saved.term, vote: saved.vote)
+        }
+    }
+
+    private static func newestIntactSnapshot(
+        _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) -> (WALSnapshotRecord, ClusterID?) {
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        for name in try RecoveryError.disk({ () throws(StorageError) in try snapshots.list() }) {
+            guard let loaded = try? snapshots.load(name) else { continue }
+            return (WALSnapshotRecord(index: name.index, term: name.term), loaded.header?.cluster)
+        }
+        return (.none, nil)
+    }
+
+    /// The new log is complete before it gets its name, so no start can find a part of it.
+    private static func replaceLog(
+        by copy: CopiedLog, after snapshot: WALSnapshotRecord, _ directory: DataDirectory<IO>,
+        _ options: Options
+    ) throws(RecoveryError) {
+        let storage = directory.storage
+        var path = directory.walPath
+        while path.hasSuffix("/") { path.removeLast() }
+        let (new, old) = ("\(path).new", "\(path).copied-\(options.unixSeconds)")
+        try RecoveryError.disk { () throws(StorageError) in
+            try storage.createDirectories(new)
+            // An interrupted start may have left segments.
+            for name in try storage.list(new) { try storage.remove("\(new)/\(name)") }
+        }
+        try RecoveryError.log { () throws(WALError) in
+            let wal = try WAL.create(
+                in: new, storage: storage, metadata: copy.metadata, options: options.wal)
+            if snapshot.index > 0 { try wal.append(snapshot) }
+            try wal.append(hardState: copy.hardState, entries: copy.entries)
+            try wal.close()
+        }
+        try RecoveryError.disk { [path] () throws(StorageError) in
+            try storage.rename(path, to: old)
+            directory.releaseLog()
+            try storage.rename(new, to: path)
+            try storage.syncDirectory(parentPath(of: path))
+        }
+        options.logger.notice(
+            "--force-new-cluster: the copied log is kept in \(old). Remove it when all is well")
+    }
+}
