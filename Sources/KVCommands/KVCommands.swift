@@ -10,6 +10,7 @@ package enum KVCommands {
     package static func run(_ arguments: [CommandWord]) async -> Int32 {
         // `write` reports a closed pipe with EPIPE.
         Console.ignoreBrokenPipes()
+        defer { Console.finish() }
         let program = arguments.first?.text ?? "kvctl"
         let name = program.split(separator: "/").last ?? "kvctl"
         guard name == "etcdctl" || name.hasPrefix("etcdctl-") else {

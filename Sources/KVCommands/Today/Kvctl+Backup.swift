@@ -16,9 +16,12 @@ extension Kvctl {
         var file: String
 
         func run() async throws {
-            let client = try connection.client()
-            let stream = try await client.download("/v2/admin/backup")
             let (storage, temporary) = (PosixStorage(), "\(file).part")
+            // The rename would replace a device or a pipe.
+            guard try storage.kind(of: file) ?? .file == .file else {
+                throw Failure.usage("\(file) is no regular file. Give the name of one.")
+            }
+            let stream = try await connection.client().download("/v2/admin/backup")
             let output = try storage.open(temporary, for: .replacing)
             var count = 0
             do {
@@ -28,6 +31,7 @@ extension Kvctl {
                 }
                 try output.sync()
                 try storage.rename(temporary, to: file)
+                try storage.syncDirectory(parentPath(of: file))
             } catch {
                 try? storage.remove(temporary)
                 throw error
