@@ -1,21 +1,26 @@
 internal import Foundation
 internal import Glibc
 
-/// Asks for a password as etcdctl does: prompts on standard output and disables echo with `stty`.
-///
-/// If standard input is not a terminal, `stty` prints an error on standard error, as with etcdctl.
+/// Asks for a password on the terminal, and disables echo with `stty`.
 enum Password {
     /// Reads the line without a prompt if standard input is not a terminal.
     static func askQuietly(_ prompt: String) -> String {
-        isatty(STDIN_FILENO) == 1 ? ask(prompt) : line()
+        isatty(STDIN_FILENO) == 1 ? ask(prompt, Console.prompt) : line()
     }
 
+    /// Behaves as etcdctl if standard input is not a terminal: the prompt goes to standard output,
+    /// and `stty` prints an error.
     static func ask(_ prompt: String) -> String {
-        Console.print(prompt, terminator: "")
+        guard isatty(STDIN_FILENO) != 1 else { return ask(prompt, Console.prompt) }
+        return ask(prompt) { Console.print($0, terminator: "") }
+    }
+
+    private static func ask(_ prompt: String, _ show: (String) -> Void) -> String {
+        show(prompt)
         stty("-echo")
         let password = line()
         stty("echo")
-        Console.print("")
+        show("\n")
         return password
     }
 

@@ -73,7 +73,9 @@ struct ConnectionOptions: ParsableArguments {
     static func credentials(_ text: String?) -> KVClient.Credentials? {
         guard let text else { return nil }
         guard let colon = text.firstIndex(of: ":") else {
-            return KVClient.Credentials(user: text, password: Password.askQuietly("Password: "))
+            // `user add` and `mirror` can ask for two passwords.
+            return KVClient.Credentials(
+                user: text, password: Password.askQuietly("(\(text)) Password: "))
         }
         return KVClient.Credentials(
             user: String(text[..<colon]), password: String(text[text.index(after: colon)...]))

@@ -95,6 +95,8 @@ extension Kvctl {
             return try bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
                 .enumerated().compactMap { number, line in
                     guard line.contains(where: { $0 > 0x20 }) else { return nil }
+                    // The exports of kvctl 0.1.0 can begin with its prompt.
+                    if number == 0, line.elementsEqual("Password: ".utf8) { return nil }
                     guard let node = try? decoder.decode(ExportedNode.self, from: Data(line)),
                         node.key.hasPrefix("/"), node.value != nil || node.dir == true
                     else {
