@@ -70,7 +70,8 @@ extension KVClient {
     public func compareAndSwap(
         _ key: String, _ expected: Comparison, to value: String, ttl: Duration? = nil
     ) async throws(KVClientError) -> KeysResponse {
-        try await put(key, value, ttl) { expected.add(to: &$0) }
+        try expected.check()
+        return try await put(key, value, ttl) { expected.add(to: &$0) }
     }
 
     /// Gives a key a new TTL and keeps its value. Watches are not notified.
@@ -78,7 +79,8 @@ extension KVClient {
     public func refresh(
         _ key: String, ttl: Duration, if expected: Comparison? = nil
     ) async throws(KVClientError) -> KeysResponse {
-        try await put(key, nil, ttl) { fields in
+        try expected?.check()
+        return try await put(key, nil, ttl) { fields in
             fields.add("refresh", "true")
             fields.add("prevExist", "true")
             expected?.add(to: &fields)
@@ -127,6 +129,7 @@ extension KVClient {
     public func delete(
         _ key: String, if expected: Comparison? = nil
     ) async throws(KVClientError) -> KeysResponse {
+        try expected?.check()
         var request = keys("DELETE", key)
         expected?.add(to: &request.query)
         return try await perform(request).response
@@ -169,8 +172,14 @@ extension KVClient {
     public enum Comparison: Sendable, Hashable {
         /// The key has this value, which must not be empty.
         case value(String)
-        /// The key's ``Node/modifiedIndex`` equals this index.
+        /// The key's ``Node/modifiedIndex`` equals this index, which must not be 0.
         case modifiedIndex(UInt64)
+
+        /// Servers take the index 0 for no condition, and would write whatever the key has.
+        func check() throws(KVClientError) {
+            guard self == .modifiedIndex(0) else { return }
+            throw .configuration("no key has the index 0, so it cannot be a condition")
+        }
 
         func add(to fields: inout FormFields) {
             switch self {

@@ -12,7 +12,7 @@ public enum KVClientError: Error, Equatable, Sendable, CustomStringConvertible {
     case outcomeUnknown(EndpointFailure)
     /// The answer is not a valid kvd or etcd response. Check that the URL points to a client port.
     case notEtcd(EndpointFailure)
-    /// The configuration cannot be used.
+    /// The configuration or an argument cannot be used. Nothing was sent.
     case configuration(String)
     /// The task that waited for the answer was cancelled.
     case cancelled

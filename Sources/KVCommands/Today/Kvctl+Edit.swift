@@ -32,7 +32,7 @@ extension Kvctl {
                 if let before {
                     try await client.compareAndSwap(
                         key, .modifiedIndex(before.modifiedIndex), to: new,
-                        ttl: before.secondsToLive.map { .seconds($0) })
+                        ttl: before.secondsToLive.map { .seconds(max(1, $0)) })
                 } else {
                     try await client.create(key, value: new)
                 }

@@ -66,5 +66,11 @@ struct ComparisonOptions: ParsableArguments {
         if ifValue != nil, ifIndex != nil {
             throw ValidationError("Give --if-value or --if-index, not both.")
         }
+        if ifIndex == 0 {
+            throw ValidationError("No key has the index 0. mk writes a key that is not there yet.")
+        }
+        if ifValue == "" {
+            throw ValidationError("The API cannot compare with an empty value. Use --if-index.")
+        }
     }
 }
