@@ -1,8 +1,8 @@
 internal import Foundation
 internal import Glibc
 
-/// A child process that inherits the standard streams and the process group. It can use the
-/// terminal and receives its interrupts.
+/// A child process. By default it inherits the standard streams and the process group, so it can
+/// use the terminal and receives its interrupts.
 struct ChildProcess: Sendable {
     struct Failed: Error, CustomStringConvertible {
         let program: String
@@ -21,8 +21,11 @@ struct ChildProcess: Sendable {
     /// - Parameters:
     ///   - command: the program, found on `PATH`, and its arguments.
     ///   - adding: environment variables, which override inherited ones of the same name.
+    ///   - leadsGroup: whether it gets a process group of its own, whose id is its own.
+    ///   - input: a descriptor for its standard input; nil to inherit that.
     static func start(
-        _ command: [String], adding: [(name: String, value: String)] = []
+        _ command: [String], adding: [(name: String, value: String)] = [],
+        leadsGroup: Bool = false, input: Int32? = nil
     ) throws(Failed) -> ChildProcess {
         guard let program = command.first else { throw Failed(program: "", errno: ENOENT) }
         let arguments = command.map { strdup($0) } + [nil]
@@ -40,11 +43,17 @@ struct ChildProcess: Sendable {
         var none = sigset_t()
         sigemptyset(&none)
         posix_spawnattr_setsigmask(&attributes, &none)
+        let group = leadsGroup ? POSIX_SPAWN_SETPGROUP : 0
         posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK))
+            &attributes, Int16(POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | group))
+
+        var actions = posix_spawn_file_actions_t()
+        posix_spawn_file_actions_init(&actions)
+        defer { posix_spawn_file_actions_destroy(&actions) }
+        if let input { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
 
         var id = pid_t()
-        let status = posix_spawnp(&id, program, nil, &attributes, arguments, environment)
+        let status = posix_spawnp(&id, program, &actions, &attributes, arguments, environment)
         guard status == 0 else { throw Failed(program: program, errno: status) }
         return ChildProcess(id: id)
     }
@@ -61,16 +70,15 @@ struct ChildProcess: Sendable {
     func wait() -> Int32 {
         var status: Int32 = 0
         while waitpid(id, &status, 0) < 0, errno == EINTR {}
+        return Self.exitCode(status)
+    }
+
+    /// Converts the status that `waitpid` reports for a child that has exited.
+    static func exitCode(_ status: Int32) -> Int32 {
         let signal = status & 0x7f
         return signal == 0 ? (status >> 8) & 0xff : 128 + signal
     }
 
     /// Waits on a separate thread, so that other tasks keep running.
-    func end() async -> Int32 {
-        await withCheckedContinuation { continuation in
-            Threads.detach { continuation.resume(returning: wait()) }
-        }
-    }
-
-    func send(_ signal: Int32) { kill(id, signal) }
+    func end() async -> Int32 { await Threads.run { wait() } }
 }

@@ -11,7 +11,7 @@ extension Kvctl {
                 command runs, so that it is free again soon after this machine is lost. The \
                 command gets KVCTL_LOCK_TOKEN: a number that grows with each holder. What the \
                 command writes to should refuse a lower one than it has seen. If the lock is lost \
-                the command gets SIGTERM.
+                or kvctl is killed, the command's process group gets SIGTERM, and then SIGKILL.
 
                 Exit codes: the command's own; 1 if the lock is held and --no-wait is given; 75 if \
                 it was lost.
@@ -19,6 +19,8 @@ extension Kvctl {
         @OptionGroup var connection: ConnectionOptions
         @Option(help: ArgumentHelp("How long it outlives its holder.", valueName: "seconds"))
         var ttl: Int64 = 30
+        @Option(help: ArgumentHelp("The time from SIGTERM to SIGKILL.", valueName: "seconds"))
+        var killAfter: UInt16 = 5
         @Flag(help: "Give up at once if another client holds it.")
         var noWait = false
         @Argument(help: "The name of the lock.")
@@ -27,6 +29,11 @@ extension Kvctl {
         var command: [String]
 
         func validate() throws {
+            // Such a key would be the directory of all locks, or lie outside of it.
+            let parts = name.split(separator: "/")
+            guard parts.contains(where: { $0 != "." }), !parts.contains("..") else {
+                throw ValidationError("The name of a lock must not be empty or contain /../.")
+            }
             guard ttl >= 3 else { throw ValidationError("--ttl is at least 3 seconds.") }
             guard ttl <= Int32.max else {
                 throw ValidationError("--ttl is at most \(Int32.max) seconds.")
@@ -46,31 +53,42 @@ extension Kvctl {
             guard let holding = try await lock.acquire(waits: !noWait) else {
                 throw Failure("\(name) is held by \(await lock.holder() ?? "another client")")
             }
-            let child: ChildProcess
+            let group: ProcessGroup
             do {
-                child = try ChildProcess.start(
+                group = try ProcessGroup.start(
                     words,
                     adding: [
                         ("KVCTL_LOCK_TOKEN", "\(holding.token)"), ("KVCTL_LOCK_KEY", lock.key),
-                    ])
+                    ], graceSeconds: Int(killAfter))
             } catch {
                 await lock.release()
                 throw Failure("\(error)")
             }
-            SignalForwarding.begin(to: child)
+            throw Exit(await supervise(group, lock, holding))
+        }
+
+        /// Holds the lock until the command has ended, and returns the exit code.
+        private func supervise(
+            _ group: ProcessGroup, _ lock: KeyLock, _ holding: KeyLock.Holding
+        ) async -> Int32 {
+            SignalForwarding.begin(toGroup: group.id)
             let renewal = Task { () -> Bool in
                 let isLost = await lock.renewUntilLost(holding)
-                if isLost { child.send(SIGTERM) }
+                if isLost { await group.terminate() }
                 return isLost
             }
-            let status = await child.end()
+            let status = await group.endOfLeader()
+            // An interrupted command can leave children that still do its work.
+            if status > 128 || SignalForwarding.wasAskedToEnd { await group.terminate() }
             renewal.cancel()
-            if await renewal.value {
+            let isLost = await renewal.value
+            group.dismissGuard()
+            guard !isLost else {
                 Console.error("kvctl: the lock \(name) was lost while the command ran")
-                throw Exit(75)
+                return 75
             }
             await lock.release()
-            throw Exit(status)
+            return status
         }
     }
 }

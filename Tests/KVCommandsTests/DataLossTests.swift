@@ -1,0 +1,124 @@
+import Foundation
+import KVClient
+import ProcessSupport
+import Testing
+
+/// Slips with kvctl, and failures around it, cost no data.
+@Suite(.serialized) struct DataLossTests {
+    private let cluster: KvdCluster
+    private let kvctl: KvctlSession
+
+    init() throws {
+        cluster = try KvdCluster(size: 1, extra: KvctlSession.calm)
+        try cluster.startAll()
+        try cluster.waitReady()
+        kvctl = try KvctlSession(cluster)
+        _ = try kvctl.run("kvctl set /app/color green; ln -s kvctl etcdctl")
+    }
+
+    private func color() throws -> String { try kvctl.run("kvctl get /app/color").output }
+
+    @Test func outputThatCannotBeWrittenFailsTheCommand() throws {
+        for line in [
+            "kvctl export /app", "kvctl get /app/color", "kvctl ls /app", "kvctl tree",
+            "kvctl member list -o json", "kvctl watch -r /app --after 1", "kvctl manual",
+            "kvctl --help", "etcdctl get /app/color",
+        ] {
+            let result = try kvctl.run("\(line) >/dev/full")
+            #expect(result.status == 1 && result.errors.contains("No space left"), "\(line)")
+        }
+    }
+
+    @Test func inputThatCannotBeReadIsNotStored() throws {
+        #expect(try kvctl.run("kvctl set /app/color <.").status == 1)
+        #expect(try kvctl.run("kvctl import <.").status == 1)
+        #expect(try color() == "green\n")
+    }
+
+    @Test func aBackupDoesNotReplaceAPipe() throws {
+        let result = try kvctl.run("mkfifo pipe; kvctl backup pipe; echo $?; test -p pipe")
+        #expect(result.output == "2\n" && result.status == 0)
+    }
+
+    @Test func anEmptyConditionOrNameWritesNothing() throws {
+        for line in [
+            "set /app/color red --if-index 0", "rm /app/color --if-index 0",
+            "set /app/color red --if-value ''", "rm /app/color --if-value ''", "lock '' true",
+            "lock ../app/color true", "mirror --to \(kvctl.endpoints) --directory '' --prune",
+        ] {
+            #expect(try kvctl.run("timeout 20 kvctl \(line)").status == 2, "\(line)")
+        }
+        #expect(try color() == "green\n")
+    }
+
+    @Test func theLibraryRefusesTheIndexZero() async throws {
+        let client = try KVClient(endpoints: [kvctl.endpoints])
+        let (key, never) = ("/app/color", KVClient.Comparison.modifiedIndex(0))
+        await #expect(throws: KVClientError.self) {
+            try await client.compareAndSwap(key, never, to: "red")
+        }
+        await #expect(throws: KVClientError.self) {
+            try await client.refresh(key, ttl: .seconds(9), if: never)
+        }
+        await #expect(throws: KVClientError.self) { try await client.delete(key, if: never) }
+        #expect(try await client.value(of: key) == "green")
+    }
+
+    /// `script` gives the command a terminal, and copies its own input to it.
+    @Test(arguments: ["kvctl export /app -u anna", "etcdctl -u anna get /app/color"])
+    func aPromptStaysOutOfTheOutput(line: String) throws {
+        let result = try kvctl.run("echo secret | script -qec '\(line) >file 2>&1' /dev/null")
+        #expect(result.output.contains("Password: "))
+        #expect(kvctl.read("file").contains("green") && !kvctl.read("file").contains("Password"))
+    }
+
+    @Test func anExportWithAPromptIsImported() throws {
+        let line = #"printf 'Password: \n{"key":"/app/color","value":"red"}\n' | kvctl import"#
+        #expect(try kvctl.run(line).status == 0)
+        #expect(try color() == "red\n")
+    }
+
+    // MARK: Locks
+
+    /// Starts a command whose grandchild ignores SIGTERM. Returns kvctl and the grandchild's id.
+    private func startHolder(_ options: String) throws -> (Process, worker: String) {
+        let holder = try kvctl.start(
+            """
+            exec kvctl lock \(options) job sh -c \
+            'sh -c "trap \\"\\" TERM; echo \\$\\$; exec sleep 300" & wait'
+            """, name: "holder")
+        try waitUntil("the worker") { kvctl.read("holder.out").hasSuffix("\n") }
+        return (holder, kvctl.read("holder.out").trimmingCharacters(in: .newlines))
+    }
+
+    /// An orphan stays a zombie in a container without an init.
+    private func isRunning(_ id: String) -> Bool {
+        let status = try? String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8)
+        return status.map { !$0.contains(") Z ") } ?? false
+    }
+
+    @Test func aLostLockEndsTheChildrenOfItsCommand() throws {
+        let (holder, worker) = try startHolder("--ttl 3")
+        #expect(isRunning(worker))
+        _ = try kvctl.run("kvctl rm /_locks/job")
+        try waitUntil("the end of kvctl and the worker") { !holder.isRunning && !isRunning(worker) }
+        #expect(holder.terminationStatus == 75)
+    }
+
+    @Test(arguments: [SIGKILL, SIGTERM, SIGINT])
+    func theEndOfKvctlEndsTheChildrenOfItsCommand(signal: Int32) throws {
+        let (holder, worker) = try startHolder("--kill-after 1")
+        #expect(isRunning(worker))
+        kill(holder.processIdentifier, signal)
+        try waitUntil("the end of kvctl and the worker") { !holder.isRunning && !isRunning(worker) }
+    }
+
+    @Test func aLockedCommandCanReadTheTerminalAndGivesItBack() throws {
+        let result = try kvctl.run(
+            """
+            printf 'one\\ntwo\\n' | script -qec 'kvctl lock job sh -c "read a; echo got \\$a"; \
+            read b; echo then $b' /dev/null
+            """)
+        #expect(result.output.contains("got one") && result.output.contains("then two"))
+    }
+}
