@@ -7,6 +7,11 @@ extension KVClient {
         return try await decoded(Body.self, APIRequest(path: "/v2/members")).members
     }
 
+    /// Returns the id of the cluster; nil if the answer has none.
+    package func clusterID() async throws(KVClientError) -> String? {
+        try await send(APIRequest(path: "/v2/members")).headers["X-Etcd-Cluster-Id"]
+    }
+
     /// Returns the leader; nil during an election.
     public func leader() async throws(KVClientError) -> Member? {
         do throws(KVClientError) {

@@ -35,47 +35,69 @@ final class Etcd3Target: MirrorTarget {
 
     func put(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
         guard let value = node.value else { return }
-        let old = leases.withLock { $0[key] }
-        var fields: [String: Etcd3API.Field] = ["key": .bytes(key), "value": .bytes(value)]
-        if let ttl = node.ttl { fields["lease"] = .text(try await lease(ttl, for: key)) }
-        try await api.call("kv/put", fields)
-        try await retire(old, of: key, expires: node.ttl != nil)
+        try await put(key, ["value": .bytes(value)], ttl: node.ttl)
     }
 
     func remove(_ key: String, isDirectory: Bool) async throws(MirrorError) {
-        let old = leases.withLock { $0.removeValue(forKey: key) }
         if isDirectory { try await api.call("kv/deleterange", Self.range(below: key)) }
         try await api.call("kv/deleterange", ["key": .bytes(key)])
-        try await retire(old, of: key, expires: false)
+        try await replaceLease(of: key, by: nil)
     }
 
     func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
         guard let ttl = node.ttl, node.value != nil else { return }
-        let old = leases.withLock { $0[key] }
-        if let old, ttl <= old.ttl {
-            return try await api.call("lease/keepalive", ["ID": .text(old.id)])
+        if let old = leases.withLock({ $0[key] }), ttl <= old.ttl {
+            return try await keepAlive(old)
         }
-        let new = try await lease(ttl, for: key)
         // Keep the target's value, which may be newer than the one read with the TTL.
-        try await api.call(
-            "kv/put", ["key": .bytes(key), "lease": .text(new), "ignore_value": .flag(true)])
-        try await retire(old, of: key, expires: true)
+        try await put(key, ["ignore_value": .flag(true)], ttl: ttl)
     }
 
-    private func lease(_ ttl: Int64, for key: String) async throws(MirrorError) -> String {
+    private func put(
+        _ key: String, _ fields: [String: Etcd3API.Field], ttl: Int64?
+    ) async throws(MirrorError) {
+        var fields = fields
+        fields["key"] = .bytes(key)
+        var lease: Lease?
+        if let ttl { lease = try await grant(ttl) }
+        fields["lease"] = lease.map { .text($0.id) }
+        do throws(MirrorError) { try await api.call("kv/put", fields) } catch {
+            // The new lease has expired before the put arrived.
+            guard error.description.contains("requested lease not found") else { throw error }
+            throw .unavailable(error.description)
+        }
+        // Only a lease that the key has may be kept alive.
+        try await replaceLease(of: key, by: lease)
+    }
+
+    private func grant(_ ttl: Int64) async throws(MirrorError) -> Lease {
         struct Answer: Decodable { var ID: String }
         let answer = try await api.call("lease/grant", ["TTL": .text("\(ttl)")], Answer.self)
-        leases.withLock { $0[key] = Lease(id: answer.ID, ttl: ttl) }
-        return answer.ID
+        return Lease(id: answer.ID, ttl: ttl)
     }
 
-    /// Revokes a lease that its key no longer uses.
-    private func retire(_ lease: Lease?, of key: String, expires: Bool) async throws(MirrorError) {
-        if !expires { leases.withLock { $0[key] = nil } }
-        guard let lease else { return }
+    /// etcd reports an expired lease as a success with the TTL 0, which its JSON omits.
+    private func keepAlive(_ lease: Lease) async throws(MirrorError) {
+        struct Answer: Decodable {
+            struct Result: Decodable { var TTL: String? }
+            var result: Result?
+        }
+        let answer = try await api.call("lease/keepalive", ["ID": .text(lease.id)], Answer.self)
+        guard let ttl = answer.result?.TTL.flatMap({ Int64($0) }), ttl > 0 else {
+            throw .obstructed("the lease has expired")
+        }
+    }
+
+    /// Revokes the lease that the key no longer uses.
+    private func replaceLease(of key: String, by new: Lease?) async throws(MirrorError) {
+        let old = leases.withLock { leases in
+            defer { leases[key] = new }
+            return leases[key]
+        }
+        guard let old else { return }
         // The lease may have expired already.
         do throws(MirrorError) {
-            try await api.call("lease/revoke", ["ID": .text(lease.id)])
+            try await api.call("lease/revoke", ["ID": .text(old.id)])
         } catch {
             if case .unavailable = error { throw error }
         }

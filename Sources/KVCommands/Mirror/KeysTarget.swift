@@ -55,8 +55,15 @@ struct KeysTarget: MirrorTarget {
 
     func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
         guard let ttl = node.ttl else { return }
-        do throws(KVClientError) { try await client.refresh(key, ttl: .seconds(ttl)) } catch {
+        let response: KeysResponse
+        do throws(KVClientError) {
+            response = try await client.refresh(key, ttl: .seconds(ttl))
+        } catch {
             throw MirrorError(error)
+        }
+        // A write below an expired directory makes it again, without its TTL and its other keys.
+        guard response.previousNode?.expirationText != nil else {
+            throw .obstructed("the directory had expired")
         }
     }
 }

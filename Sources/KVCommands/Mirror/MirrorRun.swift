@@ -13,10 +13,11 @@ internal import Synchronization
 struct MirrorRun: Sendable {
     let source: KVClient
     let target: any MirrorTarget
-    let directory: String
+    let scope: MirrorScope
     /// Whether to remove keys that exist only on the target.
     let prunes: Bool
 
+    private var directory: String { scope.directory }
     private var writer: MirrorWriter { MirrorWriter(target: target) }
 
     /// - Parameter follows: whether to keep mirroring changes after the copy.
@@ -36,7 +37,7 @@ struct MirrorRun: Sendable {
                 defer { pending.finish() }
                 for try await event in watch {
                     guard case .change(let change) = event else { return }
-                    if !isHidden(change.node.key) { pending.add(change) }
+                    if let change = scope.part(of: change) { pending.add(change) }
                 }
             }
             defer { reading.cancel() }
@@ -66,8 +67,8 @@ struct MirrorRun: Sendable {
     private func copy(
         _ mirrored: inout Set<String>, _ sessions: MirroredSessions
     ) async throws -> UInt64 {
-        let tree = try await patientTree()
-        let there = try await target.contents(of: directory)
+        let tree = try await patientTree(directory)
+        let there = try await targetContents()
         var wanted: [String: MirroredNode] = [:]
         for node in tree.node.descendants where target.hasDirectories || !node.isDirectory {
             wanted[node.key] = MirroredNode(node)
@@ -84,10 +85,7 @@ struct MirrorRun: Sendable {
             let isDirectory = there[key]?.value == nil
             try await writer.write([(key, .remove(isDirectory: isDirectory))])
         }
-        let directories = different.filter { $0.value.value == nil }.sorted { $0.key < $1.key }
-        for (key, node) in directories { try await writer.write([(key, .put(node))]) }
-        let keys = different.filter { $0.value.value != nil }
-        try await writer.write(keys.map { ($0.key, MirrorBatch.Change.put($0.value)) })
+        try await put(different)
 
         mirrored = Set(wanted.keys)
         sessions.replace(with: wanted.filter { $0.value.ttl != nil })
@@ -95,8 +93,20 @@ struct MirrorRun: Sendable {
         return tree.storeIndex
     }
 
+    private func put(_ nodes: [String: MirroredNode]) async throws {
+        let directories = nodes.filter { $0.value.value == nil }.sorted { $0.key < $1.key }
+        for (key, node) in directories { try await writer.write([(key, .put(node))]) }
+        let keys = nodes.filter { $0.value.value != nil }
+        try await writer.write(keys.map { ($0.key, MirrorBatch.Change.put($0.value)) })
+    }
+
+    /// etcd 3 lists hidden keys, too. The source does not, so they would pass for extra ones.
+    private func targetContents() async throws(MirrorError) -> [String: MirroredNode] {
+        try await target.contents(of: directory).filter { scope.contains($0.key) }
+    }
+
     /// Treats a missing directory as empty.
-    private func tree() async throws(KVClientError) -> KeysResponse {
+    private func tree(_ directory: String) async throws(KVClientError) -> KeysResponse {
         do throws(KVClientError) { return try await source.tree(directory, quorum: true) } catch {
             guard error.code == .keyNotFound, case .etcd(let refusal) = error else { throw error }
             return KeysResponse(
@@ -124,6 +134,7 @@ struct MirrorRun: Sendable {
     ) async throws {
         let renewing = Task { await renew(sessions, pending) }
         defer { renewing.cancel() }
+        let writer = MirrorWriter(target: target, noteExpired: { sessions.noteExpired($0) })
         while var batch = await pending.next() {
             batch.dropRenewals(unless: sessions.contains)
             for (key, change) in batch.changes {
@@ -136,13 +147,20 @@ struct MirrorRun: Sendable {
                 }
             }
             try await writer.write(batch)
+            for key in sessions.takeExpired() { try await copyAgain(key, sessions) }
         }
     }
 
-    /// Hidden keys appear in etcd's history but not in its listings. They are copied only if the
-    /// mirrored path names them.
-    private func isHidden(_ key: String) -> Bool {
-        key.dropFirst(directory.count).split(separator: "/").contains { $0.hasPrefix("_") }
+    /// Copies a node that has expired on the target only, with everything below it.
+    ///
+    /// It is read anew, because changes since its renewal was read may have been written already.
+    private func copyAgain(_ key: String, _ sessions: MirroredSessions) async throws {
+        let root = try await patientTree(key).node
+        // The source has lost it, too, or a pending change replaces it.
+        guard root.secondsToLive != nil else { return }
+        let nodes = ([root] + root.descendants).map { ($0.key, MirroredNode($0)) }
+        try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
+        for (key, node) in nodes { sessions.note(key, node) }
     }
 
     /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
@@ -159,9 +177,9 @@ struct MirrorRun: Sendable {
     }
 
     /// Reads the tree, retrying while the source is unreachable.
-    private func patientTree() async throws -> KeysResponse {
+    private func patientTree(_ directory: String) async throws -> KeysResponse {
         while true {
-            do throws(KVClientError) { return try await tree() } catch {
+            do throws(KVClientError) { return try await tree(directory) } catch {
                 guard case .unreachable = error else { throw error }
                 Console.error("kvctl: waiting for the source: \(error)")
                 try await Task.sleep(for: .seconds(1))
@@ -178,7 +196,7 @@ extension MirrorRun {
         let wanted = Dictionary(
             nodes.filter { target.hasDirectories || !$0.isDirectory }
                 .map { ($0.key, MirroredNode($0)) }, uniquingKeysWith: { $1 })
-        let there = try await target.contents(of: directory)
+        let there = try await targetContents()
         return Set(wanted.keys).union(there.keys).sorted().compactMap { key in
             switch (wanted[key], there[key]) {
             case (_?, nil): "- \(key)"

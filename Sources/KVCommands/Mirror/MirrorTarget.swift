@@ -26,7 +26,7 @@ protocol MirrorTarget: Sendable {
     func put(_ key: String, _ node: MirroredNode) async throws(MirrorError)
     /// Removes a key, or a directory with its contents. A missing node is not an error.
     func remove(_ key: String, isDirectory: Bool) async throws(MirrorError)
-    /// Gives a key a new TTL and keeps its value.
+    /// Gives a key a new TTL and keeps its value. Throws if the key has expired.
     func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError)
 }
 

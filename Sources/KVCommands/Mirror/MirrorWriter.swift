@@ -3,6 +3,8 @@ internal import KVClient
 /// Applies changes to the target concurrently, and retries each until it succeeds.
 struct MirrorWriter: Sendable {
     let target: any MirrorTarget
+    /// Is called with each key that could not be renewed, because it has expired on the target.
+    var noteExpired: @Sendable (String) -> Void = { _ in }
 
     private static let parallelMax = 64
 
@@ -50,12 +52,7 @@ struct MirrorWriter: Sendable {
             do throws(MirrorError) {
                 switch change.value {
                 case .put(let node): try await target.put(change.key, node)
-                case .renew(let node):
-                    do throws(MirrorError) { try await target.renew(change.key, node) } catch {
-                        // The key may have been removed. A separate change handles that.
-                        guard case .unavailable = error else { return nil }
-                        throw error
-                    }
+                case .renew(let node): try await renew(change.key, node)
                 case .remove(let isDirectory):
                     try await target.remove(change.key, isDirectory: isDirectory)
                 }
@@ -72,6 +69,13 @@ struct MirrorWriter: Sendable {
                     pause = min(pause * 2, .seconds(5))
                 }
             }
+        }
+    }
+
+    private func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
+        do throws(MirrorError) { try await target.renew(key, node) } catch {
+            if case .unavailable = error { throw error }
+            noteExpired(key)
         }
     }
 }

@@ -3,6 +3,17 @@ internal import Synchronization
 /// Tracks the mirrored keys with a TTL, and when to check the source for a refresh.
 final class MirroredSessions: Sendable {
     private let dueAt = Mutex<[String: ContinuousClock.Instant]>([:])
+    private let expired = Mutex<[String]>([])
+
+    /// Records a key that the target has lost, although the source may still have it.
+    func noteExpired(_ key: String) { expired.withLock { $0.append(key) } }
+
+    func takeExpired() -> [String] {
+        expired.withLock { expired in
+            defer { expired = [] }
+            return expired
+        }
+    }
 
     func replace(with nodes: [String: MirroredNode]) {
         dueAt.withLock { $0 = [:] }

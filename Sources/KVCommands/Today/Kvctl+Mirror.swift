@@ -38,13 +38,25 @@ extension Kvctl {
             guard (from == nil) != (to == nil) else {
                 throw ValidationError("Give --from or --to.")
             }
+            // An unset variable in a script must not select, and prune, the whole store.
+            guard !([directory] + hidden).contains("") else {
+                throw ValidationError("A directory's name is empty. The whole store is /.")
+            }
         }
 
         func run() async throws {
-            let own = try connection.client(learnsMembers: true)
+            let own = try await MirrorEnds.client(like: connection.client())
             let (source, target): (KVClient, any MirrorTarget)
             if let from {
-                source = try other.client(ConnectionOptions.urls(from))
+                source = try await MirrorEnds.client(
+                    like: other.client(ConnectionOptions.urls(from)))
+                do {
+                    try await MirrorEnds.checkDistinct(
+                        source: source, target: own, below: directory)
+                } catch let error as KVClientError {
+                    // A comparison needs no right to write.
+                    guard check, error.code == .unauthorized else { throw error }
+                }
                 target = KeysTarget(own)
             } else {
                 Console.error(
@@ -55,8 +67,8 @@ extension Kvctl {
                     try await Etcd3API(
                         ConnectionOptions.urls(to ?? ""), other.tls, other.credentials))
             }
-            let runs = ([directory] + hidden).map {
-                MirrorRun(source: source, target: target, directory: $0, prunes: prune)
+            let runs = MirrorScope.distinct([directory] + hidden).map {
+                MirrorRun(source: source, target: target, scope: $0, prunes: prune)
             }
             if check { return try await compare(runs) }
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -98,7 +110,9 @@ struct OtherStoreOptions: ParsableArguments {
     var credentials: KVClient.Credentials? { ConnectionOptions.credentials(otherUser) }
 
     func client(_ endpoints: [String]) throws -> KVClient {
-        try KVClient(
-            KVClient.Configuration(endpoints: endpoints, credentials: credentials, tls: tls))
+        var configuration = KVClient.Configuration(
+            endpoints: endpoints, credentials: credentials, tls: tls)
+        configuration.learnsMembers = false
+        return try KVClient(configuration)
     }
 }

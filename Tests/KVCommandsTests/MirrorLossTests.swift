@@ -1,0 +1,141 @@
+import Foundation
+import ProcessSupport
+import Testing
+
+/// A mirror neither harms its source nor drops keys at its target.
+@Suite(.serialized) struct MirrorLossTests {
+    private let source: KvdCluster
+    private let kvctl: KvctlSession
+
+    init() throws {
+        source = try Self.started(KvdCluster(size: 1))
+        kvctl = try KvctlSession(source)
+    }
+
+    private static func started(_ cluster: KvdCluster) throws -> KvdCluster {
+        try cluster.startAll()
+        try cluster.waitReady()
+        return cluster
+    }
+
+    private static func etcd3() throws -> KvdCluster {
+        try started(
+            KvdCluster(
+                size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd)))
+    }
+
+    private static func url(_ cluster: KvdCluster) -> String {
+        "http://127.0.0.1:\(cluster.clientPorts[0])"
+    }
+
+    private func follow(_ arguments: String) throws -> Process {
+        let mirror = try kvctl.start("exec kvctl mirror \(arguments)", name: "mirror")
+        try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
+        return mirror
+    }
+
+    private func isInEtcd3(_ key: String, _ target: KvdCluster) throws -> Bool {
+        let body = #"{"key":"\#(Data(key.utf8).base64EncodedString())"}"#
+        return try target.client(0).json("POST", "/v3/kv/range", body).json["kvs"] != nil
+    }
+
+    @Test(arguments: ["127.0.0.1", "localhost"], ["--once", "--check"])
+    func oneClusterIsNotBothEnds(host: String, mode: String) throws {
+        let result = try kvctl.run("kvctl mirror --from \(host):\(source.clientPorts[0]) \(mode)")
+        #expect(result.status == 2 && result.errors.contains("same cluster"), "\(result.errors)")
+    }
+
+    @Test func twoClustersWithOneIDAreMirrored() throws {
+        let ports = try FreePorts.take(2)
+        let (own, peer) = (
+            "http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(source.peerPorts[0])"
+        )
+        let twin = try KvdProcess(
+            arguments: [
+                "--name", "m1", "--data-dir", source.folder.path("twin"),
+                "--listen-client-urls", own, "--advertise-client-urls", own,
+                "--listen-peer-urls", "http://127.0.0.1:\(ports[1])",
+                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
+            ], clientPort: ports[0], logPath: source.folder.path("twin.log"))
+        try twin.waitReady()
+        let ids = try [ports[0], source.clientPorts[0]].map {
+            try LoopbackHTTP(port: $0).request("GET", "/v2/members").headers["x-etcd-cluster-id"]
+        }
+        try #require(ids[0] != nil && ids[0] == ids[1])
+        let result = try kvctl.run(
+            "kvctl set /a 1; kvctl mirror --from \(kvctl.endpoints) -e \(own) --once; "
+                + "kvctl get /a -e \(own)")
+        #expect(result.output == "1\n", "\(result.errors)\(twin.log)")
+    }
+
+    @Test func aRemovalAboveTheDirectoryLeavesTheRestOfTheTarget() throws {
+        let target = try Self.started(KvdCluster(size: 1))
+        let there = "-e \(Self.url(target))"
+        _ = try kvctl.run("kvctl set /a/mirrored/key 1; kvctl set /a/own 2 \(there)")
+        let mirror = try follow("--from \(kvctl.endpoints) \(there) --directory /a/mirrored")
+        defer { mirror.terminate() }
+        _ = try kvctl.run("kvctl rm -r /a")
+        try waitUntil("the removal") {
+            try target.client(0).request("GET", "/v2/keys/a/mirrored").status == 404
+        }
+        #expect(try kvctl.run("kvctl get /a/own \(there)").output == "2\n")
+    }
+
+    /// Stops the mirror until the target has lost a node that the source keeps refreshing.
+    private func expectReturn(
+        of path: String, _ mirror: Process, isThere: () throws -> Bool,
+        meanwhile: () throws -> Void = {}
+    ) throws {
+        func wait(for wanted: Bool) throws {
+            try waitUntil("\(path) is there: \(wanted)") {
+                _ = try source.client(0).request(
+                    "PUT", "/v2/keys\(path)", form: "ttl=4&refresh=true&prevExist=true")
+                usleep(50_000)
+                return try isThere() == wanted
+            }
+        }
+        try wait(for: true)
+        kill(mirror.processIdentifier, SIGSTOP)
+        defer { kill(mirror.processIdentifier, SIGCONT) }
+        try wait(for: false)
+        try meanwhile()
+        kill(mirror.processIdentifier, SIGCONT)
+        try wait(for: true)
+    }
+
+    @Test(arguments: [false, true])
+    func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool) throws {
+        let target = try Self.started(KvdCluster(size: 1))
+        let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target))")
+        defer { mirror.terminate() }
+        _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
+        _ = try source.client(0).request("PUT", "/v2/keys/service/address", form: "value=1")
+        try expectReturn(of: "/service", mirror) {
+            try target.client(0).request("GET", "/v2/keys/service/address").status == 200
+        } meanwhile: {
+            guard isMadeAgain else { return }
+            _ = try target.client(0).request("PUT", "/v2/keys/service/port", form: "value=1")
+        }
+    }
+
+    @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+    func aKeyWhoseLeaseExpiredComesBack() throws {
+        let target = try Self.etcd3()
+        let mirror = try follow("--to \(Self.url(target))")
+        defer { mirror.terminate() }
+        _ = try source.client(0).request("PUT", "/v2/keys/session", form: "value=1&ttl=4")
+        try expectReturn(of: "/session", mirror) { try isInEtcd3("/session", target) }
+    }
+
+    @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+    func pruningLeavesHiddenKeys() throws {
+        let target = try Self.etcd3()
+        let mirror = "kvctl mirror --to \(Self.url(target)) --hidden /a/_h"
+        _ = try kvctl.run(
+            "for k in a/_h/kept a/_h/gone a/gone; do kvctl set /$k 1; done; \(mirror) --once; "
+                + "kvctl rm /a/_h/gone; kvctl rm /a/gone; \(mirror) --once --prune")
+        let keys = try ["/a/_h/kept", "/a/_h/gone", "/a/gone"].filter { try isInEtcd3($0, target) }
+        #expect(keys == ["/a/_h/kept"])
+        #expect(try kvctl.run("\(mirror) --check").status == 0)
+    }
+}
