@@ -35,8 +35,13 @@ import Testing
 
         func verify() throws -> Captured {
             let storage = try disk()
-            return try Captured.run { output, progress throws(DumpError) in
-                try Verification.run("/data", storage, output, progress)
+            do throws(DumpError) {
+                return try Captured.run { output, progress throws(DumpError) in
+                    try Verification.run("/data", storage, output, progress)
+                }
+            } catch {
+                // All listed segments can vanish.
+                return Captured(text: "\(error)", isWell: false)
             }
         }
 
