@@ -248,6 +248,8 @@ final class TestProxy: Sendable {
     ) async throws -> TestProxy {
         let peer = try await FakeMember.peer(of: members)
         var configuration = ProxyConfiguration(seeds: [peer.url])
+        // On a busy machine, a second can pass before the loop sees a dial's result.
+        configuration.dialTimeout = .seconds(30 * Patience.factor)
         change(&configuration)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let server = try await loop.submit { [configuration] in
