@@ -64,6 +64,14 @@ import Testing
         #expect(metrics.segmentCount > 0)
     }
 
+    @Test func countsASegmentThatTheIdleMarkerBegins() throws {
+        let fixture = try LogFixture()
+        let writer = writer(try fixture.create(), Calls())
+        defer { writer.stop() }
+        writer.submit(batch(1, bytes: fixture.options.segmentBytes))
+        try waitUntil("the second segment") { writer.metrics.segmentCount == 1 }
+    }
+
     /// Everything that was reported durable survives a power failure.
     @Test(arguments: 0..<20 as Range<UInt64>)
     func reportsNothingTooEarly(seed: UInt64) throws {

@@ -84,7 +84,7 @@ final class LogWriterLoop<IO: FileStorage> {
     private func step() throws(WALError) -> Bool {
         switch nextWork() {
         case .stop: return false
-        case .timeout: try wal.markIdle()
+        case .timeout: try markIdle()
         case .updates: takeUpdates()
         case .group(let batches, let bytes):
             let isSynced = try commit(batches)
@@ -138,6 +138,13 @@ final class LogWriterLoop<IO: FileStorage> {
             queue.taken = 0
         }
         return .group(batches, bytes: bytes)
+    }
+
+    /// The marker begins a new segment if the present one is full.
+    private func markIdle() throws(WALError) {
+        let segment = wal.segment.sequence
+        try wal.markIdle()
+        writer.statistics.withLock { $0.segmentCount += wal.segment.sequence - segment }
     }
 
     /// Returns whether the group was synced.
