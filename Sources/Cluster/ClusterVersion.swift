@@ -100,6 +100,9 @@ package enum ClusterVersion {
             + "Upgrade this member"
     }
 
+    /// Whether etcd 3 set this version. kvd continues such a log, and lowers the version.
+    package static func isOfEtcd3(_ version: SemanticVersion) -> Bool { version.major == 3 }
+
     /// Checks a cluster version from the log or a snapshot. Returns nil if this member supports it.
     /// Otherwise the data is newer than the program, and the member must stop with the returned
     /// text.

@@ -31,7 +31,7 @@ package enum ForcedCluster {
             entries.append(Entry(kind: kind, term: term, index: index, data: data))
         }
         func append(_ change: ConfChange) { append(.confChange, change.encoded()) }
-        for id in learners.sorted() {
+        for id in learners.sorted() where id != own {
             let removal = Request(
                 method: .put, path: Array(StorePath.learner(id).utf8),
                 value: Learner.removedValue)
@@ -52,6 +52,12 @@ package enum ForcedCluster {
     /// twice is harmless.
     package static func learners(_ learners: [MemberID], after entries: [Entry]) -> [MemberID] {
         var result = Set(learners)
+        for entry in entries where entry.kind == .confChange {
+            guard let change = try? ConfChange.decode(entry.data), change.isLearner else {
+                continue
+            }
+            result.insert(change.member)
+        }
         for entry in entries where entry.kind == .normal && !entry.data.isEmpty {
             guard let request = try? Request.decode(entry.data), request.method == .put else {
                 continue
@@ -68,7 +74,7 @@ package enum ForcedCluster {
         for entry in entries where entry.kind == .confChange {
             guard let change = try? ConfChange.decode(entry.data) else { continue }
             switch change.kind {
-            case .add: result.insert(change.member)
+            case .add: if !change.isLearner { result.insert(change.member) }
             case .remove: result.remove(change.member)
             case .update: break
             }

@@ -22,10 +22,22 @@ package enum MemberJSON {
         try member(JSONValue(parsing: bytes))
     }
 
-    package static func raftAttributes(peerURLs: [String]) -> [UInt8] {
+    /// Whether a conf change's context is etcd 3's promotion of a learner. It has no URLs.
+    package static func isPromotion(_ context: [UInt8]) -> Bool { isSet("isPromote", in: context) }
+
+    package static func raftAttributes(peerURLs: [String], isLearner: Bool = false) -> [UInt8] {
         var object = JSONObject()
         object.strings("peerURLs", peerURLs)
+        if isLearner { object.flag("isLearner", true) }
         return object.bytes
+    }
+
+    package static func isLearner(raftAttributes bytes: [UInt8]) -> Bool {
+        isSet("isLearner", in: bytes)
+    }
+
+    private static func isSet(_ name: String, in bytes: [UInt8]) -> Bool {
+        (try? JSONValue(parsing: bytes))?[name] == .bool(true)
     }
 
     /// Returns the peer URLs in a `raftAttributes` value.

@@ -11,13 +11,15 @@ package struct Membership: Equatable, Sendable {
     /// Removed ids, which are never used again.
     package private(set) var removed: Set<MemberID>
     /// Members without a vote (learners), sorted by id. Their ids are neither in `members` nor in
-    /// `removed`.
+    /// `removed`. Conf changes add and remove those of etcd 3, and commands kvd's: see `Learner`.
     package private(set) var learners: [Member] = []
 
     package init(_ members: [Member] = [], removed: Set<MemberID> = []) {
         precondition(Set(members.map(\.id)).count == members.count, "ids of members are unique")
         precondition(members.allSatisfy { !removed.contains($0.id) }, "a removed id stays removed")
-        self.members = members.sorted { $0.id < $1.id }
+        let sorted = members.sorted { $0.id < $1.id }
+        self.members = sorted.filter { !$0.isEtcdLearner }
+        learners = sorted.filter(\.isEtcdLearner)
         self.removed = removed
     }
 
@@ -33,6 +35,11 @@ package struct Membership: Equatable, Sendable {
     }
 
     package func learner(_ id: MemberID) -> Member? { learners.first { $0.id == id } }
+
+    /// Returns a member that a conf change has added: a voter, or a learner of etcd 3.
+    package func enrolled(_ id: MemberID) -> Member? {
+        self[id] ?? learners.first { $0.id == id && $0.isEtcdLearner }
+    }
 
     /// Applies the value of a learner's key and returns its effect. Throws if the id is a member's
     /// or was removed.
@@ -70,11 +77,11 @@ package struct Membership: Equatable, Sendable {
         switch kind {
         case .add:
             guard self[id] == nil else { throw MembershipError(.idExists, id) }
-            try checkURLs(of: context, except: nil)
+            try checkURLs(of: context, except: id)
         case .remove:
-            guard self[id] != nil else { throw MembershipError(.idNotFound, id) }
+            guard enrolled(id) != nil else { throw MembershipError(.idNotFound, id) }
         case .update:
-            guard self[id] != nil else { throw MembershipError(.idNotFound, id) }
+            guard enrolled(id) != nil else { throw MembershipError(.idNotFound, id) }
             try checkURLs(of: context, except: id)
         }
     }
@@ -106,14 +113,27 @@ package struct Membership: Equatable, Sendable {
     /// allowed, it throws the error for the proposer and changes nothing.
     package mutating func apply(_ change: ConfChange) throws(MembershipError) -> Effect {
         let context = try Self.context(of: change)
+        if change.kind == .add, MemberJSON.isPromotion(change.context) {
+            return .updated(try promote(change.member))
+        }
         try validate(change.kind, change.member, context: context)
         switch (change.kind, context) {
-        case (.add, let member?):
-            learners.removeAll { $0.id == member.id }
-            insert(member)
-            return .added(member)
-        case (.update, let member?):
-            return .updated(update(change.member, peerURLs: member.peerURLs))
+        case (.add, var member?):
+            // etcd 3.4 and 3.5 refuse a second learner when they apply the change.
+            if change.isLearner, learners.contains(where: \.isEtcdLearner) {
+                throw MembershipError(.tooManyLearners, member.id)
+            }
+            let wasEnrolled = enrolled(member.id) != nil
+            member.isEtcdLearner = change.isLearner
+            place(member)
+            return wasEnrolled ? .updated(member) : .added(member)
+        case (.update, let wanted?):
+            guard var member = enrolled(change.member) else {
+                throw MembershipError(.idNotFound, change.member)
+            }
+            member.peerURLs = wanted.peerURLs
+            place(member)
+            return .updated(member)
         case (.remove, _):
             members.removeAll { $0.id == change.member }
             learners.removeAll { $0.id == change.member }
@@ -127,15 +147,15 @@ package struct Membership: Equatable, Sendable {
     /// Stores the attributes that a member has published. Ignores unknown ids, because the member
     /// may have been removed in the meantime.
     package mutating func publish(_ attributes: MemberAttributes, of id: MemberID) {
-        guard let position = position(of: id) else { return }
-        members[position].name = attributes.name
-        members[position].clientURLs = attributes.clientURLs
+        guard var member = enrolled(id) else { return }
+        (member.name, member.clientURLs) = (attributes.name, attributes.clientURLs)
+        place(member)
     }
 
     /// The effect of an applied conf change.
     package enum Effect: Equatable, Sendable {
         case added(Member)
-        /// The member with its new peer URLs.
+        /// The member with its new peer URLs, or after its promotion by etcd 3.
         case updated(Member)
         case removed(MemberID)
     }
@@ -171,23 +191,28 @@ package struct Membership: Equatable, Sendable {
         members.firstIndex { $0.id == id }
     }
 
-    private mutating func insert(_ member: Member) {
-        let position = members.firstIndex { $0.id > member.id } ?? members.endIndex
-        members.insert(member, at: position)
-    }
-
-    private mutating func update(_ id: MemberID, peerURLs: [String]) -> Member {
-        guard let position = position(of: id) else {
-            preconditionFailure("member \(id) exists, as validated")
+    /// Adds a voter or a learner of etcd 3, in place of any member with its id.
+    private mutating func place(_ member: Member) {
+        members.removeAll { $0.id == member.id }
+        learners.removeAll { $0.id == member.id }
+        func insert(into list: inout [Member]) {
+            list.insert(member, at: list.firstIndex { $0.id > member.id } ?? list.endIndex)
         }
-        members[position].peerURLs = peerURLs
-        return members[position]
+        if member.isEtcdLearner { insert(into: &learners) } else { insert(into: &members) }
     }
 
-    private func checkURLs(of context: Member?, except own: MemberID?) throws(MembershipError) {
+    private mutating func promote(_ id: MemberID) throws(MembershipError) -> Member {
+        guard var member = enrolled(id) else { throw MembershipError(.idNotFound, id) }
+        guard member.isEtcdLearner else { throw MembershipError(.idExists, id) }
+        member.isEtcdLearner = false
+        place(member)
+        return member
+    }
+
+    private func checkURLs(of context: Member?, except own: MemberID) throws(MembershipError) {
         guard let context else { return }
         let wanted = Set(context.peerURLs)
-        for member in members where member.id != own {
+        for member in members + learners.filter(\.isEtcdLearner) where member.id != own {
             guard wanted.isDisjoint(with: member.peerURLs) else {
                 throw MembershipError(.peerURLExists, context.id)
             }
@@ -204,6 +229,8 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case peerURLExists
         /// The conf change does not contain the member that it adds or updates.
         case unreadableContext
+        /// Only in logs of etcd 3.
+        case tooManyLearners
     }
 
     package let code: Code
@@ -221,6 +248,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case .idNotFound: "ID not found"
         case .peerURLExists: "peerURL exists"
         case .unreadableContext: "unreadable member context"
+        case .tooManyLearners: "too many learner members in cluster"
         }
     }
 
@@ -233,6 +261,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case .idNotFound: "List the members and use an id from there."
         case .peerURLExists: "Give the member peer URLs that no other member has."
         case .unreadableContext: "Propose the change again through /v2/members."
+        case .tooManyLearners: "Add the member through /v2/members."
         }
     }
 }

@@ -95,9 +95,9 @@ extension DecodedRecord {
     }
 
     private static func add(_ change: ConfChange, to line: inout JSONObject) {
-        line.string("change", change.kind.name)
+        line.string("change", change.name)
         line.string("member", "\(change.member)")
-        guard change.kind != .remove else { return }
+        guard change.kind != .remove, !change.isPromotion else { return }
         guard let member = try? MemberJSON.member(fromContext: change.context) else {
             line.bytes("context", change.context)
             return

@@ -67,8 +67,8 @@ extension DecodedRecord {
     }
 
     private static func text(_ change: ConfChange) -> String {
-        var text = "confchange \(change.kind.name) member=\(change.member)"
-        guard change.kind != .remove else { return text }
+        var text = "confchange \(change.name) member=\(change.member)"
+        guard change.kind != .remove, !change.isPromotion else { return text }
         guard let member = try? MemberJSON.member(fromContext: change.context) else {
             return "\(text) context=\(ByteText.quoted(change.context))"
         }
@@ -90,10 +90,12 @@ extension DecodedRecord {
     }
 }
 
-extension ConfChange.Kind {
+extension ConfChange {
+    var isPromotion: Bool { kind == .add && MemberJSON.isPromotion(context) }
+
     var name: String {
-        switch self {
-        case .add: "add"
+        switch kind {
+        case .add: isLearner ? "add-learner" : isPromotion ? "promote" : "add"
         case .remove: "remove"
         case .update: "update"
         }

@@ -34,7 +34,7 @@ extension Engine {
     /// Proposes this member's attributes until they are applied.
     private func publishIfNeeded() {
         guard !isPublished, !isPublishing, raft.leader != .none else { return }
-        guard membership[configuration.member] != nil else { return }
+        guard isMember else { return }
         isPublishing = true
         let path = Array(StorePath.attributes(configuration.member).utf8)
         let value = MemberJSON.attributes(configuration.attributes)

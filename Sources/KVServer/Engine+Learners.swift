@@ -10,6 +10,7 @@ extension Engine {
     /// Proposes a client's change as a command if it concerns a learner. Returns false if it does
     /// not.
     func proposeLearnerChange(_ change: ConfChange, _ ticket: Ticket) -> Bool {
+        guard membership.enrolled(change.member)?.isEtcdLearner != true else { return false }
         let known = membership.learner(change.member)
         let isNew = change.kind == .add && raft.features == .kvd
         // A learner whose addition is still pending is removed by a command after it.
@@ -87,7 +88,7 @@ extension Engine {
         var message = message
         message.entries.removeAll { entry in
             guard entry.kind == .normal, let (id, command) = Self.publication(in: entry),
-                membership.learner(id) != nil
+                membership.learner(id)?.isEtcdLearner == false
             else { return false }
             earlyPublications[id] = command
             return true
@@ -125,6 +126,8 @@ extension Engine {
         let ready = raft.memberStatuses.first { status in
             !status.isVoter && status.mode == .replicate && status.match > 0
                 && status.isRecentlyActive && status.match + Self.lagMax >= raft.commitIndex
+                // An operator decides on the learners of etcd 3.
+                && membership.enrolled(status.id) == nil
         }
         guard let ready, let member = membership.learner(ready.id) else { return }
         var change = ConfChange(

@@ -27,7 +27,7 @@ extension Engine {
 
     /// Called when the membership has changed.
     func noteMembership() {
-        isMember = membership[configuration.member] != nil
+        isMember = membership.enrolled(configuration.member) != nil
         raft.setLearners(membership.learners.map(\.id))
     }
 

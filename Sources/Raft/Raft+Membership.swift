@@ -15,7 +15,7 @@ extension Raft {
     public mutating func applyConfChange(_ change: ConfChange?) {
         guard let change, change.member != .none else { return }
         switch change.kind {
-        case .add: addMember(change.member, isVoter: true)
+        case .add: addMember(change.member, isVoter: !change.isLearner)
         case .remove: removeMember(change.member)
         case .update: break  // changes addresses only
         }

@@ -31,9 +31,11 @@ struct ClusterFacts {
         let urls = raft.flatMap { try? MemberJSON.peerURLs(fromRaftAttributes: $0) } ?? []
         let published = value(at: StorePath.attributes(id), tree)
         let attributes = published.flatMap { try? MemberJSON.attributes(from: $0) }
-        return Member(
+        var member = Member(
             id: id, peerURLs: urls, name: attributes?.name ?? "",
             clientURLs: attributes?.clientURLs ?? [])
+        member.isEtcdLearner = raft.map(MemberJSON.isLearner(raftAttributes:)) ?? false
+        return member
     }
 
     private static func ids(below path: String, _ tree: Tree) -> [MemberID] {

@@ -14,8 +14,7 @@ package final class MemberState {
     package var clock = ClusterClock()
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
     package private(set) var authRevision: UInt64 = 0
-    /// Accepts a data dir of etcd 3.x: allows any cluster version, and ignores entries that are not
-    /// of the v2 API.
+    /// For tools that only read: allows any cluster version, and ignores unknown entries.
     package var acceptsAnyVersion = false
 
     package init(options: Store.Options = Store.Options()) { store = Store(options: options) }
@@ -42,10 +41,25 @@ package final class MemberState {
         case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
         case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
         }
-        if case .unknown = applied, !acceptsAnyVersion { return applied }
+        if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
         if case .unknown = applied { return .nothing }
         return applied
+    }
+
+    /// Whether an unknown entry is a request of the v3 API that etcd 3 wrote. It leaves the v2
+    /// store as it is. The log alone decides this, so that members agree that join later.
+    private func isOfEtcd3(_ entry: Entry) -> Bool {
+        guard entry.kind == .normal else { return false }
+        if let clusterVersion { return ClusterVersion.isOfEtcd3(clusterVersion) }
+        // etcd 3 serves clients before it has set the version. Field 100 is its requests' header.
+        return entry.data.withUnsafeBytes { bytes in
+            var reader = WireReader(bytes)
+            while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {
+                if field.number == 100 { return true }
+            }
+            return false
+        }
     }
 
     // MARK: Commands
@@ -118,7 +132,7 @@ package final class MemberState {
 
     private func versionChanged(_ text: String) -> Applied.ClusterNote {
         guard let version = SemanticVersion(text) else { return .versionUnreadable(text) }
-        if !acceptsAnyVersion,
+        if !acceptsAnyVersion, !ClusterVersion.isOfEtcd3(version),
             let fault = ClusterVersion.downgradeFault(local: .served, cluster: version)
         {
             return .versionTooHigh(text, fault: fault)
@@ -161,7 +175,7 @@ package final class MemberState {
     }
 
     private func attributes(_ member: Member) -> [UInt8] {
-        MemberJSON.raftAttributes(peerURLs: member.peerURLs)
+        MemberJSON.raftAttributes(peerURLs: member.peerURLs, isLearner: member.isEtcdLearner)
     }
 
     private func write(_ path: String, _ value: [UInt8], exists: Bool, now: Int64) {

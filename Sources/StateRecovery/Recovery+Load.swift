@@ -45,10 +45,8 @@ extension Recovery {
         snapshotStateBytes = loaded?.stateBytes ?? 0
         hasOwnSnapshot = loaded?.header != nil
         (self.wal, self.log) = (wal, log)
-        let (state, storage) = (state, directory.storage)
+        let storage = directory.storage
         (vote, isRejoining, isFounding) = try RecoveryError.disk { () throws(StorageError) in
-            // Only etcd 3.x keeps a database beside its snapshots.
-            state.acceptsAnyVersion = try storage.kind(of: "\(directory.snapPath)/db") != nil
             let isJoining = try directory.has(.joining)
             if isJoining, log.lastIndex > 0 { try directory.remove(.joining) }
             let isRejoining = try directory.has(.rejoining)

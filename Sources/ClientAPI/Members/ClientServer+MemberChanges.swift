@@ -131,7 +131,7 @@ extension ClientServer {
         case .idNotFound: return noSuchMember("\(error.id)")
         case .idRemoved where kind == .remove:
             return message(text: "Member permanently removed: \(error.id)", .json(.gone))
-        case .idRemoved, .unreadableContext: return internalError()
+        case .idRemoved, .unreadableContext, .tooManyLearners: return internalError()
         }
     }
 

@@ -128,6 +128,15 @@ extension MemberPages {
                     help: "see that member's /v2/status and log: is it down, is its disk or the "
                         + "network slow?"))
         }
+        for member in engine.membership.learners where member.isEtcdLearner && member.isStarted {
+            found.append(
+                Problem(
+                    "learner \(member.id)",
+                    "member \(member.name) is a learner that etcd did not promote: it serves, and "
+                        + "does not vote",
+                    help: "to make it a voter, remove it, add it again, and start it with an "
+                        + "empty data dir"))
+        }
         for member in engine.membership.listed where !member.isStarted {
             let counts = engine.membership[member.id] != nil
             found.append(
@@ -152,7 +161,7 @@ extension MemberPages {
     }
 
     private func name(of id: MemberID) -> String {
-        let name = engine.membership[id]?.name ?? ""
+        let name = engine.membership.enrolled(id)?.name ?? ""
         return name.isEmpty ? "\(id)" : name
     }
 }

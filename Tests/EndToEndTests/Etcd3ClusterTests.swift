@@ -1,0 +1,94 @@
+import Foundation
+import ProcessSupport
+import Testing
+
+/// Clusters that Debian's etcd 3.4 has formed, and whose members are then started as kvds.
+@Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+struct Etcd3ClusterTests {
+    private let folder: TemporaryFolder
+    private let ports: [Int]
+
+    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(4)) }
+
+    private func peerURL(_ n: Int) -> String { "http://127.0.0.1:\(ports[2 + n])" }
+
+    /// Member 0 founds the cluster, and member 1 joins it.
+    private func start(_ n: Int, asEtcd: Bool) throws -> KvdProcess {
+        let client = "http://127.0.0.1:\(ports[n])"
+        let members = (0...n).map { "m\($0)=\(peerURL($0))" }.joined(separator: ",")
+        return try KvdProcess(
+            executable: asEtcd
+                ? try #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"),
+            arguments: [
+                "--name", "m\(n)", "--data-dir", folder.path("m\(n)"), "--enable-v2",
+                "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--listen-peer-urls", peerURL(n), "--initial-advertise-peer-urls", peerURL(n),
+                "--initial-cluster", members, "--initial-cluster-state",
+                n == 0 ? "new" : "existing",
+                "--heartbeat-interval", "50", "--election-timeout", "500",
+            ],
+            clientPort: ports[n], logPath: folder.path("m\(n).log"))
+    }
+
+    private func post(_ path: String, _ json: String) throws -> LoopbackHTTP.Response {
+        try LoopbackHTTP(port: ports[0]).json("POST", path, json)
+    }
+
+    private func get(_ path: String, on n: Int) throws -> LoopbackHTTP.Response {
+        try LoopbackHTTP(port: ports[n]).request("GET", path)
+    }
+
+    private func killNine(_ members: KvdProcess...) {
+        for member in members { member.kill(SIGKILL) }
+        for member in members { member.wait() }
+    }
+
+    @Test(arguments: [true, false]) func aLearnerServes(isPromoted: Bool) throws {
+        var first = try start(0, asEtcd: true)
+        try first.waitReady()
+        let added = try post(
+            "/v3/cluster/member/add", #"{"peerURLs":["\#(peerURL(1))"],"isLearner":true}"#)
+        let id = try #require((added.json["member"] as? [String: Any])?["ID"] as? String)
+        var second = try start(1, asEtcd: true)
+        try second.waitReady()
+        if isPromoted {
+            try waitUntil("the promotion") {
+                try post("/v3/cluster/member/promote", #"{"ID":"\#(id)"}"#).status == 200
+            }
+        }
+        let put = try LoopbackHTTP(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
+        killNine(first, second)
+
+        (first, second) = (try start(0, asEtcd: false), try start(1, asEtcd: false))
+        try second.waitReady()
+        for n in 0..<2 {
+            let node = try get("/v2/keys/k?quorum=true", on: n).node
+            #expect(node["modifiedIndex"] as? Int == put.node["modifiedIndex"] as? Int)
+            #expect(try get("/v2/members", on: n).text.contains(peerURL(1)))
+        }
+        #expect(try get("/v2/status", on: 0).text.contains("did not promote") == !isPromoted)
+        guard !isPromoted else { return }
+        // The quorum does not count the learner.
+        killNine(second)
+        try first.waitReady()
+    }
+
+    @Test func aNewMemberJoins() throws {
+        var first = try start(0, asEtcd: true)
+        try first.waitReady()
+        try #require(try post("/v3/kv/put", #"{"key":"aw==","value":"dg=="}"#).status == 200)
+        try waitUntil("its version") { try get("/version", on: 0).text.contains(#"cluster":"3."#) }
+        killNine(first)
+        first = try start(0, asEtcd: false)
+        try first.waitReady()
+        try waitUntil("kvd's version") {
+            try get("/version", on: 0).text.contains(#"cluster":"2."#)
+        }
+        try #require(try post("/v2/members", #"{"peerURLs":["\#(peerURL(1))"]}"#).status == 201)
+        for _ in 0..<2 {
+            let second = try start(1, asEtcd: false)
+            try second.waitReady()
+            killNine(second)
+        }
+    }
+}
