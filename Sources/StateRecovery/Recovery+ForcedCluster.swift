@@ -17,13 +17,16 @@ extension Recovery {
             forcing restart of member \(metadata.memberID) in cluster \(metadata.clusterID) at \
             commit index \(commit)
             """)
+        var hardState = log.hardState
+        // A crash can tear a batch between its entries and its hard state.
+        let lastTerm = kept.last?.term ?? snapshot.term
+        if hardState.term < lastTerm { (hardState.term, hardState.vote) = (lastTerm, .none) }
         let members = ForcedCluster.members(snapshot.confState.members, after: kept)
         let added = ForcedCluster.entries(
             own: metadata.memberID, members: members,
             learners: ForcedCluster.learners(
                 state.membership.learners.map(\.id), after: kept),
-            term: log.hardState.term, lastIndex: commit)
-        var hardState = log.hardState
+            term: hardState.term, lastIndex: commit)
         hardState.commit = commit + UInt64(added.count)
         // The new log can end before the last entry that this member had applied.
         try RecoveryError.disk { () throws(StorageError) in
@@ -37,6 +40,32 @@ extension Recovery {
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? snapshot.term
+        try stopWaitingForPeers(in: directory, logger)
+    }
+
+    /// No other member is left to repair this one, so it goes on with what it has. Runs after the
+    /// others are removed, because this member must not vote among them.
+    private mutating func stopWaitingForPeers(
+        in directory: DataDirectory<IO>, _ logger: Logger
+    ) throws(RecoveryError) {
+        if isRejoining {
+            logger.warning(
+                """
+                --force-new-cluster: this member's log had lost its end. Writes that were \
+                acknowledged after its last entry are lost, unless a backup has them
+                """)
+        }
+        try RecoveryError.disk { () throws(StorageError) in
+            if try directory.has(.stateIsVoid) {
+                logger.warning(
+                    """
+                    --force-new-cluster: this member's store had differed from the others'. It is \
+                    made again from this member's files: compare it with a backup
+                    """)
+            }
+            for note in DataDirectoryNote.allCases { try directory.remove(note) }
+        }
+        isRejoining = false
     }
 
     /// Logs what an etcd left, at the first start on its data dir.

@@ -21,7 +21,7 @@ package struct Recovery<IO: FileStorage> {
     package internal(set) var log: RecoveredLog
     package let vote: VoteRecord<IO>
     /// Whether the log lost entries that the member has not got back yet.
-    package let isRejoining: Bool
+    package internal(set) var isRejoining: Bool
     /// Whether this start writes the first entries of a new cluster.
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
@@ -99,7 +99,9 @@ package struct Recovery<IO: FileStorage> {
         let isUnderWay = try RecoveryError.disk { () throws(StorageError) in
             try directory.has(.rejoining)
         }
-        guard options.rejoins, problem.isDamage, !isUnderWay else { throw problem }
+        guard options.rejoins, problem.isDamage, !isUnderWay || options.forcesNewCluster else {
+            throw problem
+        }
         options.logger.warning("--rejoin: \(problem)")
         try updateVoteRecord(directory)
         try Salvage.run(directory, options)

@@ -12,6 +12,9 @@ import StorageIO
 /// log, and keeps the old log beside it. A note in the data dir then keeps the member from voting
 /// until it has fetched what it lost (see `Raft+Rejoin`). Its term and vote come from the vote
 /// record, because the log may have lost them. Without that record the member cannot rejoin.
+///
+/// With `--force-new-cluster` the member fetches nothing and owes the others nothing. It keeps all
+/// entries before the damage, and needs neither peers nor the vote record.
 struct Salvage<IO: FileStorage> {
     private let directory: DataDirectory<IO>
     private let options: Recovery<IO>.Options
@@ -78,12 +81,13 @@ struct Salvage<IO: FileStorage> {
             try wal.sync()
             try wal.close()
         }
+        let rest =
+            "; the rest comes from the leader, and until it is here this member does not vote"
         options.logger.notice(
             """
             --rejoin: kept \(entries.count) entries behind the snapshot at index \
-            \(snapshot.index); the rest comes from the leader, and until it is here this member \
-            does not vote. The damaged log is kept in \(old): remove it when it is not needed any \
-            more
+            \(snapshot.index)\(options.forcesNewCluster ? "" : rest). The damaged log is kept in \
+            \(old): remove it when it is not needed any more
             """)
     }
 
@@ -120,11 +124,12 @@ struct Salvage<IO: FileStorage> {
             commit = max(commit, replay.hardState.commit)
             return true
         }
-        return (replay.entries.filter { $0.index <= commit }, commit)
+        return (replay.entries.filter { $0.index <= commit || options.forcesNewCluster }, commit)
     }
 
     /// Throws if no other member is known, because the lost entries could not be fetched.
     private func checkPeers(_ state: MemberState, _ entries: [Entry]) throws(RecoveryError) {
+        guard !options.forcesNewCluster else { return }
         let members = ForcedCluster.members(state.membership.ids, after: entries)
         guard members.allSatisfy({ $0 == metadata.memberID }) else { return }
         throw RecoveryError(
@@ -132,7 +137,8 @@ struct Salvage<IO: FileStorage> {
             """
             --rejoin: nothing that is left of \(directory.memberPath) names another member, so \
             there is nobody to fetch the rest from. Restore this member from a backup (kvd-dump \
-            restore), or remove it from its cluster and add it again with an empty data dir
+            restore), or remove it from its cluster and add it again with an empty data dir. To go \
+            on with the writes before the damage, add --force-new-cluster
             """)
     }
 
@@ -142,6 +148,7 @@ struct Salvage<IO: FileStorage> {
                 directory.votePath, storage: directory.storage, member: metadata.memberID)
         }
         guard let promise = record.recalled else {
+            if options.forcesNewCluster { return (1, .none) }
             throw RecoveryError(
                 "etcdserver",
                 """

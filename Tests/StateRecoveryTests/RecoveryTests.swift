@@ -78,6 +78,15 @@ import Testing
         #expect(ForcedCluster.kept(entries, commit: commit).last?.index == last)
     }
 
+    @Test(arguments: DataDirectoryNote.allCases)
+    func aForcedClusterDropsLeftoverNotes(_ note: DataDirectoryNote) throws {
+        let directory = try makeMember()
+        try directory.leave(note)
+        var options = options
+        options.forcesNewCluster = true
+        #expect(try !Recovery.start(directory, options).isRejoining && !directory.has(note))
+    }
+
     @Test func loadsTheNewestSnapshotThatIsInTheLog() throws {
         let directory = try makeMember()
         try writeSnapshot(4, term: 1, in: directory)

@@ -120,6 +120,24 @@ import Testing
         #expect(try kept(directory) == firstTerm(1...5))
     }
 
+    @Test(arguments: [true, false])
+    func aForcedClusterKeepsAllBeforeTheDamageAndWaitsForNoPeer(hasVote: Bool) throws {
+        let directory = try makeMember([
+            Step(term: 1, commit: 0, indices: 1...9), Step(term: 1, commit: 7, indices: 10...18),
+            Step(term: 1, commit: 18, indices: 19...27),
+            Step(term: 1, commit: 27, indices: 28...36),
+        ])
+        let names = try segments(directory)
+        storage.flipBit(1, ofByte: 2000, in: "\(directory.walPath)/\(names[2])")
+        if !hasVote { try storage.remove(directory.votePath) }
+        var options = options
+        options.forcesNewCluster = true
+        let found = try Recovery.start(directory, options)
+        #expect(found.log.entries.last { $0.kind == .normal }?.index == 18)
+        #expect(found.log.hardState.commit == found.log.lastIndex)
+        #expect(try !found.isRejoining && !directory.has(.rejoining))
+    }
+
     @Test func keepsEntriesAfterTheMembersOwnSnapshot() throws {
         let directory = try makeMember([
             Step(term: 1, commit: 9, indices: 1...10),
