@@ -96,9 +96,8 @@ extension Engine {
     /// Returns the message that announces a snapshot to a follower, or nil if it needs none any
     /// more. The state is sent separately. Call `reportSnapshot` in any case.
     package func snapshotMessage(_ metadata: SnapshotMetadata, to member: MemberID) -> Message? {
-        guard metadata.index >= raft.firstIndex - 1, metadata.index <= raft.appliedIndex else {
-            return nil
-        }
+        let isNewEnough = metadata.index >= raft.firstIndex - 1 || raft.owesState(to: member)
+        guard isNewEnough, metadata.index <= raft.appliedIndex else { return nil }
         return raft.sendSnapshot(Snapshot(metadata: metadata), to: member)
     }
 

@@ -37,6 +37,9 @@ struct Progress: Sendable {
     var isPaused = false
     /// In `snapshot`: the index of the snapshot, or 0 until the owner has chosen one.
     var pendingSnapshot: UInt64 = 0
+    /// Its state is damaged, and a snapshot was requested for it. Its log is intact, so appends go
+    /// on meanwhile.
+    var isOwedState = false
     var inFlight = InflightWindow()
 
     /// It has answered since the last quorum check.
@@ -66,6 +69,7 @@ struct Progress: Sendable {
         isAppendDue = false
         readRound = 0
         rejoinsAt = 0
+        isOwedState = false
         become(.probe)
     }
 

@@ -145,12 +145,20 @@ extension Raft {
         return able > left / 2 ? nil : rejoining
     }
 
+    /// Whether this leader has requested a snapshot for a member whose state is damaged.
+    package func owesState(to member: MemberID) -> Bool {
+        role == .leader && members.position(of: member).map { members.all[$0].isOwedState } ?? false
+    }
+
     /// A member reports that its state is damaged.
     mutating func sendState(_ request: Message) {
-        guard let i = members.position(of: request.from), members.all[i].state != .snapshot else {
-            return
-        }
-        members.all[i].isRecentlyActive = true
-        wantSnapshot(forMemberAt: i, indexMin: request.index)
+        guard let i = members.position(of: request.from), members.all[i].state != .snapshot,
+            !members.all[i].isOwedState
+        else { return }
+        (members.all[i].isRecentlyActive, members.all[i].isOwedState) = (true, true)
+        events.append(
+            .snapshotNeeded(by: request.from, next: request.index + 1, firstIndex: log.firstIndex))
+        // Its own log continues after the snapshot, so this log need not.
+        snapshotsWanted.append(SnapshotWanted(member: request.from, indexMin: request.index))
     }
 }

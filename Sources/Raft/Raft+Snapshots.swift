@@ -4,7 +4,9 @@ public import RaftModel
 extension Raft {
     // MARK: On the leader
 
-    mutating func wantSnapshot(forMemberAt i: Int, indexMin: UInt64 = 0) {
+    mutating func wantSnapshot(forMemberAt i: Int) {
+        // A member is sent one snapshot at a time.
+        guard !members.all[i].isOwedState else { return }
         // A snapshot for a member that is down would be wasted. Its next answer resumes the
         // transfer.
         guard members.all[i].isRecentlyActive else {
@@ -16,23 +18,24 @@ extension Raft {
             .snapshotNeeded(
                 by: members.all[i].id, next: members.all[i].next, firstIndex: log.firstIndex))
         members.all[i].becomeSnapshot()
-        snapshotsWanted.append(
-            SnapshotWanted(member: members.all[i].id, indexMin: max(indexMin, log.offset)))
+        snapshotsWanted.append(SnapshotWanted(member: members.all[i].id, indexMin: log.offset))
     }
 
     /// Takes the snapshot that the owner made for a follower, and returns the message that
     /// announces it, or nil if the follower no longer needs one.
     ///
-    /// `snapshot` must cover all compacted entries. Its data can be empty if the owner sends the
-    /// state separately. The follower gets nothing else until `snapshotReported(for:succeeded:)`,
-    /// or until it answers by itself.
+    /// `snapshot` must cover all compacted entries, unless it replaces a damaged state. Its data
+    /// can be empty if the owner sends the state separately. A follower that lacks entries gets
+    /// nothing else until `snapshotReported(for:succeeded:)`, or until it answers by itself.
     public mutating func sendSnapshot(_ snapshot: Snapshot, to member: MemberID) -> Message? {
-        precondition(snapshot.metadata.index >= log.offset, "the snapshot is older than the log")
         precondition(snapshot.metadata.index <= appliedIndex, "the snapshot is ahead of the state")
         guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot
+            members.all[i].state == .snapshot || members.all[i].isOwedState
         else { return nil }
-        members.all[i].pendingSnapshot = snapshot.metadata.index
+        if !members.all[i].isOwedState {
+            precondition(snapshot.metadata.index >= log.offset, "the log begins after the snapshot")
+            members.all[i].pendingSnapshot = snapshot.metadata.index
+        }
         events.append(.snapshotSent(to: member, index: snapshot.metadata.index))
         return Message(.snapshot, to: member, from: id, term: term, snapshot: snapshot)
     }
@@ -40,9 +43,10 @@ extension Raft {
     /// The owner reports whether a snapshot was delivered to `member`.
     public mutating func snapshotReported(for member: MemberID, succeeded: Bool) {
         guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot
+            members.all[i].state == .snapshot || members.all[i].isOwedState
         else { return }
         events.append(.snapshotReported(for: member, succeeded: succeeded))
+        guard !members.all[i].isOwedState else { return members.all[i].isOwedState = false }
         if !succeeded { members.all[i].pendingSnapshot = 0 }
         members.all[i].becomeProbe()
         // Its answer, or the next heartbeat's, resumes replication.

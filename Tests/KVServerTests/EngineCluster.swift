@@ -120,18 +120,21 @@ final class EngineCluster {
 
     /// Runs all members, writes and delivers until nothing is left to do.
     func settle() {
-        var isBusy = true
-        while isBusy {
-            isBusy = false
-            for i in members.indices where isActive(i) {
-                introduce(i)
-                if members[i].turn(isStalled: stalledDisks.contains(i)) { isBusy = true }
-                etcds?.applied(self[i], log: members[i].entries)
-            }
-            let arriving = inbox
-            inbox = []
-            for message in arriving where deliver(message) { isBusy = true }
+        while step() {}
+    }
+
+    /// Runs one turn of each member, and delivers their messages. Returns whether any had work.
+    @discardableResult func step() -> Bool {
+        var isBusy = false
+        for i in members.indices where isActive(i) {
+            introduce(i)
+            if members[i].turn(isStalled: stalledDisks.contains(i)) { isBusy = true }
+            etcds?.applied(self[i], log: members[i].entries)
         }
+        let arriving = inbox
+        inbox = []
+        for message in arriving where deliver(message) { isBusy = true }
+        return isBusy
     }
 
     private func isActive(_ i: Int) -> Bool { members[i].isRunning && !paused.contains(i) }

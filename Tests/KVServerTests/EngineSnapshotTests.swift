@@ -176,6 +176,23 @@ import Testing
         #expect(cluster.answer(ticket, on: victim)?.isApplied == true)
     }
 
+    /// The member acknowledges entries all the time, and the leader's log in memory is short.
+    @Test func aStoreIsReplacedWhileWritesGoOn() throws {
+        let (cluster, leader) = try EngineCluster.started {
+            ($0.verifyEntryCount, $0.catchUpEntries, $0.trimLogBytes) = (10, 0, 100)
+        }
+        let victim = (leader + 1) % 3
+        try Array("/1/odd".utf8).withUnsafeBytes { path in
+            _ = try cluster[victim].store.set(path, Update(value: path), now: 0)
+        }
+        for _ in 0..<100 {
+            _ = cluster.put("/k", "v", on: leader)
+            cluster.step()
+        }
+        #expect(cluster.members[victim].wasVoid && cluster.members[victim].installedCount == 1)
+        #expect(cluster[victim].isReadable && cluster.value(of: "/odd", on: victim) == nil)
+    }
+
     @Test func aDamagedMemberRefusesRequests() throws {
         let (cluster, leader) = try started(size: 3, verifyEvery: 10)
         let victim = (leader + 1) % 3
