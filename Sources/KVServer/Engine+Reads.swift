@@ -16,9 +16,20 @@ extension Engine {
     ///
     /// A member whose log lost entries answers nothing until it has them again.
     package var isReadable: Bool {
-        guard !raft.needsStateTransfer, !raft.isRejoining, isMember else { return false }
-        return catchingUp.isDone(applied: appliedIndex)
+        guard !raft.needsStateTransfer, !raft.isRejoining, isMember else {
+            return false
+        }
+        return (catchingUp.isDone(applied: appliedIndex) && isListed)
             || catchingUp.hasBeenAlone(for: 2 * electionTimeout, now: now)
+    }
+
+    /// Whether the list of members has this member's name and client URLs. Clients that take their
+    /// endpoints from that list would otherwise lose the member that they are talking to.
+    private var isListed: Bool {
+        // A full disk must not keep reads waiting for the publication.
+        guard !isPublished, !isDiskFull else { return true }
+        let (own, attributes) = (membership.enrolled(memberID), configuration.attributes)
+        return own?.name == attributes.name && own?.clientURLs == attributes.clientURLs
     }
 
     /// The last entry that a restart would find applied. A leader's snapshot counts once the log

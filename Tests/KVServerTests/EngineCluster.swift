@@ -33,6 +33,9 @@ final class EngineCluster {
     var lostKinds: Set<Message.Kind> = []
     /// The members that act as an etcd 2.3, or nil if all are kvds.
     var etcds: Etcd23Models?
+    /// Messages for which this is true wait in `delayed`.
+    var isDelayed: (Message) -> Bool = { _ in false }
+    var delayed: [Message] = []
     private var inbox: [Message] = []
     private var waitingForPaused: [Message] = []
     private let configure: (inout EngineConfiguration) -> Void
@@ -149,8 +152,16 @@ final class EngineCluster {
 
     func send(_ messages: [Message], from i: Int) -> Bool {
         guard !cutOff.contains(i), !mute.contains(i) else { return false }
-        inbox += messages
+        delayed += messages.filter(isDelayed)
+        inbox += messages.filter { !isDelayed($0) }
         return true
+    }
+
+    /// Delivers the delayed messages, and delays no more.
+    func releaseDelayed() {
+        inbox += delayed
+        (delayed, isDelayed) = ([], { _ in false })
+        settle()
     }
 
     private func deliver(_ message: Message) -> Bool {

@@ -37,6 +37,18 @@ import Testing
             until: { cluster.answer(ticket, on: i)?.isApplied == true }, limit: 30)
     }
 
+    @Test func aNewMemberServesOnceItIsListedWithItsURLs() throws {
+        let (cluster, leader) = try started(size: 3)
+        _ = add(cluster.nextID, "http://new:1", on: leader, cluster)
+        let id = cluster.join()
+        cluster.isDelayed = { $0.kind == .propose && $0.from == id }
+        try #require(cluster.tick(until: { cluster[3].isMember }))
+        for _ in 0..<10 { cluster.tick() }
+        #expect(!cluster[3].isReadable)
+        cluster.releaseDelayed()
+        #expect(cluster[3].isReadable && cluster[leader].membership[id]?.name == "m4")
+    }
+
     @Test func anUnstartedLearnerCostsNoQuorum() throws {
         let (cluster, _) = try started(size: 1)
         let id = MemberID(2)
