@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: this member refuses writes"
           description: Free some space. The member continues without a restart.
+      - alert: KvdDiskStalled
+        expr: kvd_problem{job=~"kvd.*", name="disk-stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is stalled: this member does not serve"
+          description: Check the disk and what else uses it. The member continues without a restart.
       - alert: KvdDamagedFiles
         expr: kvd_problem{job=~"kvd.*", name="damage"} == 1
         labels: {severity: critical}
@@ -40,7 +47,7 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer"
           description: Start the member, or replace it as docs/clustering.md describes.
       - alert: KvdProblem
-        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|damage|no-leader"} == 1
+        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|disk-stalled|damage|no-leader"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

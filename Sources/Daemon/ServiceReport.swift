@@ -38,6 +38,7 @@ final class ServiceReport {
     private var status: String {
         let who = "Member \(engine.memberID) of cluster \(engine.clusterID)"
         guard engine.isMember else { return "\(who): waiting for a leader's entries to join it" }
+        guard !engine.isDiskStalled else { return "\(who): not serving: its disk is stalled" }
         guard engine.leader != .none else { return "\(who): waiting for a leader" }
         let size = engine.membership.members.count
         let role = engine.isLeader ? "leads" : "follows \(engine.leader)"

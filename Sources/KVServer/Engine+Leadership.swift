@@ -22,7 +22,7 @@ extension Engine {
 
     /// Whether there is a leader, as far as this member knows, and this member still applies
     /// entries.
-    package var isHealthy: Bool { raft.leader != .none && stopReason == nil }
+    package var isHealthy: Bool { raft.leader != .none && stopReason == nil && !isDiskStalled }
 
     /// Whether this leader is handing over.
     package var isHandingOver: Bool { raft.isTransferring }

@@ -50,6 +50,8 @@ extension Engine {
     var refusalOfProposals: Refusal? {
         if stopReason != nil { return .stopped }
         if isDiskFull { return .diskFull }
+        // A leader's clients wait, because no other member could take their writes.
+        if isDiskStalled, !raft.isLeader { return .diskStalled }
         if raft.needsStateTransfer { return .stateIsVoid }
         guard pending.count < configuration.pendingMax else {
             return .tooManyRequests(limit: configuration.pendingMax)
@@ -67,7 +69,7 @@ extension Engine {
 
     /// Proposes all queued commands, if there is a leader.
     func proposeQueued() {
-        guard !mayBeDeposed else { return }
+        guard !mayBeDeposed, !isDiskStalled else { return }
         proposeMemberChange()
         guard !queue.isEmpty, raft.leader != .none, raft.leader != silentLeader,
             !isTimeAwaited || countTimesToLive()
@@ -126,8 +128,9 @@ extension Engine {
         effects.answers.append((ticket, .refused(refusal)))
     }
 
-    /// Tells a plain time-out from one during which a leader was lost.
+    /// Adds the likely cause to a time-out.
     private var timeoutRefusal: Refusal {
+        if isDiskStalled { return .timedOutDiskStalled }
         guard let lostAt = leaderLostAt, now - lostAt < requestTimeout else { return .timedOut }
         return .timedOutLeaderLost
     }
@@ -137,9 +140,7 @@ extension Engine {
         let refusal: Refusal = reason == .removedFromCluster ? .removed : .stopped
         if reason == .removedFromCluster { answerOwnRemoval() }
         for owner in pending.takeAll() { giveUp(owner, refusal) }
-        for ticket in reads.takeAll() { refuse(ticket, refusal) }
-        for read in delayedReads { refuse(read.ticket, refusal) }
-        delayedReads.removeAll()
+        refuseWaitingReads(refusal)
         queue.removeAll()
         memberChanges.removeAll { _ in true }
     }

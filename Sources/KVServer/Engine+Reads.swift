@@ -14,9 +14,10 @@ extension Engine {
     /// client could see an older state than before (see `CatchingUp`). A member that hears no
     /// leader for two election timeouts answers from what it has, as etcd does.
     ///
-    /// A member whose log lost entries answers nothing until it has them again.
+    /// A member whose log lost entries answers nothing until it has them again, and one whose disk
+    /// is stalled until the disk is back.
     package var isReadable: Bool {
-        guard !raft.needsStateTransfer, !raft.isRejoining, isMember else {
+        guard !raft.needsStateTransfer, !raft.isRejoining, isMember, !isDiskStalled else {
             return false
         }
         return (catchingUp.isDone(applied: appliedIndex) && isListed)
@@ -32,6 +33,18 @@ extension Engine {
         return own?.name == attributes.name && own?.clientURLs == attributes.clientURLs
     }
 
+    private var refusalOfReads: Refusal? {
+        if stopReason != nil { return .stopped }
+        if raft.needsStateTransfer { return .stateIsVoid }
+        return isDiskStalled ? .diskStalled : nil
+    }
+
+    func refuseWaitingReads(_ refusal: Refusal) {
+        for ticket in reads.takeAll() { refuse(ticket, refusal) }
+        for read in delayedReads { refuse(read.ticket, refusal) }
+        delayedReads.removeAll()
+    }
+
     /// The last entry that a restart would find applied. A leader's snapshot counts once the log
     /// names it durably.
     package var durablyAppliedIndex: UInt64 { raft.appliedIndex }
@@ -44,8 +57,7 @@ extension Engine {
     /// Answers `.readable` once `isReadable(at: storeIndex)` holds, in the next pump at the
     /// earliest.
     package func whenReadable(at storeIndex: UInt64 = 0, ticket: Ticket) {
-        guard stopReason == nil else { return refuse(ticket, .stopped) }
-        guard !raft.needsStateTransfer else { return refuse(ticket, .stateIsVoid) }
+        if let refusal = refusalOfReads { return refuse(ticket, refusal) }
         guard delayedReads.count < configuration.pendingMax else {
             return refuse(ticket, .tooManyRequests(limit: configuration.pendingMax))
         }
@@ -56,8 +68,7 @@ extension Engine {
     /// Answers `.readable` when the store has everything that any member acknowledged before this
     /// call. Costs one round of heartbeats for all reads of a turn, and no log entry.
     package func readLinearizably(ticket: Ticket) {
-        guard stopReason == nil else { return refuse(ticket, .stopped) }
-        guard !raft.needsStateTransfer else { return refuse(ticket, .stateIsVoid) }
+        if let refusal = refusalOfReads { return refuse(ticket, refusal) }
         guard reads.count < configuration.pendingMax else {
             return refuse(ticket, .tooManyRequests(limit: configuration.pendingMax))
         }

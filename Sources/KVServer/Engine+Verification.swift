@@ -40,7 +40,7 @@ extension Engine {
                 """)
             raft.requestStateTransfer()
             effects.stateIsVoid = true
-            for ticket in reads.takeAll() { refuse(ticket, .stateIsVoid) }
+            refuseWaitingReads(.stateIsVoid)
         }
     }
 

@@ -54,6 +54,7 @@ package final class Engine {
     /// That snapshot replaces a damaged state.
     var replacesVoidState = false
     package internal(set) var isDiskFull = false
+    var syncWatch: SyncWatch
 
     /// Nanoseconds. The owner sets them with `advance`.
     private(set) var now: Int64
@@ -123,6 +124,8 @@ package final class Engine {
         (lastSyncProposedAt, clientSeenAt) = (monotonic, .min / 2)
         catchingUp = CatchingUp(startedAt: monotonic)
         leaderTime = LeaderTime(startedAt: monotonic)
+        syncWatch = SyncWatch(
+            electionTicks: configuration.electionTicks, tickNanoseconds: heartbeatNanoseconds)
         let milliseconds = UInt64(max(0, wall / 1_000_000))
         requestIDs = RequestIDGenerator(
             member: configuration.member, unixMilliseconds: milliseconds)
@@ -162,6 +165,7 @@ package final class Engine {
         raft.tick()
         expireRequests()
         guard stopReason == nil else { return }
+        watchDisk()
         askAgain()
         askForTime()
         performDuties()
@@ -196,7 +200,10 @@ package final class Engine {
     }
 
     /// Every batch up to and including this one is durable.
-    package func persisted(through sequence: UInt64) { raft.persisted(through: sequence) }
+    package func persisted(through sequence: UInt64) {
+        diskAnswered()
+        raft.persisted(through: sequence)
+    }
 
     /// Fills `out` with the effects of all calls since the last pump. Call `advance` before.
     ///

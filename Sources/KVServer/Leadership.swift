@@ -21,7 +21,7 @@ package struct Leadership: Equatable, Sendable {
     }
 }
 
-/// Appends sent and received, and changes of leader, since the start.
+/// Appends sent and received, changes of leader, and stalls of the disk, since the start.
 package struct PeerCounters: Equatable, Sendable {
     package private(set) var appendsReceived: UInt64 = 0
     package private(set) var appendsSent: UInt64 = 0
@@ -29,6 +29,7 @@ package struct PeerCounters: Equatable, Sendable {
     package private(set) var sending = AppendRate()
     /// How often this member has followed a new leader.
     package internal(set) var leaderChanges: UInt64 = 0
+    package internal(set) var diskStalls: UInt64 = 0
 
     mutating func received(_ append: Message, now: Int64) {
         appendsReceived += 1

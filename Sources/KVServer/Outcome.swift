@@ -15,12 +15,14 @@ package struct AppliedAt: Equatable, Sendable {
 
 /// Why a request ended without an answer from the store.
 ///
-/// After `.timedOut` and `.stopped` the command can still be applied later. A client that must not
+/// After a time-out and `.stopped` the command can still be applied later. A client that must not
 /// apply it twice has to read before it writes again.
 package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case timedOut
     /// The leader was lost while the request waited.
     case timedOutLeaderLost
+    /// This member's disk stalled while the request waited.
+    case timedOutDiskStalled
     /// The server is stopping.
     case stopped
     /// Too many requests are waiting already. Nothing was written.
@@ -29,6 +31,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case removed
     /// This member's disk is full. Nothing was written.
     case diskFull
+    /// This member's disk does not finish a sync. Nothing was written.
+    case diskStalled
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
     /// A read requested a later index than this member reached in time.
@@ -40,6 +44,10 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
         case .timedOut: "etcdserver: request timed out"
         case .timedOutLeaderLost:
             "etcdserver: request timed out, possibly due to previous leader failure"
+        case .timedOutDiskStalled:
+            "etcdserver: request timed out, because this member's disk is stalled"
+        case .diskStalled:
+            "etcdserver: this member's disk is stalled, so its keys may be old; ask another member"
         case .stopped: "etcdserver: server stopped"
         case .tooManyRequests(let limit):
             "etcdserver: too many requests (\(limit) are waiting already); retry with a pause"

@@ -61,7 +61,7 @@ extension Raft {
     mutating func startCampaign(isTransfer: Bool) {
         assert(role != .leader && members.isVoter(id))
         restartElectionTimer()
-        guard isEligible else { return }
+        guard isEligible, !isDiskStalled else { return }
         // The next term would overflow. No cluster gets here by itself.
         guard term < .max else { return }
         guard !mustApplyConfChangeFirst() else {
@@ -171,7 +171,8 @@ extension Raft {
         case .preVote: isFree = message.term > term
         default: isFree = vote == .none || vote == message.from  // a candidate has voted
         }
-        let granted = isFree && theirs.isUpToDate(with: log.last) && !isRejoining
+        let canPromise = !isRejoining && !isDiskStalled
+        let granted = isFree && theirs.isUpToDate(with: log.last) && canPromise
         events.append(
             .voteCast(
                 candidate: message.from, kind: message.kind, term: message.term, theirs: theirs,

@@ -39,6 +39,7 @@ extension Raft {
 
     private mutating func receiveAppend(_ message: Message) {
         guard isWellFormed(message) else { return malformed(message) }
+        guard !isDiskStalled else { return }
         if message.index <= commitIndex, let known = log.term(at: message.index),
             known != message.logTerm
         {

@@ -24,8 +24,12 @@ extension Raft {
         try propose([Entry(kind: .confChange, data: change.encoded())])
     }
 
-    private mutating func lead(_ entries: [Entry], isLocal: Bool) throws(ProposalError) {
+    /// Whether this leader appends nothing for the time being.
+    var isHoldingProposals: Bool { transferTarget != .none || isDiskStalled }
+
+    mutating func lead(_ entries: [Entry], isLocal: Bool) throws(ProposalError) {
         guard transferTarget == .none else { throw .transferring(to: transferTarget) }
+        guard !isDiskStalled else { throw .tooMuchUncommitted(bytes: uncommittedBytes, limit: 0) }
         var bytes = 0
         for entry in entries { bytes += entry.costBytes }
         // A single proposal above the limit must not be refused forever.
@@ -113,7 +117,7 @@ extension Raft {
         guard role == .leader else { return leader == .none }
         // A new leader refuses conf changes until it has applied those of earlier leaders. The
         // member that forwarded one would not hear of the refusal.
-        return transferTarget != .none || (hasConfChange && appliedIndex < termStartIndex)
+        return isHoldingProposals || (hasConfChange && appliedIndex < termStartIndex)
     }
 
     private mutating func buffer(_ entries: [Entry]) throws(ProposalError) {

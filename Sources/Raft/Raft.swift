@@ -43,6 +43,7 @@ public import RaftModel
 ///     Raft+Proposals     what enters the log    Raft+Rejoin       members that lost data
 ///     Raft+Replication   the leader's log       Raft+Transfer     leadership on request
 ///     Raft+Following     the follower's log     Raft+Membership   conf changes and learners
+///     Raft+StalledDisk   syncs that do not end
 public struct Raft: Sendable {
     let configuration: Configuration
     public internal(set) var features: Features
@@ -83,6 +84,8 @@ public struct Raft: Sendable {
     /// state.
     var isReplacingState = false
 
+    /// The owner found that a sync takes too long. See `Raft+StalledDisk`.
+    package var isDiskStalled = false
     var jitter: ElectionJitter
     var electionTimeoutTicks = 0
     var electionElapsedTicks = 0

@@ -146,6 +146,9 @@ extension MemberPages {
         page.gauge(
             "kvd_disk_full", "1 while this member's disk is full.",
             UInt64(engine.isDiskFull ? 1 : 0))
+        page.counter(
+            "kvd_disk_stalls_total", "Syncs of the log that outlasted an election timeout.",
+            engine.counters.diskStalls)
         page.family(
             "kvd_follower_lag", .gauge, "Entries that a follower lacks; on the leader only.")
         let id = engine.configuration.member

@@ -91,7 +91,15 @@ extension MemberPages {
                     "disk-full", "the disk is full: this member takes no writes",
                     help: "free some space; it goes on by itself"))
         }
-        if engine.needsStateTransfer {
+        if engine.isDiskStalled {
+            found.append(
+                Problem(
+                    "disk-stalled",
+                    "a sync of the log does not end: this member answers no reads and takes no "
+                        + "entries",
+                    help: "ask another member; check the disk and what else uses it. The member "
+                        + "goes on by itself"))
+        } else if engine.needsStateTransfer {
             found.append(
                 Problem(
                     "state-void", "the store differs from the other members' and is being fetched",
@@ -100,7 +108,7 @@ extension MemberPages {
             found.append(
                 Problem(
                     "catching-up",
-                    "reads wait until what this member knew before its restart is applied",
+                    "reads wait until this member has caught up with the others",
                     help: "wait; if it lasts, see whether a majority of members runs"))
         }
         if engine.leadership.leader == .none {

@@ -12,7 +12,12 @@ extension MemberPages {
             body.append("{\"health\": \"true\"}")
             return Answer(.ok, .plainText)
         }
-        body.append("{\"health\": \"false\"}\n")
+        body.append("{\"health\": \"false\"")
+        if engine.isDiskStalled {
+            body.append(", \"reason\": ")
+            body.append(jsonString: Refusal.diskStalled.description)
+        }
+        body.append("}\n")
         return .page(.serviceUnavailable)
     }
 

@@ -263,10 +263,10 @@ extension Simulator {
         switch request {
         case .write:
             switch refusal {
-            case .diskFull, .tooManyRequests, .stateIsVoid:
+            case .diskFull, .diskStalled, .tooManyRequests, .stateIsVoid:
                 coverage.count(.writeRefused)
                 reply(ticket, .refused)
-            case .timedOut, .timedOutLeaderLost, .stopped, .removed, .behind:
+            case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:
                 reply(ticket, .unknown)
             }
         default:
