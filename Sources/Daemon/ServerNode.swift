@@ -105,8 +105,9 @@ extension ServerNode: PeerTransportDelegate {
 
     func learnt(_ features: PeerFeatures, of peer: MemberID) {
         let abilities = PeerAbilities(
-            isKvd: features.isSuperset(of: .supported),
-            takesSnapshotFiles: features.contains(.snapshots))
+            isKvd: features.isSuperset(of: .baseline),
+            takesSnapshotFiles: features.contains(.snapshots),
+            ordersProposals: features.contains(.orderedProposals))
         driver.learnt(abilities, of: peer)
     }
 

@@ -38,6 +38,7 @@ extension Engine {
         }
         if let note = command.note { take(note) }
         guard let owner = pending.take(command.id) else { return }
+        settleSent(through: command.id)
         catchingUp.learnt(entry.index)
         switch owner {
         case .client(let ticket): effects.answers.append((ticket, outcome))

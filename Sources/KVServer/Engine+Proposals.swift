@@ -6,6 +6,10 @@ package import RaftModel
 struct QueuedCommand {
     var id: UInt64
     var entry: Entry
+    /// Whether `PendingRequests` has its id.
+    var isAwaited = false
+    /// The connection of its client, or nil if it is the engine's own.
+    var connection: UInt32?
     /// Set while the command has no expiration, because the cluster's time is unknown.
     var timeToLive: TimeToLive?
 
@@ -63,27 +67,57 @@ extension Engine {
     func enqueue(_ view: RequestView, owner: PendingRequests.Owner?) {
         var view = view
         view.id = requestIDs.next()
-        if let owner { pending.add(owner, id: view.id, deadline: now + requestTimeout) }
-        queue.append(QueuedCommand(id: view.id, entry: Entry(data: view.encoded())))
+        var command = QueuedCommand(id: view.id, entry: Entry(data: view.encoded()))
+        if let owner {
+            pending.add(owner, id: view.id, deadline: now + requestTimeout)
+            command.isAwaited = true
+            if case .client(let ticket) = owner { command.connection = ticket.connection }
+        }
+        queue.append(command)
     }
 
     /// Proposes all queued commands, if there is a leader.
     func proposeQueued() {
         guard !mayBeDeposed, !isDiskStalled else { return }
         proposeMemberChange()
+        requeue(sent.takeLost(appliedTerm: appliedTerm, now: now, patience: electionTimeout / 2))
         guard !queue.isEmpty, raft.leader != .none, raft.leader != silentLeader,
-            !isTimeAwaited || countTimesToLive()
+            !sent.hasAny(before: raft.term), !isTimeAwaited || countTimesToLive()
         else { return }
         var entries: [Entry] = []
         entries.reserveCapacity(queue.count)
         for command in queue { entries.append(command.entry) }
+        let isOrdered = raft.isLeader || orderingMembers.contains(raft.leader)
         do throws(ProposalError) {
-            try raft.propose(entries)
+            if isOrdered {
+                try raft.proposeInOrder(entries, run: runID)
+            } else {
+                try raft.propose(entries)
+            }
+            sent.add(queue, term: raft.term, isOrdered: isOrdered)
             queue.removeAll(keepingCapacity: true)
         } catch {
             // A transfer is in progress, or too much is uncommitted. The commands stay queued in
             // order, until a later pump succeeds or their clients time out.
         }
+    }
+
+    /// Records whether a member takes ordered proposals when it leads.
+    package func setOrdersProposals(_ member: MemberID, _ isOrdering: Bool) {
+        if isOrdering { orderingMembers.insert(member) } else { orderingMembers.remove(member) }
+    }
+
+    /// Called when a command that a request waited for is applied.
+    func settleSent(through id: UInt64) {
+        guard let (again, failed) = sent.applied(id) else { return }
+        requeue(again)
+        for command in failed {
+            if let owner = pending.take(command.id) { giveUp(owner, .timedOut) }
+        }
+    }
+
+    private func requeue(_ commands: [QueuedCommand]) {
+        if !commands.isEmpty { queue.insert(contentsOf: commands, at: 0) }
     }
 
     /// Sets the expirations that wait for the cluster's time. Returns false if the time is still
@@ -109,6 +143,7 @@ extension Engine {
         expireDelayedReads()
         guard isAnyExpired else { return }
         queue.removeAll { !pending.isWaiting($0.id) }
+        sent.removeAll { !pending.isWaiting($0) }
         if isTimeAwaited { isTimeAwaited = queue.contains { $0.timeToLive != nil } }
         memberChanges.removeAll { !pending.isWaiting($0) }
     }
@@ -142,6 +177,7 @@ extension Engine {
         for owner in pending.takeAll() { giveUp(owner, refusal) }
         refuseWaitingReads(refusal)
         queue.removeAll()
+        sent = SentCommands()
         memberChanges.removeAll { _ in true }
     }
 }

@@ -136,6 +136,8 @@ extension Engine {
         snapshotIndex = image.index
         policy.restarted(stateBytes: snapshot.stateBytes)
         hashes.removeAll()
+        // The snapshot can contain them, so they must not be proposed again.
+        sent = SentCommands()
         effects.peersChanged = true
         noteMembership()
         serverLog.notice(

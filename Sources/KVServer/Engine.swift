@@ -28,6 +28,11 @@ package final class Engine {
     var delayedReads: [DelayedRead] = []
     /// Commands that are not proposed yet.
     var queue: [QueuedCommand] = []
+    var sent = SentCommands()
+    /// Tells this start's proposals from those of earlier starts.
+    let runID: UInt64
+    /// The members that take ordered proposals when they lead.
+    var orderingMembers: Set<MemberID> = []
     var memberChanges = MemberChangeQueue()
     /// The id of the conf change that removes this member, if it handed leadership over for it.
     var handedOverFor: UInt64?
@@ -121,6 +126,7 @@ package final class Engine {
         policy.logBytesMax = configuration.snapshotLogBytes
         policy.saved(stateBytes: snapshotStateBytes)
         (now, wallNow) = (monotonic, wall)
+        runID = configuration.seed ^ UInt64(bitPattern: wall)
         (lastSyncProposedAt, clientSeenAt) = (monotonic, .min / 2)
         catchingUp = CatchingUp(startedAt: monotonic)
         leaderTime = LeaderTime(startedAt: monotonic)

@@ -20,6 +20,7 @@ extension NodeDriver {
     package func learnt(_ abilities: PeerAbilities, of member: MemberID) {
         self.abilities[member] = abilities
         engine.setIsKvd(member, abilities.isKvd)
+        engine.setOrdersProposals(member, abilities.ordersProposals)
         if !abilities.isKvd, knownKvds.remove(member) != nil {
             log.warning(
                 """

@@ -1,11 +1,14 @@
 /// The abilities that another member has told.
 package struct PeerAbilities: Equatable, Sendable {
-    /// Everything that this version of kvd supports. False for an etcd or an older kvd.
+    /// Has the features of every released kvd. False for an etcd.
     package var isKvd: Bool
     /// Accepts snapshots as files. Others get them as etcd's JSON, inside the message.
     package var takesSnapshotFiles: Bool
+    /// Takes ordered proposals when it leads.
+    package var ordersProposals: Bool
 
-    package init(isKvd: Bool, takesSnapshotFiles: Bool) {
+    package init(isKvd: Bool, takesSnapshotFiles: Bool, ordersProposals: Bool) {
+        self.ordersProposals = ordersProposals
         (self.isKvd, self.takesSnapshotFiles) = (isKvd, takesSnapshotFiles)
     }
 }

@@ -12,6 +12,7 @@ struct BufferedProposals: Sendable {
     private var ageTicks = 0
 
     var isEmpty: Bool { entries.isEmpty }
+    var hasCommand: Bool { entries.contains { $0.kind == .normal } }
     var hasConfChange: Bool { entries.contains { $0.kind == .confChange } }
 
     /// Adds all entries. Returns false, and adds none, if they do not fit into `bytesMax`.

@@ -31,6 +31,7 @@ extension Raft {
         members.clearVotes()
         transferTarget = .none
         uncommittedBytes = 0
+        (bufferedInTerm, proposalSequences) = (BufferedProposals(), ProposalSequences())
         snapshotsWanted.removeAll()
         reads.removeAll()
     }

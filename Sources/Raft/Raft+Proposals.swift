@@ -98,7 +98,10 @@ extension Raft {
     mutating func receiveProposals(_ message: Message) {
         guard !message.entries.isEmpty else { return malformed(message) }
         do throws(ProposalError) {
-            if mustBuffer(hasConfChange: message.entries.contains { $0.kind == .confChange }) {
+            if message.index > 0 { return try receiveOrderedProposals(message) }
+            let hasConfChange = message.entries.contains { $0.kind == .confChange }
+            // Commands must not overtake the buffered ones.
+            if buffered.hasCommand || mustBuffer(hasConfChange: hasConfChange) {
                 return try buffer(message.entries)
             }
             if role == .leader { return try lead(message.entries, isLocal: false) }
@@ -130,14 +133,18 @@ extension Raft {
     mutating func releaseBufferedProposals() {
         guard !buffered.isEmpty, !mustBuffer(hasConfChange: buffered.hasConfChange) else { return }
         let entries = buffered.takeAll()
-        guard role == .leader else { return forward(entries) }
+        if role == .leader { leadBuffered(entries) } else { forward(entries) }
+    }
+
+    mutating func leadBuffered(_ entries: [Entry]) {
         do throws(ProposalError) { try lead(entries, isLocal: false) } catch {
             events.append(.proposalsDropped(count: entries.count, from: id, reason: error))
         }
     }
 
     mutating func expireBufferedProposals() {
-        let count = buffered.tick(ageTicksMax: 2 * configuration.electionTicks)
+        let ticks = 2 * configuration.electionTicks
+        let count = buffered.tick(ageTicksMax: ticks) + bufferedInTerm.tick(ageTicksMax: ticks)
         guard count > 0 else { return }
         events.append(.proposalsDropped(count: count, from: id, reason: .noLeader(term: term)))
     }

@@ -7,6 +7,7 @@ extension Raft {
     /// `messageBytesMax`), so that everything proposed since the last call travels together.
     public mutating func takeReady() -> Ready? {
         releaseBufferedProposals()
+        releaseOrderedProposals()
         if role == .leader {
             openReadRound(atMost: configuration.readRoundsMax, sending: true)
             sendAppends()

@@ -43,7 +43,7 @@ public import RaftModel
 ///     Raft+Proposals     what enters the log    Raft+Rejoin       members that lost data
 ///     Raft+Replication   the leader's log       Raft+Transfer     leadership on request
 ///     Raft+Following     the follower's log     Raft+Membership   conf changes and learners
-///     Raft+StalledDisk   syncs that do not end
+///     Raft+StalledDisk   syncs that do not end  Raft+OrderedProposals
 public struct Raft: Sendable {
     let configuration: Configuration
     public internal(set) var features: Features
@@ -86,6 +86,8 @@ public struct Raft: Sendable {
 
     /// The owner found that a sync takes too long. See `Raft+StalledDisk`.
     package var isDiskStalled = false
+    /// The number of the last message with ordered proposals that this member sent.
+    var lastProposalSequence: UInt64 = 0
     var jitter: ElectionJitter
     var electionTimeoutTicks = 0
     var electionElapsedTicks = 0
@@ -102,6 +104,9 @@ public struct Raft: Sendable {
     /// does not know every committed entry.
     var termStartIndex: UInt64 = 0
     var reads = ReadRounds()
+    /// Ordered proposals that wait while this leader appends nothing.
+    var bufferedInTerm = BufferedProposals()
+    var proposalSequences = ProposalSequences()
     /// Used in every role.
     var buffered = BufferedProposals()
 

@@ -1,7 +1,7 @@
 /// The features that a member supports beyond etcd 2.3. kvd lists them in a header of its requests
 /// and answers on the peer port. etcd neither sends the header nor reads it.
 ///
-///     X-Kvd-Features: prevote,checkquorum,readindex,transfer,batch,snapshots,newcomers
+///     X-Kvd-Features: prevote,checkquorum,readindex,transfer,batch,snapshots,newcomers,ordered
 ///
 /// Unknown names are ignored, so that later versions can add some.
 package struct PeerFeatures: OptionSet, Hashable, Sendable {
@@ -25,9 +25,15 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
 
     /// Knows learners, and promotes them when it leads.
     package static let learners = PeerFeatures(rawValue: 1 << 6)
+    /// Appends ordered proposals in their term and order only, and passes none of them on.
+    package static let orderedProposals = PeerFeatures(rawValue: 1 << 7)
 
     /// Everything that this version supports.
-    package static let supported: PeerFeatures = [
+    package static let supported = baseline.union(.orderedProposals)
+
+    /// A member with these features counts as a kvd. The set never grows, so that all released
+    /// versions take each other for kvds.
+    package static let baseline: PeerFeatures = [
         .preVote, .checkQuorum, .readIndex, .leaderTransfer, .batchedProposals, .snapshots,
         .learners,
     ]
@@ -37,7 +43,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     private static let names: [(name: String, feature: PeerFeatures)] = [
         ("prevote", .preVote), ("checkquorum", .checkQuorum), ("readindex", .readIndex),
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
-        ("newcomers", .learners),
+        ("newcomers", .learners), ("ordered", .orderedProposals),
     ]
 
     /// Reads the header's value. nil, for a missing header, gives no features.

@@ -148,7 +148,9 @@ final class ClusterNode {
 
     func meet(_ member: MemberID, isKvd: Bool) {
         guard kinds.updateValue(isKvd, forKey: member) != isKvd else { return }
-        driver?.learnt(PeerAbilities(isKvd: isKvd, takesSnapshotFiles: isKvd), of: member)
+        driver?.learnt(
+            PeerAbilities(isKvd: isKvd, takesSnapshotFiles: isKvd, ordersProposals: isKvd),
+            of: member)
     }
 
     /// Takes a snapshot file, before the message that announces it.

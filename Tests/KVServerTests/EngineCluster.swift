@@ -204,8 +204,11 @@ final class EngineCluster {
     // MARK: Clients
 
     /// Proposes a PUT on a member. `answer` returns its result for the ticket.
-    func put(_ key: String, _ value: String, on i: Int, ttlSeconds: Int64? = nil) -> Ticket {
-        let ticket = nextTicket()
+    func put(
+        _ key: String, _ value: String, on i: Int, ttlSeconds: Int64? = nil, connection: UInt32 = 1
+    ) -> Ticket {
+        var ticket = nextTicket()
+        ticket.connection = connection
         let request = Request(method: .put, path: Array("/1\(key)".utf8), value: Array(value.utf8))
         let timeToLive = ttlSeconds.map { $0 * 1_000_000_000 }
         members[i].driver?.advance()

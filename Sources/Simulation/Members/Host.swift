@@ -276,7 +276,8 @@ final class Host {
         process.driver.learnt(
             PeerAbilities(
                 isKvd: !conditions.speaksEtcd,
-                takesSnapshotFiles: takesFiles && !conditions.speaksEtcd),
+                takesSnapshotFiles: takesFiles && !conditions.speaksEtcd,
+                ordersProposals: !conditions.speaksEtcd),
             of: member)
     }
 
