@@ -23,7 +23,7 @@ package struct RequestWork: ~Copyable {
     /// Writes the JSON body of an answer. Returns its size.
     package mutating func write(_ event: Event) -> Int {
         body.removeAll()
-        body.append(event: event)
+        body.append(event: event, wallOffset: 0)
         return body.count
     }
 }

@@ -125,7 +125,7 @@ struct LiveProblems {
                         "clock \(id)",
                         "the clock of member \(name) differs from this one's by "
                             + "\(Int(seconds.rounded())) s",
-                        help: "run NTP on both; keys expire by the leader's clock"))
+                        help: "run NTP on both. Keys keep their TTLs meanwhile"))
             }
         }
         return found

@@ -74,6 +74,7 @@ extension DecodedRecord {
         line.string("method", "\(request.method.word)")
         if request.method == .sync {
             line.string("time", CivilTime(unixNanoseconds: request.time).rfc3339)
+            if let wall = request.differingWallTime { line.string("wall", wall) }
             return
         }
         line.number("id", request.id)

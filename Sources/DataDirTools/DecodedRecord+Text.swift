@@ -47,7 +47,8 @@ extension DecodedRecord {
 
     private static func text(_ request: Request, _ limit: ByteText.Limit) -> String {
         if request.method == .sync {
-            return "SYNC time=\(CivilTime(unixNanoseconds: request.time).rfc3339)"
+            let wall = request.differingWallTime.map { " wall=\($0)" } ?? ""
+            return "SYNC time=\(CivilTime(unixNanoseconds: request.time).rfc3339)\(wall)"
         }
         var text = "\(request.method.word) \(ByteText.escaped(request.path))"
         let writes = request.method == .put || request.method == .post
@@ -87,6 +88,13 @@ extension DecodedRecord {
             let hex = ByteText.filled(ByteText.hex(row), 64)
             return "    \(ByteText.hex(UInt64(start), digits: 6))  \(hex)  \(String(letters))"
         }
+    }
+}
+
+extension Request {
+    /// A SYNC's time as clients are told it, or nil if that is the cluster's time: see `WallStamp`.
+    var differingWallTime: String? {
+        expiration == 0 || expiration == time ? nil : CivilTime(unixNanoseconds: expiration).rfc3339
     }
 }
 

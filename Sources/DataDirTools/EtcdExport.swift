@@ -27,7 +27,8 @@ package struct EtcdExport {
             throw DumpError(
                 "\(directory): nothing is committed yet, so there is nothing to export.")
         }
-        let snapshot = EtcdSnapshot.encode(image, crc32c: { CRC32C.of($0) })
+        let snapshot = EtcdSnapshot.encode(
+            image, wallOffset: source.state.clock.wallOffset, crc32c: { CRC32C.of($0) })
         let name = SnapshotName(term: image.term, index: image.index, format: .etcd)
         try makeDirectories(storage)
         // The log comes last, because etcd takes a dir without a log for empty.
@@ -46,12 +47,25 @@ package struct EtcdExport {
     private static func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {
         var log = EtcdLog(source.metadata)
         log.append(WALSnapshotRecord(index: image.index, term: image.term))
-        for entry in source.tail { log.append(entry) }
+        for entry in source.tail { log.append(shifted(entry, by: source.state.clock.wallOffset)) }
         var state = source.hardState
         state.term = max(state.term, image.term)
         state.commit = image.index
         log.append(state)
         return log.bytes
+    }
+
+    /// Moves a command's times to the wall clock, like those in the snapshot.
+    private static func shifted(_ entry: Entry, by offset: Int64) -> Entry {
+        guard offset != 0, entry.kind == .normal, var request = try? Request.decode(entry.data),
+            request.method != .unknown
+        else { return entry }
+        request.time = TimeToLive.shifted(request.time, by: offset)
+        request.expiration =
+            request.method == .sync ? 0 : TimeToLive.shifted(request.expiration, by: offset)
+        var entry = entry
+        entry.data = request.encoded()
+        return entry
     }
 
     private func makeDirectories(_ storage: some FileStorage) throws(DumpError) {

@@ -125,7 +125,7 @@ final class LogFollower {
             guard let view = try? RequestView.decode(bytes), view.method == .sync else {
                 return nil
             }
-            return view.time
+            return view.time &+ (WallStamp(view)?.offset ?? 0)
         }
     }
 }

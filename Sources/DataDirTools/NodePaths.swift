@@ -42,6 +42,8 @@ struct NodeListing {
     var prefix: [UInt8] = []
     var showsValues = false
     var isJSON = false
+    /// See `WallStamp.offset`.
+    var wallOffset: Int64 = 0
 
     func write(_ image: StoreImage, to output: Output) {
         var paths = NodePaths(image)
@@ -49,6 +51,10 @@ struct NodeListing {
             guard isWanted(path) else { continue }
             if isJSON { output.line(json(path, node)) } else { output.line(text(path, node)) }
         }
+    }
+
+    private func expiration(of node: Node) -> String {
+        RestorePoint.text(TimeToLive.shifted(node.expiration, by: wallOffset))
     }
 
     private func isWanted(_ path: [UInt8]) -> Bool {
@@ -62,7 +68,7 @@ struct NodeListing {
         var text = ByteText.escaped(path) + (node.isDirectory ? "/" : "")
         text += " created=\(node.createdIndex) modified=\(node.modifiedIndex)"
         if !node.isDirectory { text += " bytes=\(node.valueBytesCount)" }
-        if node.expiration != 0 { text += " expires=\(RestorePoint.text(node.expiration))" }
+        if node.expiration != 0 { text += " expires=\(expiration(of: node))" }
         if showsValues, !node.isDirectory {
             text += " \(ByteText.quoted(node.withValue { Array($0) }))"
         }
@@ -76,7 +82,7 @@ struct NodeListing {
         line.number("createdIndex", node.createdIndex)
         line.number("modifiedIndex", node.modifiedIndex)
         if !node.isDirectory { line.number("bytes", node.valueBytesCount) }
-        if node.expiration != 0 { line.string("expires", RestorePoint.text(node.expiration)) }
+        if node.expiration != 0 { line.string("expires", expiration(of: node)) }
         if showsValues, !node.isDirectory {
             line.bytes("value", node.withValue { Array($0) })
         }

@@ -92,7 +92,9 @@ struct StateSource {
         case .time(let time):
             // etcd's snapshots have no time.
             guard name.format == .kvd, let reader = try? directory.open(name) else { return false }
-            return reader.header.clusterTime > 0 && reader.header.clusterTime <= time
+            // The cluster's time can be behind the wall clock.
+            let header = reader.header
+            return header.clusterTime > 0 && max(header.clusterTime, header.createdAt) <= time
         }
     }
 

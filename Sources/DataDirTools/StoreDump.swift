@@ -23,6 +23,8 @@ package struct StoreDump {
             directory, wal: walDirectory, archive: archive, until: restorePoint, storage, progress)
         progress.end()
         let (state, image) = (source.state, source.state.image())
+        let wallOffset = state.clock.wallOffset
+        let syncedAt = RestorePoint.text(TimeToLive.shifted(image.clusterTime, by: wallOffset))
         if isJSON {
             var line = JSONObject()
             line.number("index", state.appliedIndex)
@@ -31,11 +33,11 @@ package struct StoreDump {
             line.string("hash", ByteText.hex(state.contentHash, digits: 16))
             line.number("nodes", image.nodeCount)
             if image.clusterTime > 0 {
-                line.string("clusterTime", RestorePoint.text(image.clusterTime))
+                line.string("clusterTime", syncedAt)
             }
             output.line(line)
         } else {
-            let time = image.clusterTime > 0 ? ", \(RestorePoint.text(image.clusterTime))" : ""
+            let time = image.clusterTime > 0 ? ", \(syncedAt)" : ""
             output.line(
                 "# index \(state.appliedIndex) (term \(state.appliedTerm)), store index "
                     + "\(image.store.currentIndex), \(image.nodeCount) nodes, hash "
@@ -43,7 +45,7 @@ package struct StoreDump {
         }
         var listing = NodeListing()
         (listing.prefix, listing.showsValues) = (Array(path.utf8), showsValues)
-        listing.isJSON = isJSON
+        (listing.isJSON, listing.wallOffset) = (isJSON, wallOffset)
         listing.write(image.store, to: output)
         return true
     }

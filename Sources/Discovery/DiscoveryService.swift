@@ -122,7 +122,7 @@ package final class DiscoveryService: RequestRouter {
         var lines = ""
         if let time = settings.tokenTTL {
             writes.append(RoutedWrite(key, mustExist: false, timeToLive: time))
-            let end = engine.clusterTime &+ time.inNanoseconds
+            let end = engine.clusterTime &+ engine.wallOffset &+ time.inNanoseconds
             lines = "X-Kvd-Token-Expires: \(CivilTime(unixNanoseconds: end).httpDate)\r\n"
         }
         writes.append(RoutedWrite("\(key)/_config/size", value: "\(size)", mustExist: false))
@@ -160,6 +160,10 @@ package final class DiscoveryService: RequestRouter {
                     "No such token, or its time is up. Get one: curl '\(base)/new?size=3'\n"))
         }
         return .page(
-            TextPage(.ok, UsagePage.text("\(base)/\(token)", state, now: engine.clusterTime)))
+            TextPage(
+                .ok,
+                UsagePage.text(
+                    "\(base)/\(token)", state, now: engine.clusterTime,
+                    wallOffset: engine.wallOffset)))
     }
 }

@@ -31,7 +31,7 @@ enum UsagePage {
             """
     }
 
-    static func text(_ url: String, _ state: TokenState, now: Int64) -> String {
+    static func text(_ url: String, _ state: TokenState, now: Int64, wallOffset: Int64) -> String {
         let size = state.size.map { "\($0)" } ?? "?"
         var text = "\(url)\n\nmembers: \(state.members.count) of \(size)\n"
         for (position, member) in state.members.enumerated() {
@@ -43,7 +43,7 @@ enum UsagePage {
         }
         if let end = state.expiration {
             let left = Duration.seconds(max(0, (end &- now) / 1_000_000_000))
-            let date = CivilTime(unixNanoseconds: end).httpDate
+            let date = CivilTime(unixNanoseconds: end &+ wallOffset).httpDate
             text += "expires: \(date), in \(spell(left)), unless the cluster is complete by then\n"
         } else {
             text += "expires: never\n"

@@ -22,6 +22,18 @@ extension Engine {
     /// The cluster's time in Unix nanoseconds, from which expirations are computed.
     package var clusterTime: Int64 { state.clusterTime(monotonic: now, wall: wallNow) }
 
+    /// Added to expirations wherever clients see them: see `WallStamp`.
+    package var wallOffset: Int64 { state.clock.wallOffset }
+
+    /// How far this machine's wall clock is ahead of the time that clients are told, in
+    /// nanoseconds; nil while the cluster's time is unknown.
+    package var wallClockLead: Int64? { isTimeKnown ? wallNow &- clusterTime &- wallOffset : nil }
+
+    /// The last jump of this machine's wall clock and its age, in nanoseconds.
+    package var wallClockJump: (size: Int64, age: Int64)? {
+        wallClocks.lastJump.map { ($0.nanoseconds, now - $0.at) }
+    }
+
     /// Whether `clusterTime` is exact enough to compute an expiration.
     var isTimeKnown: Bool {
         guard raft.leader != .none, !mayBeDeposed else { return false }
@@ -45,6 +57,7 @@ extension Engine {
         let isNeeded =
             store.hasExpiringNodes || raft.features != .kvd
             || now - clientSeenAt < Self.clientPresence || state.clock.term != raft.term
+            || wallClocks.lastJump.map { $0.at >= lastSyncProposedAt } ?? false
         guard isNeeded else { return Self.idleSyncInterval }
         // A tick that comes slightly early must not delay the SYNC to the next tick.
         let interval = KVServer.syncIntervalNanoseconds
@@ -56,7 +69,10 @@ extension Engine {
         (lastSyncProposedAt, lastSyncTerm) = (now, raft.term)
         var view = RequestView()
         view.method = .sync
-        view.time = state.clock.lead(term: raft.term, monotonic: now, wall: wallNow)
+        let clocks = wallClocks.poll(of: membership.ids, ownWall: wallNow, now: now)
+        view.time = state.clock.lead(
+            term: raft.term, monotonic: now, wall: wallNow, quorumWall: clocks.reached)
+        clocks.stamp(time: view.time, offset: wallOffset).write(into: &view)
         proposeAtOnce(view, id: requestIDs.next())
     }
 
@@ -70,13 +86,25 @@ extension Engine {
         }
     }
 
-    /// Adds the time to this turn's answers to read indices.
+    func heardWallClock(_ answer: Message) {
+        guard answer.commit != 0, membership[answer.from] != nil else { return }
+        wallClocks.heard(Int64(bitPattern: answer.commit), from: answer.from, now: now)
+    }
+
+    /// Adds the cluster's time to this turn's answers to read indices, and this machine's wall time
+    /// to its votes and its answers to heartbeats.
     func tellTime() {
         guard isTimeAsked else { return }
         isTimeAsked = false
         let time = isTimeKnown ? UInt64(bitPattern: clusterTime) : Self.timeIsComing
-        for i in effects.messages.indices where effects.messages[i].kind == .readIndexResponse {
-            effects.messages[i].commit = time
+        for i in effects.messages.indices {
+            switch effects.messages[i].kind {
+            case .readIndexResponse: effects.messages[i].commit = time
+            case .voteResponse, .heartbeatResponse:
+                guard raft.isKvd(effects.messages[i].to) else { continue }
+                effects.messages[i].commit = UInt64(bitPattern: wallNow)
+            default: break
+            }
         }
     }
 

@@ -85,7 +85,8 @@ package final class Engine {
     var lastSyncProposedAt: Int64
     var lastSyncTerm: UInt64 = 0
     var leaderTime: LeaderTime
-    /// This turn's messages answer a read index, and carry the cluster's time.
+    var wallClocks = WallClocks()
+    /// Some of this turn's messages are to carry a time: see `tellTime`.
     var isTimeAsked = false
     /// The queue has commands without an expiration, because the cluster's time is unknown.
     var isTimeAwaited = false
@@ -172,6 +173,7 @@ package final class Engine {
         expireRequests()
         guard stopReason == nil else { return }
         watchDisk()
+        wallClocks.readOwn(wall: wallNow, now: now)
         askAgain()
         askForTime()
         performDuties()
@@ -187,6 +189,7 @@ package final class Engine {
             // A proposal may ask for the time, which the next SYNC tells.
             case .readIndex, .propose: noteClient()
             case .readIndexResponse: heardTime(message)
+            case .voteResponse, .heartbeatResponse: heardWallClock(message)
             case .snapshot: continue
             default: break
             }
@@ -275,7 +278,7 @@ package final class Engine {
         for message in messages {
             switch message.kind {
             case .append: counters.sent(message, now: now)
-            case .readIndexResponse: isTimeAsked = true
+            case .readIndexResponse, .voteResponse, .heartbeatResponse: isTimeAsked = true
             default: break
             }
         }

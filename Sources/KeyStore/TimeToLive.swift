@@ -6,6 +6,12 @@ package enum TimeToLive {
     /// expiration is the result of an overflow.
     static let expirationMin: Int64 = 946_684_800 * nanosecondsPerSecond
 
+    /// Returns an expiration on a clock that is ahead by `offset`. An overflow leaves it as is.
+    package static func shifted(_ expiration: Int64, by offset: Int64) -> Int64 {
+        let (sum, overflows) = expiration.addingReportingOverflow(offset)
+        return overflows || expiration == 0 ? expiration : sum
+    }
+
     /// Returns the `ttl` field of a node: the seconds until its expiration, rounded up. It is 0 in
     /// the second after the expiration, and negative later. Answers leave out a 0.
     package static func seconds(until expiration: Int64, now: Int64) -> Int64 {

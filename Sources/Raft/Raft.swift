@@ -297,6 +297,8 @@ public struct Raft: Sendable {
         if isKvd { knownKvds.insert(member) } else { knownKvds.remove(member) }
     }
 
+    package func isKvd(_ member: MemberID) -> Bool { knownKvds.contains(member) }
+
     /// Switches features that etcd 2.x does not understand. The owner calls this when the first
     /// etcd 2.x member joins or the last one leaves.
     public mutating func setFeatures(_ features: Features) {

@@ -1,8 +1,12 @@
 /// The time by which keys expire: the cluster's, not this machine's.
 ///
 /// The cluster uses the leader's clock. That is the time in the last SYNC command plus the
-/// monotonic time since then, so no key expires early if someone changes the wall clock. The wall
-/// clock counts only before the very first SYNC.
+/// monotonic time since then, so no key expires early if someone changes the wall clock. Wall
+/// clocks count before the very first SYNC, and after an outage: a leader that has heard no other
+/// since its start adds the wall time that has passed since the last SYNC.
+///
+/// Clients see the cluster's time plus `wallOffset`. So expirations agree with the wall clock even
+/// after it has jumped, and every key keeps the time that it has left.
 ///
 /// A member reads the clock in two ways:
 ///
@@ -16,6 +20,14 @@ package struct ClusterClock: Sendable {
     package private(set) var synced: Int64?
     /// The term of the last SYNC applied.
     package private(set) var term: UInt64 = 0
+    /// See `WallStamp.offset`.
+    package private(set) var wallOffset: Int64 = 0
+    /// A wall time at which the cluster's time was `synced` or later; nil if none is known.
+    private var syncedAtWall: Int64?
+    /// Whether the clock has run beside a leader's. It then covers the time without a leader.
+    private var hasRunWithLeader = false
+    /// The log is an etcd's, whose SYNC commands hold wall times.
+    package var isEtcds = false
     /// A pair of equal times of the cluster's and the monotonic clock.
     private var base: (time: Int64, monotonic: Int64) = (.min, 0)
     /// The leader's time minus this machine's monotonic time, or a little more; nil if this member
@@ -41,12 +53,23 @@ package struct ClusterClock: Sendable {
     }
 
     /// - Parameter since: this machine's monotonic time before the leader read its clock.
-    package mutating func heardLeader(_ time: Int64, since: Int64) { leaderOffset = time &- since }
+    package mutating func heardLeader(_ time: Int64, since: Int64) {
+        (leaderOffset, hasRunWithLeader) = (time &- since, true)
+    }
 
     /// Returns the time of this member as the leader, whose own clock counts.
-    package mutating func lead(term: UInt64, monotonic: Int64, wall: Int64) -> Int64 {
+    ///
+    /// - Parameter quorumWall: a time that the wall clocks of a quorum have reached, if known.
+    package mutating func lead(
+        term: UInt64, monotonic: Int64, wall: Int64, quorumWall: Int64? = nil
+    ) -> Int64 {
         leaderOffset = nil
-        let time = asLeader(monotonic: monotonic, wall: wall)
+        var time = asLeader(monotonic: monotonic, wall: wall)
+        if !hasRunWithLeader, let synced, let syncedAtWall, let quorumWall {
+            // A snapshot holds this machine's wall time, so its own clock counts in any case.
+            time = max(time, synced &+ (min(wall, quorumWall) &- syncedAtWall))
+        }
+        hasRunWithLeader = true
         if term != ledTerm { (ledTerm, base) = (term, (time, monotonic)) }
         return time
     }
@@ -57,12 +80,16 @@ package struct ClusterClock: Sendable {
     /// that is behind the clock changes nothing either, unless it is the first of another leader's
     /// term. The leader's clock has advanced since it proposed the command, so the clock would
     /// otherwise lose the time of a commit with every SYNC.
-    package mutating func applied(syncTime time: Int64, term: UInt64, monotonic: Int64) {
+    package mutating func applied(
+        syncTime time: Int64, stamp: WallStamp? = nil, term: UInt64, monotonic: Int64
+    ) {
         let isFirstOfTerm = term > self.term || synced == nil
         self.term = max(term, self.term)
         // A leader that has just applied the last SYNC begins with the same time.
         if let synced, time < synced { return }
         synced = time
+        wallOffset = stamp?.offset ?? 0
+        syncedAtWall = stamp == nil && isEtcds ? time : stamp?.bound
         if (isFirstOfTerm && term != ledTerm) || time > running(monotonic: monotonic) {
             base = (time, monotonic)
         }
@@ -80,7 +107,13 @@ package struct ClusterClock: Sendable {
         term = 0
         // etcd's snapshots have no time, so this member's clock continues.
         guard time > 0 else { return }
+        // A snapshot does not hold the offset. The next SYNC brings it.
+        let offset = wallOffset
         (synced, ledTerm) = (nil, 0)
         applied(syncTime: time, term: 0, monotonic: monotonic)
+        (wallOffset, syncedAtWall) = (offset, nil)
     }
+
+    /// Records that this machine wrote the restored snapshot at this wall time.
+    package mutating func snapshotWasWritten(atWall wall: Int64) { syncedAtWall = wall }
 }

@@ -10,10 +10,13 @@ extension EtcdSnapshot {
     private static let eventsMax = 1000
 
     /// Returns the bytes of a `.snap` file.
+    ///
+    /// - Parameter wallOffset: is added to all expirations, because etcd goes by the wall clock.
     package static func encode(
-        _ image: StateImage, crc32c: (UnsafeRawBufferPointer) -> UInt32
+        _ image: StateImage, wallOffset: Int64 = 0, crc32c: (UnsafeRawBufferPointer) -> UInt32
     ) -> [UInt8] {
-        let snapshot = Snapshot(data: encodeStore(image), metadata: image.metadata)
+        let snapshot = Snapshot(
+            data: encodeStore(image, wallOffset: wallOffset), metadata: image.metadata)
         let data = snapshot.encoded()
         let crc = UInt64(data.withUnsafeBytes { crc32c($0) })
         let size = WireSize.varintField(1, crc) + WireSize.bytesField(2, count: data.count)
@@ -27,19 +30,26 @@ extension EtcdSnapshot {
     }
 
     /// Returns only the store's JSON.
-    package static func encodeStore(_ image: StateImage) -> [UInt8] {
-        var writer = EtcdStoreWriter(image)
+    package static func encodeStore(_ image: StateImage, wallOffset: Int64 = 0) -> [UInt8] {
+        var writer = EtcdStoreWriter(image, wallOffset: wallOffset)
         return writer.write(eventsMax: eventsMax)
     }
 }
 
 private struct EtcdStoreWriter {
     private let image: StateImage
+    private let wallOffset: Int64
     private var json = JSONText()
     /// The paths of the open directories. That of `/` is empty.
     private var paths = [""]
 
-    init(_ image: StateImage) { self.image = image }
+    init(_ image: StateImage, wallOffset: Int64) {
+        (self.image, self.wallOffset) = (image, wallOffset)
+    }
+
+    private func wallTime(_ expiration: Int64) -> String {
+        CivilTime(unixNanoseconds: TimeToLive.shifted(expiration, by: wallOffset)).rfc3339
+    }
 
     mutating func write(eventsMax: Int) -> [UInt8] {
         json.raw("{\"Root\":")
@@ -98,9 +108,7 @@ private struct EtcdStoreWriter {
     private mutating func head(
         _ path: String, created: UInt64, modified: UInt64, expiration: Int64, value: String
     ) {
-        let time =
-            expiration == 0
-            ? "0001-01-01T00:00:00Z" : CivilTime(unixNanoseconds: expiration).rfc3339
+        let time = expiration == 0 ? "0001-01-01T00:00:00Z" : wallTime(expiration)
         json.raw("{\"Path\":")
         json.string(path)
         json.raw(",\"CreatedIndex\":\(created),\"ModifiedIndex\":\(modified)")
@@ -156,7 +164,7 @@ private struct EtcdStoreWriter {
         if node.isDirectory { json.raw(",\"dir\":true") }
         if node.expiration != 0 {
             let ttl = TimeToLive.seconds(until: node.expiration, now: timeBase)
-            let time = CivilTime(unixNanoseconds: node.expiration).rfc3339
+            let time = wallTime(node.expiration)
             json.raw(",\"expiration\":\"\(time)\"")
             if ttl != 0 { json.raw(",\"ttl\":\(ttl)") }
         }

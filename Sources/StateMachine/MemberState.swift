@@ -95,7 +95,8 @@ package final class MemberState {
             outcome.result = .failed(error)
         }
         if command.method == .sync {
-            clock.applied(syncTime: view.time, term: term, monotonic: monotonic)
+            clock.applied(
+                syncTime: view.time, stamp: WallStamp(view), term: term, monotonic: monotonic)
             outcome.note = .synced(view.time)
         } else if view.path.isOutsideClientNamespace, case .event = outcome.result {
             if view.path.isBelowClusterNamespace { outcome.note = clusterKeyChanged(view) }

@@ -41,6 +41,11 @@ extension Recovery {
     ) throws(RecoveryError) {
         state = MemberState(options: options.store)
         if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        // Another member's wall clock can differ from this one's.
+        if let header = loaded?.header, header.member == log.metadata.memberID {
+            state.clock.snapshotWasWritten(atWall: header.createdAt)
+        }
+        state.clock.isEtcds = log.report.writer != .kvd
         snapshot = loaded?.image.metadata ?? SnapshotMetadata()
         snapshotStateBytes = loaded?.stateBytes ?? 0
         hasOwnSnapshot = loaded?.header != nil

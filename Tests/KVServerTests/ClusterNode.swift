@@ -66,7 +66,7 @@ final class ClusterNode {
                 memberID: configuration.member, clusterID: configuration.cluster),
             snapshotsMax: 2)
         engine = Self.makeEngine(
-            configuration, hardState, entries, nil, clocks: cluster.clocks)
+            configuration, hardState, entries, nil, clocks: cluster.clocks(of: i))
         begin()
     }
 
@@ -99,10 +99,21 @@ final class ClusterNode {
         (written, jobs, timers, kinds) = ([], [], [], [:])
     }
 
+    /// Turns the log into that of a kvd whose SYNC commands have no `WallStamp`.
+    func removeWallStamps() {
+        for k in entries.indices where entries[k].kind == .normal {
+            guard var sync = try? Request.decode(entries[k].data), sync.method == .sync else {
+                continue
+            }
+            (sync.expiration, sync.since) = (0, 0)
+            entries[k].data = sync.encoded()
+        }
+    }
+
     func restart() {
         hardState.commit = min(hardState.commit, lastIndex)
         engine = Self.makeEngine(
-            configuration, hardState, entries, snapshot, clocks: cluster.clocks)
+            configuration, hardState, entries, snapshot, clocks: cluster.clocks(of: i))
         begin()
     }
 
@@ -170,7 +181,7 @@ final class ClusterNode {
 }
 
 extension ClusterNode: NodeIO {
-    var clocks: Clocks { cluster.clocks }
+    var clocks: Clocks { cluster.clocks(of: i) }
 
     /// `settle` calls `turn` for every member.
     func scheduleTurn() {}

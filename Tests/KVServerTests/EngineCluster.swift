@@ -16,6 +16,8 @@ final class EngineCluster {
     /// The time of all clocks, in nanoseconds.
     var monotonic: Int64 = 1_000_000_000
     var wall: Int64 = 1_700_000_000_000_000_000
+    /// How far the wall clocks of single members are ahead of `wall`.
+    var wallErrors: [Int: Int64] = [:]
     /// Members without any connection.
     var cutOff: Set<Int> = []
     /// Members that receive nothing, and members whose messages get lost.
@@ -94,7 +96,9 @@ final class EngineCluster {
         members.append(ClusterNode(configuration, i, of: self, hardState, entries))
     }
 
-    var clocks: Clocks { Clocks(monotonic: monotonic, wall: wall) }
+    func clocks(of i: Int) -> Clocks {
+        Clocks(monotonic: monotonic, wall: wall + wallErrors[i, default: 0])
+    }
 
     subscript(i: Int) -> Engine { members[i].engine }
 

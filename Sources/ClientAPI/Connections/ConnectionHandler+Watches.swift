@@ -96,7 +96,7 @@ extension ConnectionHandler {
         guard let watch, !events.isEmpty else { return }
         let before = outgoing.readableBytes
         for event in events {
-            server.sharedEvent.encode(event)
+            server.sharedEvent.encode(event, wallOffset: server.engine.wallOffset)
             outgoing.writeImmutableBuffer(
                 server.sharedEvent.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10))
         }

@@ -158,7 +158,7 @@ extension ClientServer {
             if start.omitsNode {
                 body.append(actionOf: event)
             } else {
-                body.append(event: event)
+                body.append(event: event, wallOffset: engine.wallOffset)
             }
             return .keys(event.status, storeIndex: event.index, at: at)
         case .failed(let error): return answer(to: error)

@@ -66,7 +66,7 @@ extension ClientServer {
     private func tell(_ notification: Notification) {
         let ticket = Ticket(notification.watcher)
         guard let connection = connection(at: ticket.connection) else { return }
-        sharedEvent.encode(notification.event)
+        sharedEvent.encode(notification.event, wallOffset: engine.wallOffset)
         connection.take(sharedEvent, number: ticket.request)
     }
 }

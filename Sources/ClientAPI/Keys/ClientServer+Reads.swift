@@ -47,9 +47,11 @@ extension ClientServer {
                 .invalidField, "\"after\" must be a key in the directory that is read")
             return .answer(answer(to: fault))
         }
+        let time = AnswerTime(
+            now: node.expires ? engine.clusterTime : 0, wallOffset: engine.wallOffset)
         let plan = ListingPlan(
             isRecursive: keys.isRecursive, keysOnly: page.keysOnly, isCount: page.isCount,
-            limit: page.limit, now: node.expires ? engine.clusterTime : 0, version: tree.index)
+            limit: page.limit, time: time, version: tree.index)
         let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
         if page.limit != .max, listing.isCut || !isWhole {
             let (kept, now) = (copy tree, MachineClock.monotonicNanoseconds)

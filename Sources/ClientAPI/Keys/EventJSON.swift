@@ -1,5 +1,13 @@
 internal import KeyStore
 
+/// The times that `expiration` and `ttl` are computed from.
+struct AnswerTime {
+    /// The cluster's time in Unix nanoseconds.
+    var now: Int64 = 0
+    /// See `WallStamp.offset`.
+    var wallOffset: Int64 = 0
+}
+
 /// The JSON bodies of the keys API.
 ///
 /// The order of fields is `key`, `value`, `dir`, `expiration`, `ttl`, `nodes`, `modifiedIndex`,
@@ -8,19 +16,20 @@ internal import KeyStore
 extension ByteWriter {
     /// `{"action":…,"node":…,"prevNode":…}` and a newline: the answer to a write, and the event for
     /// watchers.
-    mutating func append(event: Event) {
+    mutating func append(event: Event, wallOffset: Int64) {
+        let time = AnswerTime(now: event.timeBase, wallOffset: wallOffset)
         append("{\"action\":\"")
         append(event.action.name)
         append("\",\"node\":{")
         event.withKey { key in
             let key = Self.clientKey(key)
             event.withValue { value in
-                append(node: event.node, key: key, value: value, now: event.timeBase)
+                append(node: event.node, key: key, value: value, at: time)
             }
             if let previous = event.previousNode {
                 append("},\"prevNode\":{")
                 event.withPreviousValue { value in
-                    append(node: previous, key: key, value: value, now: event.timeBase)
+                    append(node: previous, key: key, value: value, at: time)
                 }
             }
         }
@@ -55,7 +64,7 @@ extension ByteWriter {
     @inline(__always)
     mutating func append(
         node: NodeAttributes, key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer,
-        now: Int64
+        at time: AnswerTime
     ) {
         var hasField = false
         if !key.isEmpty {
@@ -72,16 +81,16 @@ extension ByteWriter {
             append(hasField ? ",\"dir\":true" : "\"dir\":true")
             hasField = true
         }
-        if !node.isPermanent { append(expiration: node.expiration, now: now) }
+        if !node.isPermanent { append(expiration: node.expiration, at: time) }
         append(indicesOf: node, after: hasField)
     }
 
     /// `,"expiration":…` and, unless it is zero, `,"ttl":…`.
-    mutating func append(expiration: Int64, now: Int64) {
+    mutating func append(expiration: Int64, at time: AnswerTime) {
         append(",\"expiration\":\"")
-        append(rfc3339: expiration)
+        append(rfc3339: TimeToLive.shifted(expiration, by: time.wallOffset))
         append("\"")
-        let seconds = TimeToLive.seconds(until: expiration, now: now)
+        let seconds = TimeToLive.seconds(until: expiration, now: time.now)
         if seconds != 0 {
             append(",\"ttl\":")
             append(decimal: seconds)

@@ -8,8 +8,7 @@ struct ListingPlan {
     var isCount = false
     /// The most nodes to write, not counting directories reopened on the way to them.
     var limit = Int.max
-    /// `ttl` counts from this time, in Unix nanoseconds.
-    var now: Int64 = 0
+    var time = AnswerTime()
     /// The store's index of the listed version.
     var version: UInt64 = 0
 }
@@ -151,7 +150,7 @@ struct ListingWriter: ~Copyable {
         var attributes = file.attributes
         attributes.hasValue = !plan.keysOnly && !plan.isCount
         file.withValue { value in
-            out.append(node: attributes, key: clientKey, value: value, now: plan.now)
+            out.append(node: attributes, key: clientKey, value: value, at: plan.time)
         }
         out.append(plan.isCount ? "},\"count\":0}\n" : "}}\n")
     }
@@ -198,7 +197,7 @@ struct ListingWriter: ~Copyable {
         out.append("\"dir\":true")
         let attributes = directory.attributes
         if !attributes.isPermanent {
-            out.append(expiration: attributes.expiration, now: plan.now)
+            out.append(expiration: attributes.expiration, at: plan.time)
         }
         levels.append(
             Level(
@@ -237,7 +236,7 @@ struct ListingWriter: ~Copyable {
         }
         let attributes = file.attributes
         if !attributes.isPermanent {
-            out.append(expiration: attributes.expiration, now: plan.now)
+            out.append(expiration: attributes.expiration, at: plan.time)
         }
         out.append(indicesOf: attributes, after: true)
         out.append("}")

@@ -27,12 +27,12 @@ struct SharedEvent {
     }
 
     /// Does nothing if `event` is the one encoded last.
-    mutating func encode(_ event: Event) {
+    mutating func encode(_ event: Event, wallOffset: Int64) {
         if id == event.id { return }
         self.event = event
         id = event.id
         scratch.writer.removeAll()
-        scratch.writer.append(event: event)
+        scratch.writer.append(event: event, wallOffset: wallOffset)
         frame()
     }
 

@@ -78,7 +78,8 @@ extension MemberPages {
     /// Called about once a second, because each problem is reported with its age.
     func lookForProblems() {
         let found =
-            stateProblems() + clusterProblems() + portProblems() + (reporter?.problems() ?? [])
+            stateProblems() + clockProblems() + clusterProblems() + portProblems()
+            + (reporter?.problems() ?? [])
         problems.look(
             found, now: MachineClock.monotonicNanoseconds, wall: WallClock.unixNanoseconds)
     }
@@ -119,6 +120,25 @@ extension MemberPages {
                         + "runs and that they reach each other's peer URLs"))
         }
         return found
+    }
+
+    private static let second: Int64 = 1_000_000_000
+    /// How long a jump of the wall clock is reported.
+    private static let jumpAgeMax = 300 * second
+
+    private func clockProblems() -> [Problem] {
+        func amount(_ nanoseconds: Int64) -> String { "\((nanoseconds / Self.second).magnitude) s" }
+        let help = "run NTP on this machine. Keys keep their TTLs meanwhile"
+        if let lead = engine.wallClockLead, lead.magnitude > 2 * Self.second {
+            let side = lead > 0 ? "ahead of" : "behind"
+            let text = "this member's wall clock is \(amount(lead)) \(side) the cluster's time"
+            return [Problem("clock", text, help: help)]
+        }
+        guard let jump = engine.wallClockJump, jump.age < Self.jumpAgeMax else { return [] }
+        let text =
+            "this member's wall clock jumped \(amount(jump.size)) "
+            + "\(jump.size > 0 ? "forward" : "back"), \(amount(jump.age)) ago"
+        return [Problem("clock", text, help: help)]
     }
 
     /// A smaller lag is not reported.

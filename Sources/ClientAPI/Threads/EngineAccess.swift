@@ -61,6 +61,13 @@ enum EngineAccess {
         }
     }
 
+    var wallOffset: Int64 {
+        switch self {
+        case .direct(let engine, _): engine.wallOffset
+        case .remote(let remote): remote.state.wallOffset
+        }
+    }
+
     var clusterVersion: SemanticVersion? {
         switch self {
         case .direct(let engine, _): engine.clusterVersion

@@ -13,6 +13,7 @@ struct PublishedState: Sendable {
     var authRevision: UInt64
     /// The cluster's time minus the time since this machine's start, in nanoseconds.
     var clockOffset: Int64
+    var wallOffset: Int64
     var leader: MemberID
     var membership: Membership
     var clusterVersion: SemanticVersion?
@@ -25,6 +26,7 @@ struct PublishedState: Sendable {
         isReadable = engine.isReadable
         authRevision = engine.authRevision
         clockOffset = engine.clusterTime &- now
+        wallOffset = engine.wallOffset
         leader = engine.leader
         membership = engine.membership
         clusterVersion = engine.clusterVersion
