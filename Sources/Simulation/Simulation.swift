@@ -26,5 +26,7 @@
 /// lists those that must happen, so that a quiet run does not count as a success.
 package enum Simulation {
     package static let millisecond: Int64 = 1_000_000
+    /// The true time at the start of a run, in Unix nanoseconds.
+    static let wallAtStart = 1_700_000_000 * second
     package static let second: Int64 = 1_000_000_000
 }

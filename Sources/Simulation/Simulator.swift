@@ -26,6 +26,7 @@ package final class Simulator {
     var clients: [Client] = []
     var watchers: [Watcher] = []
     var longRead: LongRead?
+    var pipeline = Pipeline()
     var keys: KeySpace
     var removals = PendingRemovals()
     package var trace: Trace
@@ -54,7 +55,7 @@ package final class Simulator {
         conditions = scenario.conditions
         checker = InvariantChecker(
             historyEventsMax: scenario.conditions.historyEventsMax,
-            hasEqualClocks: !scenario.faults.contains { $0.kind == .clockDrift })
+            expiry: ExpiryChecker(scenario))
         network = Network(SplitMix64(seed: scenario.seed, purpose: 2))
         diskRandom = SplitMix64(seed: scenario.seed, purpose: 3)
         clientRandom = SplitMix64(seed: scenario.seed, purpose: 4)
@@ -181,6 +182,7 @@ package final class Simulator {
             }
         case .operate: operate()
         case .longRead: try readOn()
+        case .pipeline: continuePipeline()
         }
     }
 

@@ -47,6 +47,7 @@ enum SimulatorEvent {
     case watchPast(Int, UInt32, watch: UInt64, from: UInt64)
     case operate
     case longRead
+    case pipeline
 
     /// The host that has to handle the event. While it is paused, the event waits.
     var host: Int? {
@@ -91,6 +92,7 @@ enum SimulatorEvent {
         case .longRead: 24
         case .indexJob: 25
         case .watchPast: 26
+        case .pipeline: 27
         }
     }
 }

@@ -5,12 +5,18 @@ import StateMachine
 /// Checks that keys with a time to live exist for that long, and not much longer.
 ///
 /// The time counts from the moment at which the request reached a member. The checker uses virtual
-/// time only, and does not know the cluster's own clock.
+/// time, and looks at the cluster's own clock only to see what an outage has added to it.
 struct ExpiryChecker {
     /// The effect of a committed entry on a key.
     enum Change {
         case written(KeyOperation.Value)
         case expired(KeyOperation.Value)
+    }
+
+    struct Sync {
+        /// The cluster's time, and the same moment as clients are told it.
+        var time: Int64
+        var shown: Int64
     }
 
     private struct Lifetime {
@@ -36,12 +42,32 @@ struct ExpiryChecker {
     private var keys: [Key] = []
     /// Acknowledged keys that no client has refreshed.
     private var refreshable: [KeyOperation.Value] = []
-    /// How much the cluster's clock is behind. Each new leader continues from the last SYNC that it
-    /// has.
+    /// How much the cluster's clock may be behind. A new leader that applied the last SYNC late, or
+    /// cannot trust the wall clocks, continues from that SYNC.
     private var lost: Int64 = 0
-    private var lastSync: (writtenAt: Int64, term: UInt64) = (0, 0)
+    private var lastSync: (time: Int64?, writtenAt: Int64, term: UInt64) = (nil, 0, 0)
+    /// Whether the wall clocks are right and only outages happen, so that no time may get lost.
+    private let isTimeKept: Bool
+    /// A member's wall time reaches the leader so much later at most.
+    private let delayMax: Int64
+    private var wallsDisturbedUntil = Int64.min
+    /// When the process of each term's leader started.
+    private var leaderStarts: [UInt64: Int64] = [:]
 
-    init(hasEqualClocks: Bool) { self.hasEqualClocks = hasEqualClocks }
+    init(_ scenario: Scenario) {
+        let conditions = scenario.conditions
+        hasEqualClocks = !scenario.faults.contains { $0.kind == .clockDrift }
+        isTimeKept =
+            conditions.hasEqualWalls && !conditions.speaksEtcd && !scenario.profile.network
+            && scenario.faults.allSatisfy { $0.kind == .outage }
+        delayMax = Int64(conditions.delayMax + conditions.syncMicroseconds) * 4000
+    }
+
+    mutating func wallsDisturbed(until time: Int64) {
+        wallsDisturbedUntil = max(wallsDisturbedUntil, time)
+    }
+
+    mutating func leads(term: UInt64, startedAt: Int64) { leaderStarts[term] = startedAt }
 
     static func path(_ name: KeyOperation.Value) -> [UInt8] { Array("/1/t/\(name)".utf8) }
 
@@ -96,10 +122,36 @@ struct ExpiryChecker {
         }
     }
 
-    /// A SYNC was committed, and its changes are applied.
-    mutating func synced(writtenAt: Int64, term: UInt64) throws(Violation) {
-        if term != lastSync.term { lost += max(0, writtenAt - lastSync.writtenAt) }
-        lastSync = (writtenAt, term)
+    /// A SYNC was committed. Its changes follow.
+    mutating func synced(_ sync: Sync, writtenAt: Int64, term: UInt64) throws(Violation) {
+        if term != lastSync.term {
+            let passed = max(0, writtenAt - lastSync.writtenAt)
+            if !isTimeKept { lost += passed }
+            if let last = lastSync.time { excuse(sync.time - last - passed, inTerm: term) }
+        }
+        lastSync = (sync.time, writtenAt, term)
+        let error = sync.shown - Simulation.wallAtStart - writtenAt
+        guard isTimeKept, error.magnitude > Simulation.second else { return }
+        throw Violation(
+            "expirations agree with the wall clock",
+            "they are off by \(error / Simulation.millisecond) ms")
+    }
+
+    /// A leader that has just started cannot tell an outage from wall clocks that jumped meanwhile.
+    /// Any other leader must not gain time.
+    private mutating func excuse(_ gain: Int64, inTerm term: UInt64) {
+        let recently = lastSync.writtenAt - 15 * Simulation.second
+        guard gain > 0, leaderStarts[term] ?? .min >= recently else { return }
+        let excused = wallsDisturbedUntil >= recently ? gain : min(gain, delayMax)
+        for i in keys.indices {
+            keys[i].lifetime.from -= excused
+            keys[i].refreshed?.from -= excused
+        }
+    }
+
+    /// Called when the changes of a SYNC are applied.
+    func checkNoneIsOverdue() throws(Violation) {
+        let writtenAt = lastSync.writtenAt
         guard hasEqualClocks else { return }
         for key in keys where key.exists && key.lifetime.until + lost < writtenAt {
             let late = (writtenAt - key.lifetime.from) / Simulation.millisecond

@@ -19,9 +19,9 @@ struct InvariantChecker {
     /// Virtual time.
     var now: Int64 = 0
 
-    init(historyEventsMax: Int, hasEqualClocks: Bool) {
+    init(historyEventsMax: Int, expiry: ExpiryChecker) {
         reference = ReferenceState(historyEventsMax: historyEventsMax)
-        expiry = ExpiryChecker(hasEqualClocks: hasEqualClocks)
+        self.expiry = expiry
     }
 
     var committedCount: UInt64 { raft.committedCount }
@@ -71,8 +71,14 @@ struct InvariantChecker {
             }
             guard let new else { continue }
             reference.apply(new.entry)
+            if reference.isRepeatedWrite {
+                throw Violation("writes take effect once", "entry \(index) repeats an earlier one")
+            }
+            if let sync = reference.sync {
+                try expiry.synced(sync, writtenAt: new.writtenAt, term: term)
+            }
             try expiry.apply(reference.expiryChanges, now: now)
-            if reference.hasSynced { try expiry.synced(writtenAt: new.writtenAt, term: term) }
+            if reference.sync != nil { try expiry.checkNoneIsOverdue() }
         }
     }
 

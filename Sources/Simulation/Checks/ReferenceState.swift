@@ -36,8 +36,11 @@ final class ReferenceState {
     private(set) var expiredCount: UInt64 = 0
     /// The last entry's changes to keys that clients gave a time to live.
     private(set) var expiryChanges: [ExpiryChecker.Change] = []
-    /// Whether the last entry was a SYNC.
-    private(set) var hasSynced = false
+    /// Set if the last entry was a SYNC.
+    private(set) var sync: ExpiryChecker.Sync?
+    /// Whether the last entry was a write of `Pipeline` that the log had before.
+    private(set) var isRepeatedWrite = false
+    private var pipelinedValues: Set<UInt64> = []
 
     init(historyEventsMax: Int) {
         var options = Store.Options()
@@ -59,7 +62,7 @@ final class ReferenceState {
     func apply(_ entry: Entry) {
         let applied = state.apply(entry, monotonic: 0, wall: 0)
         hashes.append(state.contentHash)
-        noteExpirations(applied)
+        noteForChecks(applied)
         if hasChangedMembers(applied) { memberships.append((entry.index, state.membership)) }
         guard state.store.hasNotifications else { return }
         for notification in state.store.takeNotifications() {
@@ -73,11 +76,19 @@ final class ReferenceState {
     }
 
     /// Takes writes from the answers, because no watcher is told of a refresh.
-    private func noteExpirations(_ applied: Applied) {
+    private func noteForChecks(_ applied: Applied) {
         expiryChanges.removeAll(keepingCapacity: true)
-        hasSynced = false
+        (sync, isRepeatedWrite) = (nil, false)
         guard case .command(let outcome) = applied else { return }
-        if case .synced? = outcome.note { hasSynced = true }
+        if case .synced(let time)? = outcome.note {
+            sync = ExpiryChecker.Sync(time: time, shown: time + state.clock.wallOffset)
+        }
+        if case .event(let event) = outcome.result,
+            event.withKey({ $0.elementsEqual(Pipeline.path) })
+        {
+            let value = event.withValue { UInt64(KeySpace.value($0)) }
+            isRepeatedWrite = !pipelinedValues.insert(value).inserted
+        }
         if case .event(let event) = outcome.result, let change = ExpiryChecker.change(event) {
             expiryChanges.append(change)
         }

@@ -35,6 +35,7 @@ extension Simulator {
     func operate() {
         schedule(.operate, after: Simulation.second)
         moveWatchers()
+        if clientRandom.chance(percent: 30) { beginPipeline() }
         guard let id = removals.next(checker.reference.membership) else { return }
         let running = hosts.filter(\.isRunning)
         if !running.isEmpty { propose(.remove(id), on: clientRandom.pick(running)) }
@@ -68,7 +69,7 @@ extension Simulator {
             // A cluster of two may be stuck after a removal: the last member needs the vote of the
             // removed one until it hears of the removal.
             guard membership.ids.count > 2, removals.isDone(membership),
-                !hosts.contains(where: \.hasBitRot)
+                !hosts.contains(where: \.isDamaged)
             else { return }
             let id = random.pick(membership.ids)
             removals.add(id)

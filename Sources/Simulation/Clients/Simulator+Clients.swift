@@ -221,6 +221,8 @@ extension Simulator {
                 event.previousNode == nil
                 ? KeyOperation.absent : event.withPreviousValue { KeySpace.value($0) }
             reply(ticket, .output(.done(previous: previous)))
+        case (.pipelinedWrite, .applied): try acknowledgePipelined(ticket)
+        case (.pipelinedWrite, .refused): break
         case (.write, .failed(let error)):
             coverage.count(.writeRefusedByStore)
             reply(ticket, try Self.output(of: error).map { .output($0) } ?? .done)

@@ -17,20 +17,24 @@ struct RotTarget {
 }
 
 extension Simulator {
-    /// Damages a file of one member, which is stopped for it.
+    /// Damages a file or the store of one member, which is stopped for it.
     ///
     /// Only one member is damaged at a time, and only while the others are a majority without it.
     func rot(_ random: inout SplitMix64) {
         let membership = checker.reference.membership
         guard membership.ids.count > 2, allKnowTheMembers, removals.isDone(membership),
-            !hosts.contains(where: \.hasBitRot),
+            !hosts.contains(where: \.isDamaged),
             !hosts.contains(where: { $0.isGone && membership[$0.id] != nil }),
             let host = pickRunningHost(&random), membership[host.id] != nil,
             let target = host.rotTarget(&random)
         else { return }
         host.kill()
-        host.hasBitRot = true
-        host.rot(target, &random)
+        if random.chance(percent: 20) {
+            host.markStoreAsDamaged()
+        } else {
+            host.hasBitRot = true
+            host.rot(target, &random)
+        }
         host.restartLater()
     }
 
@@ -45,6 +49,24 @@ extension Simulator {
 }
 
 extension Host {
+    private static let voidPath =
+        "\(dataDirectory)/member/\(DataDirectoryNote.stateIsVoid.rawValue)"
+
+    /// Leaves the note of a member that has found its store to differ from the others'.
+    fileprivate func markStoreAsDamaged() {
+        storage.replaceContents(of: Self.voidPath, with: [])
+        isVoid = true
+        simulator.trace.note(simulator.now) { "the store of \(id) counts as damaged" }
+    }
+
+    func noteRepairedStore(_ process: MemberProcess) {
+        guard isVoid, !process.engine.needsStateTransfer, process.jobs.isEmpty,
+            submitted.allSatisfy({ $0.snapshot == nil })
+        else { return }
+        isVoid = false
+        simulator.coverage.count(.storeReplaced)
+    }
+
     fileprivate func rotTarget(_ random: inout SplitMix64) -> RotTarget? {
         guard let process, let markedDurable else { return nil }
         let (directory, snapshots) = (process.files.directory, process.files.snapshots)

@@ -8,10 +8,14 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case split, oneWay, bridge, flapping, isolateLeader
         // A member ends, and starts again after `duration`.
         case kill, powerLoss, powerLossAtCall, killLeader, powerLossOfAll
+        /// All members are down for ten times `duration`, while their wall clocks go on.
+        case outage
         /// A member gets SIGTERM, and starts again after `duration`.
         case stop
         // A disk is full or slow for `duration`, or one call fails.
         case diskFull, diskSlow, diskError
+        /// The log of one member or of all finishes no write for five times `duration`.
+        case diskStall
         /// Bits in a file of a stopped member flip.
         case rot
         /// A process does nothing for `duration`, as after SIGSTOP.

@@ -14,11 +14,13 @@ extension Simulator {
         guard !faultsAreOver else { return }
         var random = SplitMix64(seed: fault.draw)
         trace.note(now) { "fault: \(fault.kind.rawValue)" }
+        if clientRandom.chance(percent: 30) { beginPipeline() }
         switch fault.kind {
         case .split, .oneWay, .bridge, .flapping, .isolateLeader: cut(fault, number, &random)
-        case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .stop:
+        case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .outage, .stop:
             end(fault, &random)
         case .diskFull, .diskSlow, .diskError: disturbDisk(fault, number, &random)
+        case .diskStall: stallDisks(fault, &random)
         case .rot: rot(&random)
         case .pause: pause(fault, &random)
         case .clockJump, .clockDrift: disturbClock(fault, &random)
@@ -107,6 +109,11 @@ extension Simulator {
         switch fault.kind {
         case .powerLossOfAll:
             for host in hosts where host.isRunning { losePower(host, fault, &random) }
+        case .outage:
+            var long = fault
+            long.duration *= 10
+            coverage.count(.outage)
+            for host in hosts where host.isRunning { losePower(host, long, &random) }
         case .powerLoss: losePower(host, fault, &random)
         case .stop: host.retire(startingAfter: fault.duration)
         case .powerLossAtCall:
@@ -142,6 +149,8 @@ extension Simulator {
         guard let host else { return }
         coverage.count(.memberPaused)
         host.pausedUntil = now + fault.duration * 3
+        // The wall times in messages that wait for the member get stale.
+        checker.expiry.wallsDisturbed(until: host.pausedUntil)
         host.leaderSeenAt = max(host.leaderSeenAt, host.pausedUntil)
     }
 
@@ -170,10 +179,18 @@ extension Simulator {
         schedule(.faultEnds(number), after: fault.duration * 3)
     }
 
+    private func stallDisks(_ fault: Fault, _ random: inout SplitMix64) {
+        let one = random.coin() ? leaderHost : pickRunningHost(&random)
+        for host in random.chance(percent: 25) ? hosts : one.map({ [$0] }) ?? [] {
+            host.diskStalledUntil = max(host.diskStalledUntil, now + fault.duration * 5)
+        }
+    }
+
     private func disturbClock(_ fault: Fault, _ random: inout SplitMix64) {
         guard let host = pickRunningHost(&random) else { return }
         if fault.kind == .clockJump {
             coverage.count(.wallClockJumped)
+            checker.expiry.wallsDisturbed(until: now)
             host.jumpWall(by: random.between(-3600, 3600) * Simulation.second)
         } else {
             coverage.count(.clockDrifted)

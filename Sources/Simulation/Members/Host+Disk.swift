@@ -27,6 +27,9 @@ extension Host {
     /// it finds nothing of the group, and a fault at one of its calls leaves any part.
     func commitGroup() throws(Violation) {
         guard let process, let last = process.writing.last else { return }
+        guard simulator.now >= diskStalledUntil else {
+            return simulator.schedule(.committed(slot, incarnation), at: diskStalledUntil)
+        }
         let segment = process.wal.segment.sequence
         let isSynced: Bool
         do throws(WALError) {
@@ -65,6 +68,7 @@ extension Host {
             kill()
             return restartLater()
         }
+        ticksStalled = 0
         becameDurable(through: sequence)
         process.driver.persisted(through: sequence)
     }
@@ -91,6 +95,24 @@ extension Host {
         if process.isOutOfSpace {
             simulator.schedule(.idle(slot, incarnation), after: Self.retryAfter)
         }
+    }
+
+    // MARK: A stalled disk
+
+    /// Whether the disk has stalled for so long that the member must have noticed.
+    var isLongStalled: Bool { ticksStalled > max(10, simulator.conditions.electionTicks) + 1 }
+
+    /// Called after each tick.
+    func checkStall(_ process: MemberProcess) {
+        let isWaiting =
+            simulator.now < diskStalledUntil && !process.isOutOfSpace
+            && process.engine.stopReason == nil && submitted.contains { !$0.entries.isEmpty }
+        ticksStalled = isWaiting ? ticksStalled + 1 : 0
+        guard isLongStalled else { return }
+        simulator.coverage.count(.diskStalled)
+        guard process.engine.isReadable || process.engine.isHealthy else { return }
+        simulator.violation = Violation(
+            "a stalled member says so", "\(id) serves after \(ticksStalled) ticks without a sync")
     }
 
     // MARK: Errors

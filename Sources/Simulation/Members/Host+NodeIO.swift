@@ -30,18 +30,24 @@ extension Host: NodeIO {
 
     func write(_ batch: LogBatch) {
         guard let process else { return }
-        if let first = batch.entries.first {
+        // A snapshot that replaces a damaged store can cover entries that are written after it.
+        let entries = batch.entries.filter { $0.index > written.baseIndex }
+        if let first = entries.first {
+            if isLongStalled, !process.isOutOfSpace {
+                simulator.violation = Violation(
+                    "a stalled member takes no entries", "\(id) takes entry \(first.index)")
+            }
             let previousTerm = written.term(at: first.index - 1) ?? 0
             simulator.checking { () throws(Violation) in
-                try simulator.checker.writes(batch.entries, previousTerm: previousTerm, by: id)
+                try simulator.checker.writes(entries, previousTerm: previousTerm, by: id)
             }
         }
         let isReplacing = written.write(
-            snapshot: nil, entries: batch.entries, hardState: batch.hardState)
+            snapshot: nil, entries: entries, hardState: batch.hardState)
         if isReplacing { simulator.coverage.count(.logTruncated) }
         submitted.append(
             SubmittedBatch(
-                sequence: batch.sequence, entries: batch.entries, hardState: batch.hardState))
+                sequence: batch.sequence, entries: entries, hardState: batch.hardState))
         submit(batch, process)
     }
 
@@ -209,6 +215,7 @@ extension Host: NodeIO {
         if engine.leader != .none { leaderSeenAt = simulator.now }
         if engine.isLeader, lastTermLed < term {
             lastTermLed = term
+            simulator.checker.expiry.leads(term: term, startedAt: startedAt)
             simulator.trace.note(simulator.now) { "\(id) leads term \(term)" }
             try simulator.checker.leads(id, term: term, log: written)
         }

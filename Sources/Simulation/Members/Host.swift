@@ -19,9 +19,12 @@ final class Host {
     /// The member left the cluster or cannot be repaired. It never starts again.
     private(set) var isGone = false
     var isStarting = false
+    private(set) var startedAt: Int64 = 0
     /// Files were damaged, and the member does not have all of its data again yet.
     var hasBitRot = false { didSet { logBeforeRot = hasBitRot ? durable : nil } }
     private(set) var logBeforeRot: ObservedLog?
+    /// The member's data dir says that its store is damaged.
+    var isVoid = false
     var pausedUntil: Int64 = 0
 
     // MARK: Clocks, which run `1 + driftPerMillion / 10⁶` times as fast as virtual time
@@ -53,6 +56,9 @@ final class Host {
 
     var diskSlowFactor: Int64 = 1
     var diskFullUntil: Int64 = 0
+    var diskStalledUntil: Int64 = 0
+    /// Ticks in a row at which entries waited for a stalled disk.
+    var ticksStalled = 0
     /// A durable marker covers everything before this byte of this segment.
     var markedDurable: (segment: WALSegmentName, bytes: Int)?
 
@@ -62,12 +68,12 @@ final class Host {
         storage = SimulatedStorage(seed: self.seed)
         var random = SplitMix64(seed: self.seed, purpose: 5)
         clockBase = random.between(1, 1000) * Simulation.second
-        wallOffset =
-            1_700_000_000 * Simulation.second + random.between(-2, 2) * Simulation.second
+        wallOffset = Simulation.wallAtStart - (simulator.conditions.hasEqualWalls ? clockBase : 0)
     }
 
     var id: MemberID { MemberID(UInt64(slot) + 1) }
     var engine: Engine? { process?.driver.engine }
+    var isDamaged: Bool { hasBitRot || isVoid }
     var isRunning: Bool { process != nil }
     var takesClients: Bool { process.map { !$0.refusesClients } ?? false }
     var isStartable: Bool { !isGone && !isStarting && process == nil }
@@ -123,6 +129,8 @@ final class Host {
         shakeHands(process)
         let (engine, leader) = (process.engine, process.engine.leader)
         process.driver.tick()
+        checkStall(process)
+        noteRepairedStore(process)
         ticksWithoutLeader += 1
         simulator.schedule(.tick(slot, incarnation), after: tickInterval)
         guard leader != .none, leader != id, engine.leader == .none,
@@ -141,7 +149,7 @@ final class Host {
         incarnation += 1
         self.process = process
         (knownCommit, knownApplied, lastTermLed) = (0, 0, 0)
-        leaderSeenAt = simulator.now
+        (startedAt, leaderSeenAt, ticksStalled) = (simulator.now, simulator.now, 0)
         readIndexMin = max(readIndexMin, simulator.checker.acknowledgedIndex)
         simulator.schedule(.tick(slot, incarnation), after: tickInterval)
         process.driver.begin()
@@ -229,7 +237,7 @@ final class Host {
     func endFaults() {
         pausedUntil = 0
         diskSlowFactor = 1
-        diskFullUntil = 0
+        (diskFullUntil, diskStalledUntil) = (0, 0)
         storage.capacityBytes = nil
         storage.removeFaults()
         // The members connect again, and learn that all of them are kvds.
@@ -269,7 +277,7 @@ final class Host {
     }
 
     /// Some pairs of members exchange snapshots in etcd's form.
-    private func meet(_ member: MemberID, _ process: MemberProcess) {
+    func meet(_ member: MemberID, _ process: MemberProcess) {
         guard process.metPeers.insert(member).inserted else { return }
         let conditions = simulator.conditions
         let takesFiles = !simulator.diskRandom.chance(percent: conditions.etcdSnapshotPercent)

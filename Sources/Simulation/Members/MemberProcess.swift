@@ -41,6 +41,7 @@ final class MemberProcess {
     /// What a ticket was taken for.
     enum Request {
         case write
+        case pipelinedWrite
         /// `floor` is the entry that the answer must include.
         case linearizableRead(key: Int, floor: UInt64)
         /// `storeIndex` is what the client had seen already; 0 if any state will do.

@@ -66,6 +66,7 @@ extension Host {
             try abandon(sink)
             return false
         }
+        meet(transfer.message.from, process)
         process.driver.receive([transfer.message])
         return true
     }

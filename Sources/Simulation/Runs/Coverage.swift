@@ -6,10 +6,11 @@ package struct Coverage: Sendable {
         case partitionSplit, partitionOneWay, partitionBridge, partitionFlapping, leaderIsolated
         // Ends and starts.
         case processKilled, powerLost, powerLostInCall, killedBeforeReport, leaderLost
-        case restarted, startFailed, tornTailCut, memberPaused, memberStopped
+        case restarted, startFailed, tornTailCut, memberPaused, memberStopped, outage
         // Disks.
-        case diskSlow, diskFull, diskBackAgain, diskError, memberStoppedByDisk
+        case diskSlow, diskStalled, diskFull, diskBackAgain, diskError, memberStoppedByDisk
         case rotPlanted, rotRange, rotLostFile, rotRefused, rotSalvaged, rotHarmless, memberReplaced
+        case storeReplaced
         // Clocks.
         case wallClockJumped, clockDrifted
         // Members.
@@ -26,7 +27,7 @@ package struct Coverage: Sendable {
         case snapshotNeeded, snapshotIgnored, confChangeRefused, removalPutOff, proposalsDropped
         case rejoined, acknowledgementsForgotten
         // Clients.
-        case writeAcknowledged, writeRefusedByStore, writeAmbiguous, writeRefused
+        case writeAcknowledged, writeRefusedByStore, writeAmbiguous, writeRefused, writePipelined
         case readLinearizable, readPlain, readGated, readFailed, readWithoutLeader
         case watchEvent, watchPastStreamed, watchContinued, watchRestarted, watchCleared, keyExpired
         case listingRead, backupRead

@@ -16,7 +16,7 @@ package struct Profile: Sendable {
     package static func named(_ name: String) -> Profile? { all.first { $0.name == name } }
 
     package static let all: [Profile] = [
-        everything, calm, network, crashes, disks, membership, snapshots, clocks, rot,
+        everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
     ]
 
     static let everything = Profile(
@@ -27,7 +27,8 @@ package struct Profile: Sendable {
             (.killLeader, 3500), (.powerLossOfAll, 20_000), (.diskFull, 3000), (.diskSlow, 5000),
             (.diskError, 8000), (.pause, 5000), (.clockJump, 5000), (.clockDrift, 9000),
             (.addMember, 6000), (.removeMember, 7000), (.updateMember, 9000), (.transfer, 5000),
-            (.snapshot, 5000), (.rot, 6000), (.stop, 4000),
+            (.snapshot, 5000), (.rot, 6000), (.stop, 4000), (.diskStall, 9000),
+            (.outage, 40_000),
         ],
         network: true, snapshots: true,
         requiredEvents: calm.requiredEvents + network.requiredEvents + crashes.requiredEvents
@@ -40,7 +41,7 @@ package struct Profile: Sendable {
         requiredEvents: [
             .messageDelivered, .leader, .writeAcknowledged, .writeRefusedByStore,
             .readLinearizable, .readPlain, .watchEvent, .watchPastStreamed, .watchContinued,
-            .listingRead,
+            .listingRead, .writePipelined,
             .backupRead, .historyChecked, .storesCompared, .endedInAgreement,
         ])
 
@@ -73,13 +74,15 @@ package struct Profile: Sendable {
         ])
 
     static let disks = Profile(
-        name: "disks", purpose: "disks are full, slow, and fail calls", members: [3, 3, 5],
+        name: "disks", purpose: "disks are full, slow, stall, and fail calls", members: [3, 3, 5],
         faults: [
             (.diskFull, 2000), (.diskSlow, 1500), (.diskError, 1500), (.powerLossAtCall, 2000),
+            (.diskStall, 2500),
         ],
         network: false, snapshots: true,
         requiredEvents: [
             .diskSlow, .diskFull, .diskBackAgain, .diskError, .memberStoppedByDisk, .segmentCut,
+            .diskStalled,
         ])
 
     static let membership = Profile(
@@ -117,10 +120,17 @@ package struct Profile: Sendable {
         network: false, snapshots: false,
         requiredEvents: [.wallClockJumped, .clockDrifted, .memberPaused, .keyExpired])
 
+    static let outages = Profile(
+        name: "outages", purpose: "the whole cluster is down while the wall clock goes on",
+        members: [1, 3, 3, 5], faults: [(.outage, 5000)], network: false, snapshots: false,
+        requiredEvents: [.outage, .keyExpired])
+
     static let rot = Profile(
         name: "rot", purpose: "files of one member are damaged while it is down",
         members: [3, 3, 5],
         faults: [(.rot, 1200), (.kill, 3000), (.powerLoss, 4000), (.snapshot, 3000)],
         network: false, snapshots: true,
-        requiredEvents: [.rotPlanted, .rotRefused, .rotSalvaged, .rotHarmless, .rejoined])
+        requiredEvents: [
+            .rotPlanted, .rotRefused, .rotSalvaged, .rotHarmless, .rejoined, .storeReplaced,
+        ])
 }

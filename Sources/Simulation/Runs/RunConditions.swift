@@ -35,6 +35,9 @@ package struct RunConditions: Equatable, Sendable {
     /// Whether members take each other for etcds until the faults end, and say only what etcd 2.3
     /// understands.
     package var speaksEtcd = false
+    /// Whether the hosts' wall clocks begin equal. Otherwise they differ by minutes.
+    package var hasEqualWalls = false
+
     // Clients.
     package var clients = 6
     package var watchers = 3
@@ -66,6 +69,7 @@ package struct RunConditions: Equatable, Sendable {
         // Only a kvd can restore a damaged one.
         let hasRot = profile.faults.contains { $0.kind == .rot }
         speaksEtcd = random.chance(percent: 20) && !hasRot
+        hasEqualWalls = random.coin()
     }
 
     private mutating func drawNetwork(_ random: inout SplitMix64) {
