@@ -274,7 +274,7 @@ let package = Package(
         tests("KeyStoreTests", ["KeyStore", "Platform"]),
         tests("LogsTests", ["Logs", log]),
         tests("MetricsTests", ["Metrics"]),
-        tests("PackagingTests", ["ProcessSupport", "ServerSettings"]),
+        tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TextFormats"]),
         tests("ProtoWireTests", ["ProtoWire"]),
         tests(
             "ProxyTests",

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The size and free space of file systems, and the size of files on the disk.
+/// The size and free space of file systems, and the size and age of files on the disk.
 enum DiskUsage {
     struct Space {
         var free: UInt64
@@ -21,13 +21,21 @@ enum DiskUsage {
     /// The disk usage of all files in `directories`, without subdirectories. Unreadable files are
     /// ignored.
     static func bytes(of directories: [String]) -> UInt64 {
-        directories.reduce(0) { $0 + bytes(of: $1) }
+        // The unit of st_blocks is always 512 bytes.
+        directories.flatMap(files).reduce(0) { $0 + UInt64(max(0, $1.st_blocks)) * 512 }
     }
 
-    private static func bytes(of directory: String) -> UInt64 {
-        guard let listing = opendir(directory) else { return 0 }
+    /// The last change of a file in `directory`, in Unix nanoseconds; nil if it has none.
+    static func lastChange(in directory: String) -> Int64? {
+        files(in: directory).map {
+            Int64($0.st_mtim.tv_sec) &* 1_000_000_000 &+ Int64($0.st_mtim.tv_nsec)
+        }.max()
+    }
+
+    private static func files(in directory: String) -> [stat] {
+        guard let listing = opendir(directory) else { return [] }
         defer { closedir(listing) }
-        var total: UInt64 = 0
+        var files: [stat] = []
         while let entry = readdir(listing) {
             var file = stat()
             let found = withUnsafePointer(to: &entry.pointee.d_name) { name in
@@ -35,10 +43,8 @@ enum DiskUsage {
                     fstatat(dirfd(listing), $0, &file, AT_SYMLINK_NOFOLLOW)
                 }
             }
-            guard found == 0, file.st_mode & S_IFMT == S_IFREG else { continue }
-            // The unit of st_blocks is always 512 bytes.
-            total += UInt64(max(0, file.st_blocks)) * 512
+            if found == 0, file.st_mode & S_IFMT == S_IFREG { files.append(file) }
         }
-        return total
+        return files
     }
 }

@@ -32,6 +32,7 @@ struct MemberStartup {
         }
         try describe(directory, configuration)
         var options = configuration.recoveryOptions
+        options.logWrittenAt = DiskUsage.lastChange(in: directory.walPath)
         options.rejoins = configuration.rejoins
         options.forcesNewCluster = configuration.forcesNewCluster
         var startup = MemberStartup(

@@ -7,8 +7,9 @@ import StateMachine
 /// No single clock decides, so one that is wrong ends no lock early and moves no expiration. `now`
 /// is monotonic nanoseconds throughout.
 struct WallClocks {
-    /// Smaller differences are left alone, so that expirations stay as they were told.
-    static let tolerance: Int64 = 500_000_000
+    /// Smaller differences are left alone, so that expirations stay as they were told. It is more
+    /// than the interval between SYNC commands, by which a `LogOrigin` can be off.
+    static let tolerance: Int64 = 750_000_000
     /// How long a reading counts.
     private static let ageMax: Int64 = 5_000_000_000
 
@@ -28,7 +29,7 @@ struct WallClocks {
         defer { ownOffset = wall &- now }
         guard let ownOffset else { return }
         let change = wall &- now &- ownOffset
-        if change.magnitude > 2 * Self.tolerance { lastJump = (change, now) }
+        if change.magnitude > Self.tolerance { lastJump = (change, now) }
     }
 
     /// - Parameter voters: all of them, with this member.

@@ -23,11 +23,9 @@ package struct ClusterClock: Sendable {
     /// See `WallStamp.offset`.
     package private(set) var wallOffset: Int64 = 0
     /// A wall time at which the cluster's time was `synced` or later; nil if none is known.
-    private var syncedAtWall: Int64?
+    package private(set) var syncedAtWall: Int64?
     /// Whether the clock has run beside a leader's. It then covers the time without a leader.
     private var hasRunWithLeader = false
-    /// The log is an etcd's, whose SYNC commands hold wall times.
-    package var isEtcds = false
     /// A pair of equal times of the cluster's and the monotonic clock.
     private var base: (time: Int64, monotonic: Int64) = (.min, 0)
     /// The leader's time minus this machine's monotonic time, or a little more; nil if this member
@@ -89,7 +87,7 @@ package struct ClusterClock: Sendable {
         if let synced, time < synced { return }
         synced = time
         wallOffset = stamp?.offset ?? 0
-        syncedAtWall = stamp == nil && isEtcds ? time : stamp?.bound
+        syncedAtWall = stamp?.bound
         if (isFirstOfTerm && term != ledTerm) || time > running(monotonic: monotonic) {
             base = (time, monotonic)
         }
@@ -114,6 +112,6 @@ package struct ClusterClock: Sendable {
         (wallOffset, syncedAtWall) = (offset, nil)
     }
 
-    /// Records that this machine wrote the restored snapshot at this wall time.
+    /// Records the wall time at which the restored snapshot was written.
     package mutating func snapshotWasWritten(atWall wall: Int64) { syncedAtWall = wall }
 }

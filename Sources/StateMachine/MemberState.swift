@@ -12,6 +12,7 @@ package final class MemberState {
     package private(set) var appliedIndex: UInt64 = 0
     package private(set) var appliedTerm: UInt64 = 0
     package var clock = ClusterClock()
+    package var logOrigin: LogOrigin?
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
@@ -95,8 +96,9 @@ package final class MemberState {
             outcome.result = .failed(error)
         }
         if command.method == .sync {
-            clock.applied(
-                syncTime: view.time, stamp: WallStamp(view), term: term, monotonic: monotonic)
+            let stamp =
+                WallStamp(view) ?? logOrigin?.stamp(ofSync: view.time, at: appliedIndex + 1)
+            clock.applied(syncTime: view.time, stamp: stamp, term: term, monotonic: monotonic)
             outcome.note = .synced(view.time)
         } else if view.path.isOutsideClientNamespace, case .event = outcome.result {
             if view.path.isBelowClusterNamespace { outcome.note = clusterKeyChanged(view) }

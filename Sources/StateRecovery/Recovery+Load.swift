@@ -45,7 +45,9 @@ extension Recovery {
         if let header = loaded?.header, header.member == log.metadata.memberID {
             state.clock.snapshotWasWritten(atWall: header.createdAt)
         }
-        state.clock.isEtcds = log.report.writer != .kvd
+        state.logOrigin = LogOrigin(
+            lastIndex: log.lastIndex, isEtcds: log.report.writer != .kvd,
+            writtenAt: options.logWrittenAt)
         snapshot = loaded?.image.metadata ?? SnapshotMetadata()
         snapshotStateBytes = loaded?.stateBytes ?? 0
         hasOwnSnapshot = loaded?.header != nil

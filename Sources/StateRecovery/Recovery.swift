@@ -41,6 +41,8 @@ package struct Recovery<IO: FileStorage> {
         package var unixSeconds: Int64
         package var logger: Logger
         package var walLog = Logger(label: "wal")
+        /// The last change of the log's files before this start, in Unix nanoseconds.
+        package var logWrittenAt: Int64?
         /// `--rejoin`
         package var rejoins = false
         /// `--force-new-cluster`

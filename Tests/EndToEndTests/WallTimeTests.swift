@@ -39,7 +39,7 @@ import Testing
         #expect(try cluster.client(0).request("GET", "/v2/keys/lock").status == 404)
     }
 
-    /// The dir's last SYNC is as old as the fixture, and has no `WallStamp`.
+    /// The dir's last SYNC is as old as the fixture, and its files are new. So its time is behind.
     @Test func onTheDirOfAnOlderKvd() throws {
         let cluster = try KvdCluster(size: 1)
         let archive = ProcessSupport.packageFolder.appending(
@@ -48,7 +48,7 @@ import Testing
         tar.executableURL = URL(filePath: "/usr/bin/env")
         let dir = cluster.folder.path("m1.etcd")
         try FileManager.default.createDirectory(atPath: dir, withIntermediateDirectories: true)
-        tar.arguments = ["tar", "xzf", archive.path, "-C", dir, "--strip-components", "2"]
+        tar.arguments = ["tar", "xzmf", archive.path, "-C", dir, "--strip-components", "2"]
         try #require(try tar.runToEnd().0 == 0)
         try cluster.startAll()
         try cluster.waitReady()

@@ -110,10 +110,13 @@ final class ClusterNode {
         }
     }
 
-    func restart() {
+    /// - Parameter logWrittenAt: the time of the log's files.
+    func restart(logWrittenAt: Int64? = nil) {
         hardState.commit = min(hardState.commit, lastIndex)
         engine = Self.makeEngine(
             configuration, hardState, entries, snapshot, clocks: cluster.clocks(of: i))
+        engine.state.logOrigin = LogOrigin(
+            lastIndex: lastIndex, isEtcds: false, writtenAt: logWrittenAt)
         begin()
     }
 

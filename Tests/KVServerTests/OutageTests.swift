@@ -83,6 +83,20 @@ import Testing
         #expect((30...33).contains(try life(from: start, on: leader, cluster)))
     }
 
+    @Test(arguments: [0, 3600]) func anOlderKvdsOutageCountsFromItsFiles(behind: Int64) throws {
+        let (cluster, _) = try startedWithLock(size: 1, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        cluster.crash(0)
+        cluster.members[0].removeWallStamps()
+        cluster.wall += behind * Self.second
+        let stoppedAt = cluster.wall
+        for _ in 0..<100 { cluster.tick() }
+        cluster.members[0].restart(logWrittenAt: stoppedAt)
+        try expectTrueExpirations(cluster)
+        #expect(cluster[0].wallOffset / Self.second == behind)
+        #expect((30...31).contains(try life(from: start, on: 0, cluster)))
+    }
+
     @Test(arguments: [-3600, 3600], [1, 3])
     func expirationsFollowAJumpOfAllClocks(seconds: Int64, size: Int) throws {
         let (cluster, leader) = try startedWithLock(size: size, ttlSeconds: 30)

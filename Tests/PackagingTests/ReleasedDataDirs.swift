@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import Testing
+import TextFormats
 
 /// The data dirs of a cluster that a released version wrote, and what that version
 /// answered. `Fixtures/kvd/make-data-dirs` explains both.
@@ -79,6 +80,12 @@ final class ReleasedDataDirs {
             for (path, old) in answers {
                 let new = try client.request("GET", path, headers: .basic("root", "oldest"))
                 #expect(try lasting(new.json) == lasting(old), "\(path)")
+                // These versions did not record how far their time was behind the wall clock, so
+                // all expirations can move by the time between the last SYNC and the archive.
+                let (before, after) = (expirations(old), expirations(new.json))
+                let shifts = Set(zip(after, before).map { $0 - $1 })
+                #expect(before.count == after.count && shifts.count <= 1, "\(path)")
+                #expect(shifts.allSatisfy { (0...300_000_000_000).contains($0) }, "\(shifts)")
                 if let now = new.headers["x-etcd-index"] { #expect(Int(now) ?? 0 > index) }
             }
         }
@@ -107,12 +114,23 @@ final class ReleasedDataDirs {
         }
     }
 
-    /// The text of an answer without what changes by itself: seconds left, and clients' ports.
+    /// In Unix nanoseconds, in the order of the answer.
+    private func expirations(_ value: Any) -> [Int64] {
+        if let list = value as? [Any] { return list.flatMap(expirations) }
+        guard let object = value as? [String: Any] else { return [] }
+        let own = (object["expiration"] as? String).flatMap {
+            CivilTime.unixNanoseconds(rfc3339: $0)
+        }
+        return [own].compactMap { $0 } + expirations(object["node"] ?? object["nodes"] ?? 0)
+    }
+
+    /// The text of an answer without what changes by itself: times, and clients' ports.
     private func lasting(_ answer: Any) throws -> String {
         func strip(_ value: Any) -> Any {
             if let list = value as? [Any] { return list.map(strip) }
             guard let object = value as? [String: Any] else { return value }
-            return object.filter { !["ttl", "clientURLs"].contains($0.key) }.mapValues(strip)
+            return object.filter { !["ttl", "expiration", "clientURLs"].contains($0.key) }
+                .mapValues(strip)
         }
         let data = try JSONSerialization.data(
             withJSONObject: strip(answer), options: [.sortedKeys, .prettyPrinted])
