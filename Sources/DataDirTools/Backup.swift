@@ -33,7 +33,7 @@ package struct Backup {
         }
         let header = SnapshotHeader(
             image, member: source.metadata.memberID, cluster: source.metadata.clusterID,
-            createdAt: now)
+            createdAt: source.state.clock.syncedAtWall ?? now)
         let fileBytes = try SnapshotFileWriter.write(
             image, header, to: file, storage: storage, progress)
         progress.end()

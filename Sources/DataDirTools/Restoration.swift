@@ -27,7 +27,7 @@ package struct Restoration {
     package var name = ""
     package var initialCluster = ""
     package var token = Cluster.defaultToken
-    /// The creation time, in Unix nanoseconds.
+    /// Unix nanoseconds. Times to live go on from here if the source does not tell its wall time.
     package var now = WallClock.unixNanoseconds
 
     package init() {}
@@ -49,7 +49,9 @@ package struct Restoration {
         }
         let image = try Self.image(of: state, with: members)
         let cluster = ClusterID(members: members.map(\.id))
-        try write(image, own.id, cluster, storage, progress)
+        let header = SnapshotHeader(
+            image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
+        try write(image, header, storage, progress)
         progress.end()
         for note in notes { output.line("\(source): \(note)") }
         output.line(
@@ -112,6 +114,7 @@ package struct Restoration {
         let state = MemberState()
         state.acceptsAnyVersion = true
         state.restore(snapshot.image, monotonic: 0)
+        if let header = snapshot.header { state.clock.snapshotWasWritten(atWall: header.createdAt) }
         return (state, [])
     }
 
@@ -158,7 +161,7 @@ package struct Restoration {
     // MARK: The data dir
 
     private func write(
-        _ image: StateImage, _ member: MemberID, _ cluster: ClusterID, _ storage: some FileStorage,
+        _ image: StateImage, _ header: SnapshotHeader, _ storage: some FileStorage,
         _ progress: Progress
     ) throws(DumpError) {
         let directory = try DumpError.catching { () throws(DataDirectoryError) in
@@ -173,10 +176,9 @@ package struct Restoration {
                 "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
                     + "directory that is not there yet.")
         }
-        let header = SnapshotHeader(image, member: member, cluster: cluster, createdAt: now)
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)
-        let metadata = WALMetadata(memberID: member, clusterID: cluster)
+        let metadata = WALMetadata(memberID: header.member, clusterID: header.cluster)
         do throws(WALError) {
             let log = try WAL.create(
                 in: directory.walPath, storage: storage, metadata: metadata)
