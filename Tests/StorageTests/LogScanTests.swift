@@ -46,6 +46,24 @@ import Testing
         return fixture
     }
 
+    /// The reader's buffer moves or grows for these batches.
+    @Test(arguments: [300_000, 3 << 20]) func visitsTheMarkersOfLargeBatches(bytes: Int) throws {
+        let fixture = try LogFixture(segmentBytes: 32 << 20)
+        let wal = try fixture.create()
+        for i: UInt64 in 1...5 {
+            try wal.append(
+                hardState: nil, entries: LogFixture.entries(i...i, term: 1, bytes: bytes))
+            try wal.sync()
+        }
+        try wal.close()
+        var markerCount = 0
+        let summary = try LogScan.run(LogFixture.directory, storage: fixture.storage) { record in
+            if record.marker?.offset == UInt64(record.offset) { markerCount += 1 }
+            return true
+        }
+        #expect(markerCount > 5 && markerCount == summary.segments.first?.batchCount)
+    }
+
     @Test func visitsEveryRecordOnce() throws {
         let fixture = try severalSegments()
         let report = try fixture.read().report

@@ -59,7 +59,7 @@ struct SegmentScanner {
 
     mutating func run(_ replay: inout some RecordReplay) throws(StorageError) -> Stop {
         while offset < window.sizeBytes {
-            let frame: WALFrame
+            var frame: WALFrame
             switch try readFrame() {
             case .frame(let found): frame = found
             case .zero: return .bad(.zeros)
@@ -69,6 +69,8 @@ struct SegmentScanner {
                 return .bad(.cutShort(missingBytes: end - window.sizeBytes))
             }
             if let stop = try check(frame) { return stop }
+            // The check of a marker reads its whole batch, which can move the window.
+            if frame.type == .crc, case .frame(let moved) = try readFrame() { frame = moved }
             if let code = replay.take(frame, at: offset, number: recordCount + 1) {
                 return .refused(code)
             }
