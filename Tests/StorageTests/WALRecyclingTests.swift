@@ -147,7 +147,7 @@ import Testing
     @Test func oldBatchThatFitsExactly() throws {
         let (fixture, wal) = try recycled()
         try fillPage(wal)
-        for sequence in [0, 1, 2, 4, 9] as [UInt64] {
+        for sequence in [0, 1, 2] as [UInt64] {
             let old = batch(
                 sequence: sequence, offset: wal.writtenBytes, rolling: wal.buffer.rolling,
                 index: wal.lastIndex + 1)
@@ -155,6 +155,17 @@ import Testing
             let log = try LogReader.read(
                 LogFixture.directory, storage: fixture.storage, from: start(wal))
             #expect(log.lastIndex == wal.lastIndex && log.report.cut == nil, "\(sequence)")
+        }
+        // A file is only reused for later segments. So a copier has missed this one's end.
+        for sequence in [4, 9] as [UInt64] {
+            let later = batch(
+                sequence: sequence, offset: wal.writtenBytes, rolling: wal.buffer.rolling,
+                index: wal.lastIndex + 1)
+            put(later, at: wal.writtenBytes, of: path(wal), on: fixture.storage)
+            let error = #expect(throws: WALError.self) {
+                try LogReader.read(LogFixture.directory, storage: fixture.storage, from: start(wal))
+            }
+            #expect(error?.isDamage == true, "\(sequence)")
         }
         // With the right number it belongs to the log.
         let own = batch(
