@@ -20,7 +20,7 @@ long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 # Tests of whole processes in Scripts/test. The others are the step `processes` of Scripts/prove.
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
 main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s'
-main_processes+='|ClosingTests/theLastAnswer)'
+main_processes+='|ClosingTests/theLastAnswer|StalledMemberTests|WallTimeTests|Etcd3ClusterTests)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
 install_promtool() {

@@ -78,7 +78,7 @@ public struct SnapshotHeader: Equatable, Sendable {
     public var eventCount: UInt64
     /// The cluster's time in Unix nanoseconds; 0 if unknown.
     public var clusterTime: Int64
-    /// The writer's wall clock in Unix nanoseconds, for people.
+    /// The wall time of this state in Unix nanoseconds. A start counts an outage from it.
     public var createdAt: Int64
 
     public init(
