@@ -112,6 +112,9 @@ package struct ClusterClock: Sendable {
         (wallOffset, syncedAtWall) = (offset, nil)
     }
 
+    /// The last stamp says nothing about the wall clocks of a quorum of the new members.
+    mutating func membersChanged() { syncedAtWall = nil }
+
     /// Records the wall time at which the restored snapshot was written.
     package mutating func snapshotWasWritten(atWall wall: Int64) { syncedAtWall = wall }
 }

@@ -156,6 +156,8 @@ package final class MemberState {
         do throws(MembershipError) {
             let effect = try membership.apply(change)
             writeDown(effect, now: now)
+            // A forced cluster of one has only its own clock to go by.
+            if membership.members.count > 1 { clock.membersChanged() }
             return .confChange(change, .success(effect))
         } catch {
             return .confChange(nil, .failure(error))

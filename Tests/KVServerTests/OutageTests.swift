@@ -1,6 +1,7 @@
 import KVServer
 import KeyStore
 import RaftModel
+import StateMachine
 import Testing
 
 /// Expirations follow the wall clock over outages and jumps, and no key loses time by it.
@@ -108,6 +109,17 @@ import Testing
         // The jump is no outage for a later start.
         let next = try outage(of: cluster, seconds: 2)
         #expect(try life(from: start, on: next, cluster) == 30)
+    }
+
+    /// The last SYNC's stamp does not cover the quorums of the new members.
+    @Test func aChangeOfMembersVoidsTheLastStamp() throws {
+        let (cluster, leader) = try startedWithLock(size: 3, ttlSeconds: 30)
+        #expect(cluster[leader].state.clock.syncedAtWall != nil)
+        let removal = ConfChange(kind: .remove, member: cluster.ids[(leader + 1) % 3])
+        cluster[leader].propose(removal, ticket: cluster.nextTicket())
+        cluster.settle()
+        #expect(cluster[leader].state.clock.syncedAtWall == nil)
+        #expect(cluster.tick(until: { cluster[leader].state.clock.syncedAtWall != nil }, limit: 6))
     }
 
     @Test func aNewLeaderTakesNoJumpForAnOutage() throws {
