@@ -45,6 +45,8 @@ struct ExpiryChecker {
     /// How much the cluster's clock may be behind. A new leader that applied the last SYNC late, or
     /// cannot trust the wall clocks, continues from that SYNC.
     private var lost: Int64 = 0
+    /// The value of `lost` in each term that has a SYNC.
+    private var losses: [(term: UInt64, lost: Int64)] = []
     private var lastSync: (time: Int64?, writtenAt: Int64, term: UInt64) = (nil, 0, 0)
     /// Whether the wall clocks are right and only outages happen, so that no time may get lost.
     private let isTimeKept: Bool
@@ -83,8 +85,12 @@ struct ExpiryChecker {
 
     // MARK: Clients
 
-    /// A member takes a request for a key with a time to live.
-    mutating func requested(_ request: Client.Request, _ name: KeyOperation.Value, now: Int64) {
+    /// A member takes a request for a key with a time to live. It counts by the time of its own
+    /// `term`, which can be over.
+    mutating func requested(
+        _ request: Client.Request, _ name: KeyOperation.Value, term: UInt64, now: Int64
+    ) {
+        let lost = losses.last { $0.term <= term }?.lost ?? 0
         let time = request.seconds * Simulation.second
         let lifetime = Lifetime(
             from: (request.arrivedAt ?? now) + time, until: now + time + Self.slack - lost)
@@ -127,6 +133,7 @@ struct ExpiryChecker {
         if term != lastSync.term {
             let passed = max(0, writtenAt - lastSync.writtenAt)
             if !isTimeKept { lost += passed }
+            losses.append((term, lost))
             if let last = lastSync.time { excuse(sync.time - last - passed, inTerm: term) }
         }
         lastSync = (sync.time, writtenAt, term)

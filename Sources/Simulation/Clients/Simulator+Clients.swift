@@ -158,7 +158,7 @@ extension Simulator {
         _ request: Client.Request, _ ticket: Ticket, _ process: MemberProcess
     ) {
         guard case .set(let name) = request.input else { return }
-        checker.expiry.requested(request, name, now: now)
+        checker.expiry.requested(request, name, term: process.engine.term, now: now)
         var command = Request(method: .put, path: ExpiryChecker.path(name))
         if request.isRefresh {
             (command.previousExists, command.refresh) = (true, true)

@@ -80,6 +80,8 @@ extension Host {
         paths += ([directory.markPath, directory.votePath] + notes).filter {
             (try? storage.kind(of: $0)) == .file
         }
+        // The power can fail while the files are listed.
+        guard !paths.isEmpty else { return nil }
         let path = random.pick(paths)
         let isMarked = path == "\(directory.walPath)/\(markedDurable.segment)"
         let lastUsed = storage.contents(of: path).lastIndex { $0 != 0 } ?? 0

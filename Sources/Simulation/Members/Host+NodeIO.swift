@@ -82,7 +82,9 @@ extension Host: NodeIO {
             case .findSnapshot: 20_000 as Int64
             case .takeSnapshot: snapshotDelay
             }
-        simulator.schedule(.fileJob(slot, incarnation), after: delay * diskSlowFactor)
+        // A job that began on a slow disk must end before the cluster has to be at rest.
+        let slowed = min(delay * diskSlowFactor, 60 * Simulation.second)
+        simulator.schedule(.fileJob(slot, incarnation), after: slowed)
     }
 
     /// Draws the time in which a leader's snapshot arrives or is made a file. It may be longer than
