@@ -127,7 +127,9 @@ extension MemberPages {
     private static let jumpAgeMax = 300 * second
 
     private func clockProblems() -> [Problem] {
-        func amount(_ nanoseconds: Int64) -> String { "\((nanoseconds / Self.second).magnitude) s" }
+        func amount(_ nanoseconds: Int64) -> String {
+            "\(Int((Double(nanoseconds.magnitude) / 1e9).rounded())) s"
+        }
         let help = "run NTP on this machine. Keys keep their TTLs meanwhile"
         if let lead = engine.wallClockLead, lead.magnitude > 2 * Self.second {
             let side = lead > 0 ? "ahead of" : "behind"
