@@ -93,7 +93,7 @@ package final class ChaosRun {
         var random = SplitMix64(seed: faults.next())
         let note: String
         do {
-            try cluster.wait("load") { load.counts.operations > 50 }
+            try cluster.wait("load") { load.counts.operations > 100 }
             note = try FaultInjection(cluster: cluster, load: load).run(fault, &random)
             try mend(cluster)
             // Reports a failed check before the clients stop.
