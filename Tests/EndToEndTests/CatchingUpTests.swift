@@ -35,7 +35,8 @@ import Testing
                 "--initial-advertise-peer-urls", "http://127.0.0.1:\(advertised[n])",
                 "--initial-cluster", cluster.joined(separator: ","),
                 "--heartbeat-interval", "20", "--election-timeout", "200",
-                "--snapshot-count", "50",
+                // By bytes, as the number of SYNC commands depends on the machine's speed.
+                "--snapshot-bytes", "\((Self.keyCount - 2) * Self.valueBytes)",
             ],
             clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"))
     }
