@@ -24,13 +24,9 @@ extension Engine {
     /// Hands leadership to the member that has most of the log. Returns whether a transfer began.
     @discardableResult
     package func handOverLeadership() -> Bool {
-        guard raft.isLeader else { return false }
-        let others = raft.memberStatuses.filter {
-            $0.id != configuration.member && $0.isVoter && $0.isRecentlyActive
-        }
-        guard let best = others.max(by: { $0.match < $1.match }) else { return false }
+        guard raft.isLeader, let successor = raft.successor else { return false }
         do throws(TransferError) {
-            try raft.transferLeadership(to: best.id)
+            try raft.transferLeadership(to: successor)
             return true
         } catch {
             serverLog.warning("leadership stays here: \(error)")

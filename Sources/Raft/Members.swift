@@ -74,7 +74,7 @@ struct Members: Sendable {
         var active = 0
         for i in all.indices {
             if all[i].isVoter, all[i].isRecentlyActive || all[i].id == id { active += 1 }
-            all[i].isRecentlyActive = false
+            (all[i].wasActive, all[i].isRecentlyActive) = (all[i].isRecentlyActive, false)
         }
         return active >= quorum
     }

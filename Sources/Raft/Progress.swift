@@ -44,6 +44,8 @@ struct Progress: Sendable {
 
     /// It has answered since the last quorum check.
     var isRecentlyActive = false
+    /// It had answered before the last quorum check.
+    var wasActive = false
     /// The commit index in the last append to it.
     var commitSent: UInt64 = 0
     /// An append is due even without new entries. Its answer shows whether earlier ones were lost.
@@ -64,7 +66,7 @@ struct Progress: Sendable {
         vote = .none
         match = 0
         self.next = next
-        isRecentlyActive = false
+        (isRecentlyActive, wasActive) = (false, false)
         commitSent = 0
         isAppendDue = false
         readRound = 0

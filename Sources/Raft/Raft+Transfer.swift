@@ -15,6 +15,15 @@ extension Raft {
         outbox.append(Message(.transferLeader, to: leader, from: id, term: term))
     }
 
+    /// The voter that answers and has most of the log, or nil if none answers.
+    package var successor: MemberID? {
+        let others = members.all.filter { $0.isVoter && $0.id != id }
+        let active = others.filter(\.isRecentlyActive)
+        // No member counts as active between a quorum check and the next answers.
+        let able = active.isEmpty ? others.filter(\.wasActive) : active
+        return able.max { $0.match < $1.match }?.id
+    }
+
     /// Whether this member is the leader and is handing over.
     public var isTransferring: Bool { transferTarget != .none }
 

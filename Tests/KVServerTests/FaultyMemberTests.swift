@@ -80,6 +80,15 @@ import Testing
         cluster.stalledDisks = trouble == .slowDisk && isStalled ? [i] : []
     }
 
+    /// One of the ticks is that of the quorum check, after which no member has answered yet.
+    @Test(arguments: 0..<10) func aLeaderCanHandOverAtAnyTick(ticks: Int) throws {
+        let (cluster, leader) = try EngineCluster.started()
+        for _ in 0..<10 + ticks { cluster.tick() }
+        cluster.deaf = [leader]
+        cluster.tick()
+        #expect(cluster[leader].handOverLeadership())
+    }
+
     @Test func preVoteAndQuorumCheckAreOnByDefault() {
         #expect(Raft.Features.kvd.preVote && Raft.Features.kvd.checkQuorum)
         let configuration = Raft.Configuration(id: MemberID(1), electionTicks: 10, seed: 1)
