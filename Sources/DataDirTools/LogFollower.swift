@@ -112,7 +112,13 @@ final class LogFollower {
             (isDone, laterTime) = (true, synced)
             return
         }
-        if case .unknown(let text) = state.apply(entry, monotonic: 0, wall: 0) {
+        let applied = state.apply(entry, monotonic: 0, wall: 0)
+        if case .command(let outcome) = applied, case .versionTooHigh(_, let fault)? = outcome.note
+        {
+            problem = .broken("entry \(entry.index) needs a newer kvd: \(fault.dropLast())")
+            return
+        }
+        if case .unknown(let text) = applied {
             problem = .broken("entry \(entry.index) is not of the v2 API: \(text)")
             return
         }

@@ -17,7 +17,7 @@ package struct StartPreview {
         let files = MemberFiles(memberPath: "\(dataDirectory)/member", walPath: walPath)
         // Before the log, which then contains what a running server has applied.
         let mark = try files.mark(storage)
-        source = try StateSource.load(files, until: .end, storage, Progress(nil))
+        source = try StateSource.load(files, until: .end, isStrict: true, storage, Progress(nil))
         let applied = mark?.member == source.metadata.memberID ? mark?.values.commit ?? 0 : 0
         lostIndex = applied > source.tail.last?.index ?? source.state.appliedIndex ? applied : nil
     }

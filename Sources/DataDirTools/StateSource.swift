@@ -32,14 +32,17 @@ struct StateSource {
         return try load(files, until: target, archived, progress)
     }
 
+    /// - Parameter isStrict: refuses the entries and cluster versions that stop a server.
     static func load(
-        _ files: MemberFiles, until target: RestorePoint, _ storage: some FileStorage,
+        _ files: MemberFiles, until target: RestorePoint, isStrict: Bool = false,
+        _ storage: some FileStorage,
         _ progress: Progress
     ) throws(DumpError) -> StateSource {
         for _ in 0..<MemberFiles.attemptsMax {
             let snapshots = try snapshots(files, target, storage)
             do throws(DumpError) {
-                return try load(files, from: snapshots, until: target, storage, progress)
+                return try load(
+                    files, from: snapshots, until: target, isStrict: isStrict, storage, progress)
             } catch {
                 // A running server may have released segments since.
                 guard try self.snapshots(files, target, storage) != snapshots else { throw error }
@@ -49,7 +52,7 @@ struct StateSource {
     }
 
     private static func load(
-        _ files: MemberFiles, from snapshots: [String], until target: RestorePoint,
+        _ files: MemberFiles, from snapshots: [String], until target: RestorePoint, isStrict: Bool,
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         var passedOver: [String] = []
@@ -62,12 +65,14 @@ struct StateSource {
                 continue
             }
             if let source = try follow(
-                files, from: snapshot, until: target, &passedOver, storage, progress)
+                files, from: snapshot, until: target, isStrict: isStrict, &passedOver, storage,
+                progress)
             {
                 return source
             }
         }
-        if let source = try follow(files, from: nil, until: target, &passedOver, storage, progress)
+        if let source = try follow(
+            files, from: nil, until: target, isStrict: isStrict, &passedOver, storage, progress)
         {
             return source
         }
@@ -100,11 +105,11 @@ struct StateSource {
 
     /// Returns nil if the log does not contain the snapshot.
     private static func follow(
-        _ files: MemberFiles, from image: StateImage?, until target: RestorePoint,
+        _ files: MemberFiles, from image: StateImage?, until target: RestorePoint, isStrict: Bool,
         _ passedOver: inout [String], _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource? {
         let state = MemberState()
-        state.acceptsAnyVersion = true
+        state.acceptsAnyVersion = !isStrict
         if let image { state.restore(image, monotonic: 0) }
         let snapshot = WALSnapshotRecord(index: image?.index ?? 0, term: image?.term ?? 0)
         let follower = LogFollower(state, from: snapshot, until: target)
