@@ -49,13 +49,11 @@ struct Etcd3ClusterTests {
         let added = try post(
             "/v3/cluster/member/add", #"{"peerURLs":["\#(peerURL(1))"],"isLearner":true}"#)
         let id = try #require((added.json["member"] as? [String: Any])?["ID"] as? String)
+        let promote = { try post("/v3/cluster/member/promote", #"{"ID":"\#(id)"}"#).status }
+        try #require(try promote() != 200, "a learner without the log is not promoted")
         var second = try start(1, asEtcd: true)
         try second.waitReady()
-        if isPromoted {
-            try waitUntil("the promotion") {
-                try post("/v3/cluster/member/promote", #"{"ID":"\#(id)"}"#).status == 200
-            }
-        }
+        if isPromoted { try waitUntil("the promotion") { try promote() == 200 } }
         let put = try LoopbackHTTP(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
         killNine(first, second)
 

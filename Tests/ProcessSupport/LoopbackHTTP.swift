@@ -141,9 +141,14 @@ package final class LoopbackHTTP {
         guard let size = Int(try readLine(), radix: 16) else {
             throw Failed(description: "no chunk size")
         }
+        guard size > 0 else {
+            // etcd's gateway ends its errors with trailers.
+            while try !readLine().isEmpty {}
+            return nil
+        }
         let chunk = try take(size)
         guard try readLine().isEmpty else { throw Failed(description: "chunk without its end") }
-        return size == 0 ? nil : chunk
+        return chunk
     }
 
     private func readLine() throws -> String {
