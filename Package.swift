@@ -1,23 +1,18 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// A target imports only targets of a lower row, and declares each one it imports.
+/// Each row is a folder of `Sources`. A target imports only from its own row and the rows below,
+/// and declares each target that it imports. `docs/architecture.md` has the picture.
 ///
-///     kvd   kvctl   kvd-dump   kvd-bench   kvd-sim   kvd-fuzz     programs of a few lines
-///     Daemon   KVCommands                      the server; what kvctl and etcdctl do
-///     Proxy   Discovery   Fuzzing              --proxy; how new members meet; fuzz targets
-///     ClientAPI   Transport   Simulation       the client port; the peer port; whole clusters
-///     Node   DataDirTools                      a running member; data dirs
-///     KVServer   StateRecovery                 the engine: persist, send, apply; a member's start
-///     StateMachine   TLS   ServerSettings      what entries add up to; certificates; flags
-///     Auth   HTTPServer                        users, roles and their rights; safe requests
-///     Cluster   KVClient   BenchCore           members, ids, versions; client; load generator
-///     Raft   Storage   KeyStore   TextFormats  consensus; log and snapshots; keys; JSON and dates
-///     RaftModel   StorageIO   Logs   Metrics   values and their bytes; access to the disk
-///     ProtoWire   Platform   Linearizability   varints; threads and clocks; a checker
-///     CKvd   CLZ4   CCrypt   COpenSSL          C
-///     CRevocationList                          C
-///     WebPage                                  the files of /ui/
+///     Proof      simulator, fuzzer, load generator, chaos, abuse, soak
+///     Programs   kvd, kvctl and kvd-dump, and what they are made of
+///     Client     the Swift client
+///     API        what clients ask for: the v2 API, monitoring, the proxy, discovery, the page
+///     Network    the client port, the peer port, HTTP, TLS
+///     Member     the engine, its driver, and a start from a data dir
+///     State      what the log's entries add up to: members, keys, users
+///     Core       consensus, the log and snapshots
+///     Base       threads, clocks, encodings, C
 let features = ["ExistentialAny", "InternalImportsByDefault", "MemberImportVisibility"]
 let strict: [SwiftSetting] =
     features.map { .enableUpcomingFeature($0) } + [.treatAllWarnings(as: .error)]
@@ -36,24 +31,293 @@ let log = outside("Logging", "swift-log")
 let arguments = outside("ArgumentParser", "swift-argument-parser")
 let deque = outside("DequeModule", "swift-collections")
 let histogram = outside("Histogram", "hdrhistogram-swift")
+let protobuf = outside("SwiftProtobuf", "swift-protobuf")
 
-func module(_ name: String, _ below: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: below, swiftSettings: strict)
+func folderName(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+
+func module(_ path: String, _ below: [Target.Dependency] = [], name: String? = nil) -> Target {
+    .target(name: name ?? folderName(path), dependencies: below, path: path, swiftSettings: strict)
 }
-func program(_ name: String, _ below: [Target.Dependency]) -> Target {
-    .executableTarget(name: name, dependencies: below, swiftSettings: strict)
-}
-func tests(_ name: String, _ below: [Target.Dependency]) -> Target {
-    .testTarget(name: name, dependencies: below, swiftSettings: strict)
-}
-/// Code that several test targets share.
-func support(_ name: String, _ below: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: below, path: "Tests/\(name)", swiftSettings: strict)
-}
-func supportProgram(_ name: String, _ below: [Target.Dependency]) -> Target {
+func program(_ path: String, _ below: [Target.Dependency]) -> Target {
     .executableTarget(
-        name: name, dependencies: below, path: "Tests/\(name)", swiftSettings: strict)
+        name: folderName(path), dependencies: below, path: path, swiftSettings: strict)
 }
+func tests(_ name: String, _ below: [Target.Dependency], exclude: [String] = []) -> Target {
+    .testTarget(name: name, dependencies: below, exclude: exclude, swiftSettings: strict)
+}
+func cModule(_ path: String, linking libraries: [String] = []) -> Target {
+    .target(
+        name: folderName(path), path: path, linkerSettings: libraries.map { .linkedLibrary($0) })
+}
+func systemLibrary(_ path: String, pkgConfig: String) -> Target {
+    .systemLibrary(
+        name: folderName(path), path: path, pkgConfig: pkgConfig,
+        providers: [.apt(["\(pkgConfig)-dev"])])
+}
+
+let otherTargets: [Target] = [
+    cModule("Sources/Base/CAllocations"),
+    cModule("Sources/Base/CKvd"),
+    cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
+    cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
+    systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
+    systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
+    .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
+    .target(
+        name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
+        swiftSettings: strict),
+]
+
+let swiftTargets: [Target] = [
+    module("Sources/Base/LogOutput", [log]),
+    module("Sources/Base/Metrics"),
+    module("Sources/Base/Platform", ["CKvd"]),
+    module("Sources/Base/ProtoWire"),
+    module("Sources/Base/TextFormats", ["Platform"]),
+
+    module("Sources/Core/Raft", ["RaftModel", deque]),
+    module("Sources/Core/RaftModel", ["ProtoWire"]),
+    module(
+        "Sources/Core/Storage",
+        ["CKvd", "CLZ4", "Metrics", "Platform", "ProtoWire", "RaftModel", "StorageIO"]),
+    module("Sources/Core/StorageIO", ["CKvd", "Platform"]),
+
+    module("Sources/State/Cluster", ["COpenSSL", "RaftModel", "TextFormats"]),
+    module(
+        "Sources/State/StateMachine",
+        ["Cluster", "ProtoWire", "RaftModel", "TextFormats", "V2Store"]),
+    module(
+        "Sources/State/V2Auth",
+        ["CCrypt", "COpenSSL", "Cluster", "RaftModel", "TextFormats", "V2Store"]),
+    module("Sources/State/V2Store", ["CKvd"]),
+
+    module(
+        "Sources/Member/MemberDriver",
+        [
+            "Cluster", "MemberEngine", "Platform", "Raft", "RaftModel", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+        ]),
+    module(
+        "Sources/Member/MemberEngine",
+        ["Cluster", "Platform", "Raft", "RaftModel", "StateMachine", "V2Store", deque, log]),
+    module(
+        "Sources/Member/StateRecovery",
+        [
+            "Cluster", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO", "V2Store",
+            log,
+        ]),
+
+    module("Sources/Network/HTTPServer", ["Cluster", "Platform", "TextFormats", nioCore, nioHTTP]),
+    module(
+        "Sources/Network/PeerTransport",
+        [
+            "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform", "ProtoWire", "RaftModel",
+            "TextFormats", log, nioCore, nioHTTP, nioPosix,
+        ]),
+    module(
+        "Sources/Network/TLS",
+        [
+            "COpenSSL", "CRevocationList", "Cluster", "HTTPServer", "LogOutput", "StorageIO",
+            "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
+        ]),
+
+    module(
+        "Sources/API/Discovery",
+        [
+            "Cluster", "LogOutput", "MemberEngine", "PeerTransport", "Platform", "RaftModel",
+            "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+        ]),
+    module(
+        "Sources/API/Proxy",
+        [
+            "Cluster", "HTTPServer", "LogOutput", "Metrics", "PeerTransport", "Platform",
+            "RaftModel", "Storage", "StorageIO", "TextFormats", "V2API", log, nioCore, nioHTTP,
+            nioPosix,
+        ]),
+    module(
+        "Sources/API/V2API",
+        [
+            "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics", "Platform", "Raft",
+            "RaftModel", "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP,
+            nioPosix,
+        ]),
+
+    // Does not use `Metrics`, but packages can alias only modules that a product depends on.
+    module("Sources/Client/KVClient", ["Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
+
+    module(
+        "Sources/Programs/Daemon",
+        [
+            "Cluster", "DataDirTools", "Discovery", "HTTPServer", "LogOutput", "MemberDriver",
+            "MemberEngine", "Metrics", "PeerTransport", "Platform", "Proxy", "RaftModel",
+            "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
+            "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+        ]),
+    module(
+        "Sources/Programs/DataDirTools",
+        [
+            "Cluster", "Platform", "ProtoWire", "RaftModel", "StateMachine", "StateRecovery",
+            "Storage", "StorageIO", "TextFormats", "V2Store",
+        ]),
+    module(
+        "Sources/Programs/KVCommands",
+        [
+            "Cluster", "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings",
+            "Storage", "StorageIO", "TextFormats", arguments,
+        ]),
+    module(
+        "Sources/Programs/ServerSettings",
+        ["Cluster", "Platform", "TextFormats", "WebPage", arguments]),
+    program("Sources/Programs/kvctl", ["KVCommands"]),
+    program("Sources/Programs/kvd", ["Daemon"]),
+    program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
+
+    module(
+        "Sources/Proof/Abuse",
+        ["FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport", "RaftModel"]),
+    module("Sources/Proof/Chaos", ["Linearizability", "Platform", "ProcessSupport", "StorageIO"]),
+    module("Sources/Proof/FixtureSupport"),
+    module(
+        "Sources/Proof/Fuzzing",
+        [
+            "Cluster", "DataDirTools", "Discovery", "PeerTransport", "Platform", "ProtoWire",
+            "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage",
+            "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
+        ]),
+    module("Sources/Proof/Linearizability"),
+    module("Sources/Proof/LoadGenerator", ["CEpoll", "Platform", histogram]),
+    module("Sources/Proof/ProcessSupport"),
+    module(
+        "Sources/Proof/Simulation",
+        [
+            "Cluster", "Linearizability", "MemberDriver", "MemberEngine", "Platform", "Raft",
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+        ]),
+    module("Sources/Proof/Soak", ["Platform", "ProcessSupport", "StorageIO"]),
+    program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
+    program("Sources/Proof/kvd-bench", ["LoadGenerator", arguments]),
+    program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
+    program(
+        "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
+    program("Sources/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
+    program("Sources/Proof/kvd-soak", ["ProcessSupport", "Soak", arguments]),
+
+    module("Tests/CertificateSupport"),
+    module("Tests/GoldenSupport", ["Cluster", "TextFormats"]),
+    module("Tests/SchemaSupport", [protobuf]),
+    tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
+    tests(
+        "ChaosTests",
+        [
+            "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO", "kvd",
+            "kvd-chaos",
+        ]),
+    tests("ClusterTests", ["Cluster", "Platform", "RaftModel", "TextFormats"]),
+    tests(
+        "DataDirToolsTests",
+        [
+            "Cluster", "DataDirTools", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+        ]),
+    tests(
+        "DifferentialTests", ["GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
+    tests(
+        "DiscoveryTests",
+        ["Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP, nioPosix]),
+    tests(
+        "DocsTests", ["ProcessSupport", "ServerSettings", "kvd", "kvd-dump"],
+        exclude: ["session.sh"]),
+    tests(
+        "EndToEndTests",
+        [
+            "CertificateSupport", "Chaos", "GoldenSupport", "Platform", "ProcessSupport",
+            "RaftModel", "Storage", "StorageIO", "V2API", "kvd", "kvd-dump", nioCore, nioEmbedded,
+            nioSSL,
+        ]),
+    tests(
+        "FuzzingTests", ["FixtureSupport", "Fuzzing", "ProcessSupport", "StorageIO", "kvd-fuzz"]),
+    tests(
+        "KVClientTests", ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
+    tests(
+        "KVCommandsTests",
+        ["GoldenSupport", "KVClient", "KVCommands", "Platform", "ProcessSupport", "kvctl", "kvd"]),
+    tests("LoadGeneratorTests", ["LoadGenerator", "Platform", histogram]),
+    tests("LogOutputTests", ["LogOutput", log]),
+    tests(
+        "MemberEngineTests",
+        [
+            "Cluster", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft", "RaftModel",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
+        ]),
+    tests("MetricsTests", ["Metrics"]),
+    tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TextFormats"]),
+    tests(
+        "PeerTransportTests",
+        [
+            "CertificateSupport", "Cluster", "FixtureSupport", "PeerTransport", "Platform",
+            "ProcessSupport", "ProtoWire", "RaftModel", "TLS", log, nioCore, nioHTTP, nioPosix,
+        ]),
+    tests("ProtoWireTests", ["ProtoWire"]),
+    tests(
+        "ProxyTests",
+        [
+            "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage", "StorageIO",
+            nioCore, nioHTTP, nioPosix,
+        ]),
+    tests("RaftModelTests", ["Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
+    tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
+    tests("ServerSettingsTests", ["Cluster", "ServerSettings"]),
+    tests(
+        "SimulationTests",
+        [
+            "FixtureSupport", "Linearizability", "Platform", "ProcessSupport", "Simulation",
+            "kvd-sim",
+        ]),
+    tests("SoakTests", ["ProcessSupport", "Soak", "kvd"]),
+    tests(
+        "StateMachineTests",
+        [
+            "Cluster", "FixtureSupport", "Platform", "RaftModel", "StateMachine", "Storage",
+            "StorageIO", "TextFormats", "V2Store",
+        ]),
+    tests(
+        "StateRecoveryTests",
+        [
+            "Cluster", "Platform", "RaftModel", "StateMachine", "StateRecovery", "Storage",
+            "StorageIO", "V2Store", log,
+        ]),
+    tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "StorageIO"]),
+    tests(
+        "StorageTests",
+        [
+            "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "ProtoWire", "RaftModel",
+            "Storage", "StorageIO",
+        ]),
+    tests(
+        "TLSTests",
+        [
+            "CertificateSupport", "Cluster", "FixtureSupport", "LogOutput", "PeerTransport",
+            "ProcessSupport", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
+        ]),
+    tests("TextFormatsTests", ["Platform", "TextFormats"]),
+    tests(
+        "V2APITests",
+        [
+            "Cluster", "FixtureSupport", "GoldenSupport", "HTTPServer", "Linearizability",
+            "LogOutput", "MemberEngine", "Metrics", "ProcessSupport", "Raft", "RaftModel",
+            "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP,
+            nioPosix,
+        ]),
+    tests("V2AuthTests", ["RaftModel", "StateMachine", "V2Auth", "V2Store"]),
+    tests("V2StoreTests", ["Platform", "V2Store"]),
+
+    module(
+        "Benchmarks/Parts",
+        [
+            "CAllocations", "HTTPServer", "ProtoWire", "Raft", "RaftModel", "V2API", "V2Store",
+            nioCore, nioEmbedded, nioHTTP,
+        ], name: "BenchmarkedParts"),
+]
 
 let package = Package(
     name: "kvd",
@@ -79,259 +343,5 @@ let package = Package(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
         .package(url: "https://github.com/apple/swift-protobuf.git", from: "1.39.0"),
     ],
-    targets: [
-        .target(name: "CKvd"),
-        .target(name: "COpenSSL", linkerSettings: [.linkedLibrary("crypto")]),
-        .target(name: "CRevocationList", linkerSettings: [.linkedLibrary("crypto")]),
-        .target(name: "CAllocations"),
-        .systemLibrary(name: "CEpoll", path: "Sources/BenchCore/CEpoll"),
-        .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
-        .systemLibrary(
-            name: "CCrypt", pkgConfig: "libcrypt", providers: [.apt(["libcrypt-dev"])]),
-
-        module("ProtoWire"),
-        module("RaftModel", ["ProtoWire"]),
-        module("Raft", ["RaftModel", deque]),
-        module("Platform", ["CKvd"]),
-        module("StorageIO", ["CKvd", "Platform"]),
-        module("Metrics"),
-        module(
-            "Storage",
-            ["CKvd", "CLZ4", "Metrics", "Platform", "ProtoWire", "RaftModel", "StorageIO"]),
-        module("KeyStore", ["CKvd"]),
-        module("Logs", [log]),
-        module("TextFormats", ["Platform"]),
-        module("Cluster", ["COpenSSL", "RaftModel", "TextFormats"]),
-        module("Auth", ["CCrypt", "COpenSSL", "Cluster", "KeyStore", "RaftModel", "TextFormats"]),
-        module("StateMachine", ["Cluster", "KeyStore", "ProtoWire", "RaftModel", "TextFormats"]),
-        module(
-            "StateRecovery",
-            [
-                "Cluster", "KeyStore", "Platform", "RaftModel", "StateMachine", "Storage",
-                "StorageIO", log,
-            ]),
-        module(
-            "DataDirTools",
-            [
-                "Cluster", "KeyStore", "Platform", "ProtoWire", "RaftModel", "StateMachine",
-                "StateRecovery", "Storage", "StorageIO", "TextFormats",
-            ]),
-        module(
-            "TLS",
-            [
-                "COpenSSL", "CRevocationList", "Cluster", "HTTPServer", "Logs", "StorageIO",
-                "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
-            ]),
-        module("ServerSettings", ["Cluster", "Platform", "TextFormats", "WebPage", arguments]),
-        module(
-            "KVServer",
-            ["Cluster", "KeyStore", "Platform", "Raft", "RaftModel", "StateMachine", deque, log]),
-        module(
-            "Node",
-            [
-                "Cluster", "KVServer", "KeyStore", "Platform", "Raft", "RaftModel", "StateMachine",
-                "StateRecovery", "Storage", "StorageIO", log,
-            ]),
-        module(
-            "Transport",
-            [
-                "Cluster", "HTTPServer", "Logs", "Metrics", "Platform", "ProtoWire", "RaftModel",
-                "TextFormats", log, nioCore, nioHTTP, nioPosix,
-            ]),
-        module("HTTPServer", ["Cluster", "Platform", "TextFormats", nioCore, nioHTTP]),
-        .target(name: "WebPage", resources: [.embedInCode("page")], swiftSettings: strict),
-        module(
-            "ClientAPI",
-            [
-                "Auth", "Cluster", "HTTPServer", "KVServer", "KeyStore", "Logs", "Metrics",
-                "Platform", "Raft", "RaftModel", "TextFormats", "WebPage", log, nioCore, nioHTTP,
-                nioPosix,
-            ]),
-        module(
-            "Discovery",
-            [
-                "ClientAPI", "Cluster", "KVServer", "KeyStore", "Logs", "Platform", "RaftModel",
-                "TextFormats", "Transport", log, nioCore, nioPosix,
-            ]),
-        module(
-            "Proxy",
-            [
-                "ClientAPI", "Cluster", "HTTPServer", "Logs", "Metrics", "Platform", "RaftModel",
-                "Storage", "StorageIO", "TextFormats", "Transport", log, nioCore, nioHTTP, nioPosix,
-            ]),
-        module(
-            "Daemon",
-            [
-                "ClientAPI", "Cluster", "DataDirTools", "Discovery", "HTTPServer", "KVServer",
-                "KeyStore", "Logs", "Metrics", "Node", "Platform", "Proxy", "RaftModel",
-                "ServerSettings",
-                "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats",
-                "Transport", log, nioCore, nioPosix,
-            ]),
-        // Does not use `Metrics`, but packages can alias only modules that a product depends on.
-        module("KVClient", ["Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
-        module(
-            "KVCommands",
-            [
-                "Cluster", "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings",
-                "Storage", "StorageIO", "TextFormats", arguments,
-            ]),
-        module("Linearizability"),
-        module(
-            "Simulation",
-            [
-                "Cluster", "KVServer", "KeyStore", "Linearizability", "Node", "Platform", "Raft",
-                "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", log,
-            ]),
-        module("BenchCore", ["CEpoll", "Platform", histogram]),
-        .target(
-            name: "BenchmarkedParts",
-            dependencies: [
-                "CAllocations", "ClientAPI", "HTTPServer", "KeyStore", "ProtoWire", "Raft",
-                "RaftModel", nioCore, nioEmbedded, nioHTTP,
-            ], path: "Benchmarks/Parts", swiftSettings: strict),
-        module(
-            "Fuzzing",
-            [
-                "Auth", "ClientAPI", "Cluster", "DataDirTools", "Discovery", "KeyStore", "Platform",
-                "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery",
-                "Storage", "StorageIO", "TextFormats", "Transport", nioCore, nioEmbedded,
-            ]),
-        program("kvd", ["Daemon"]),
-        program("kvctl", ["KVCommands"]),
-        program("kvd-sim", ["Platform", "Simulation", arguments]),
-        program("kvd-dump", ["DataDirTools", "StorageIO", arguments]),
-        program("kvd-bench", ["BenchCore", arguments]),
-        program("kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
-
-        support("SchemaSupport", [outside("SwiftProtobuf", "swift-protobuf")]),
-        support("GoldenSupport", ["Cluster", "TextFormats"]),
-        support("FixtureSupport"),
-        support("ProcessSupport"),
-        support("CertificateSupport"),
-        support("Chaos", ["Linearizability", "Platform", "ProcessSupport", "StorageIO"]),
-        support(
-            "Abuse", ["BenchCore", "FixtureSupport", "Platform", "ProcessSupport", "RaftModel"]),
-        support("Soak", ["Platform", "ProcessSupport", "StorageIO"]),
-        supportProgram("kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
-        supportProgram("kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-        supportProgram("kvd-soak", ["ProcessSupport", "Soak", arguments]),
-
-        tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
-        tests("AuthTests", ["Auth", "KeyStore", "RaftModel", "StateMachine"]),
-        tests("BenchCoreTests", ["BenchCore", "Platform", histogram]),
-        tests(
-            "ChaosTests",
-            [
-                "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO", "kvd",
-                "kvd-chaos",
-            ]),
-        tests(
-            "ClientAPITests",
-            [
-                "ClientAPI", "Cluster", "FixtureSupport", "GoldenSupport", "HTTPServer", "KVServer",
-                "KeyStore", "Linearizability", "Logs", "Metrics", "ProcessSupport", "Raft",
-                "RaftModel", "TextFormats", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
-            ]),
-        tests("ClusterTests", ["Cluster", "Platform", "RaftModel", "TextFormats"]),
-        tests(
-            "DataDirToolsTests",
-            [
-                "Cluster", "DataDirTools", "FixtureSupport", "KeyStore", "Platform", "RaftModel",
-                "StateMachine", "StateRecovery", "Storage", "StorageIO", log,
-            ]),
-        tests(
-            "DifferentialTests",
-            ["GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
-        tests(
-            "DiscoveryTests",
-            ["Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP, nioPosix]),
-        tests(
-            "EndToEndTests",
-            [
-                "CertificateSupport", "Chaos", "ClientAPI", "GoldenSupport", "Platform",
-                "ProcessSupport", "RaftModel", "Storage", "StorageIO", "kvd", "kvd-dump", nioCore,
-                nioEmbedded, nioSSL,
-            ]),
-        tests(
-            "FuzzingTests",
-            ["FixtureSupport", "Fuzzing", "ProcessSupport", "StorageIO", "kvd-fuzz"]),
-        tests(
-            "KVClientTests",
-            ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
-        tests(
-            "KVCommandsTests",
-            [
-                "GoldenSupport", "KVClient", "KVCommands", "Platform", "ProcessSupport", "kvd",
-                "kvctl",
-            ]),
-        tests(
-            "KVServerTests",
-            [
-                "Cluster", "KVServer", "KeyStore", "Node", "Platform", "ProtoWire", "Raft",
-                "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            ]),
-        tests("KeyStoreTests", ["KeyStore", "Platform"]),
-        tests("LogsTests", ["Logs", log]),
-        tests("MetricsTests", ["Metrics"]),
-        tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TextFormats"]),
-        tests("ProtoWireTests", ["ProtoWire"]),
-        tests(
-            "ProxyTests",
-            [
-                "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage",
-                "StorageIO", nioCore, nioHTTP, nioPosix,
-            ]),
-        tests(
-            "RaftModelTests",
-            [
-                "Platform", "ProtoWire", "RaftModel", "SchemaSupport",
-                outside("SwiftProtobuf", "swift-protobuf"),
-            ]),
-        tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
-        tests("ServerSettingsTests", ["Cluster", "ServerSettings"]),
-        tests(
-            "SimulationTests",
-            [
-                "FixtureSupport", "Linearizability", "Platform", "ProcessSupport", "Simulation",
-                "kvd-sim",
-            ]),
-        tests("SoakTests", ["ProcessSupport", "Soak", "kvd"]),
-        tests(
-            "StateMachineTests",
-            [
-                "Cluster", "FixtureSupport", "KeyStore", "Platform", "RaftModel", "StateMachine",
-                "Storage", "StorageIO", "TextFormats",
-            ]),
-        tests(
-            "StateRecoveryTests",
-            [
-                "Cluster", "KeyStore", "Platform", "RaftModel", "StateMachine", "StateRecovery",
-                "Storage", "StorageIO", log,
-            ]),
-        tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "StorageIO"]),
-        tests(
-            "StorageTests",
-            [
-                "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "ProtoWire", "RaftModel",
-                "Storage", "StorageIO",
-            ]),
-        tests(
-            "TLSTests",
-            [
-                "CertificateSupport", "Cluster", "FixtureSupport", "Logs", "ProcessSupport", "TLS",
-                "Transport", log, nioCore, nioHTTP, nioPosix, nioSSL,
-            ]),
-        tests("TextFormatsTests", ["Platform", "TextFormats"]),
-        tests(
-            "TransportTests",
-            [
-                "CertificateSupport", "Cluster", "FixtureSupport", "Platform", "ProcessSupport",
-                "ProtoWire", "RaftModel", "TLS", "Transport", log, nioCore, nioHTTP, nioPosix,
-            ]),
-        .testTarget(
-            name: "DocsTests",
-            dependencies: ["ProcessSupport", "ServerSettings", "kvd", "kvd-dump"],
-            exclude: ["session.sh"], swiftSettings: strict),
-    ]
+    targets: otherTargets + swiftTargets
 )

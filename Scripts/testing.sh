@@ -99,8 +99,8 @@ run_parts() {
     for name in ${long_tests//|/ }; do
         grep -rqE "func \w*$name" Tests || fail "no test is called $name: mend long_tests in Scripts/testing.sh"
     done
-    local sockets='TransportTests|TLSTests|DiscoveryTests|ProxyTests'
-    local servers='ClientAPITests|KVClientTests|BenchCoreTests'
+    local sockets='PeerTransportTests|TLSTests|DiscoveryTests|ProxyTests'
+    local servers='V2APITests|KVClientTests|LoadGeneratorTests'
     run_tests "running the tests of the parts" \
         --skip "EndToEndTests|DocsTests|$long_suites|$sockets|$servers|$long_tests"
     # Apart, as their servers and clients have time limits of their own.

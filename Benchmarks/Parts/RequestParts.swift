@@ -1,6 +1,6 @@
-internal import ClientAPI
+internal import V2API
 internal import HTTPServer
-internal import KeyStore
+internal import V2Store
 internal import NIOCore
 internal import NIOEmbedded
 internal import NIOHTTP1

@@ -1,4 +1,4 @@
-internal import KeyStore
+internal import V2Store
 
 extension BenchmarkedPart {
     private static let value = [UInt8](repeating: 0x78, count: 128)

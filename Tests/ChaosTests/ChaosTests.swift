@@ -36,7 +36,7 @@ import Testing
         for value in 0...1 as ClosedRange<UInt32> {
             var bad = kept
             bad.history.answer(last, .value(value), at: 101)
-            #expect(throws: ChaosFailure.self) { try ClusterCheck.check(bad) }
+            #expect(throws: ChaosError.self) { try ClusterCheck.check(bad) }
         }
     }
 

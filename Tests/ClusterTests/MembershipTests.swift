@@ -115,18 +115,18 @@ import Testing
         #expect(members.map(\.id.rawValue) == [11, 12, 13])
         #expect(members.map(\.name) == ["y", "z", "x"])
 
-        let fewer = #expect(throws: BootstrapFault.self) {
+        let fewer = #expect(throws: BootstrapError.self) {
             try MemberMatcher.members(cluster, running: Array(running.dropLast()), resolve: resolve)
         }
         #expect(fewer?.description.contains("member count is unequal") == true)
         let other = [running[0], running[1], Member(id: MemberID(13), peerURLs: ["http://d:1"])]
-        let unmatched = #expect(throws: BootstrapFault.self) {
+        let unmatched = #expect(throws: BootstrapError.self) {
             try MemberMatcher.members(cluster, running: other, resolve: resolve)
         }
         #expect(unmatched?.description.contains("unmatched member while checking PeerURLs") == true)
         var twins = running
         twins[0].id = twins[1].id
-        let same = #expect(throws: BootstrapFault.self) {
+        let same = #expect(throws: BootstrapError.self) {
             try MemberMatcher.members(cluster, running: twins, resolve: resolve)
         }
         #expect(same?.description.contains("two of the running members have one id") == true)

@@ -1,6 +1,6 @@
 import Cluster
 import Foundation
-import KeyStore
+import V2Store
 import Platform
 import RaftModel
 import StateMachine

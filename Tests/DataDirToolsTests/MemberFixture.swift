@@ -1,7 +1,7 @@
 import Cluster
 import DataDirTools
 import FixtureSupport
-import KeyStore
+import V2Store
 import RaftModel
 import StateMachine
 import StateRecovery

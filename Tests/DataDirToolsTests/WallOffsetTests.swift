@@ -1,6 +1,6 @@
 import DataDirTools
 import FixtureSupport
-import KeyStore
+import V2Store
 import RaftModel
 import StateMachine
 import StateRecovery

@@ -261,7 +261,7 @@ import Testing
     }
 
     @Test func validatesRegisteredMembers() throws {
-        let bad: [(String, DiscoveryFault)] = [
+        let bad: [(String, DiscoveryError)] = [
             ("d2", .invalidURL("d1=http://127.0.0.1:22821,d2")),
             (
                 "d1=http://127.0.0.1:9",
@@ -282,7 +282,7 @@ import Testing
 
     @Test func everyFaultHasAdvice() throws {
         let url = try ServiceURL(JoinScript.url)
-        let faults: [DiscoveryFault] = [
+        let faults: [DiscoveryError] = [
             .full, .previouslyRegistered, .registeredOtherwise(value: "v"), .registrationLost,
             .refused(code: 100, message: "m", cause: "c", index: 1),
             .refused(code: 300, message: "m", cause: "c", index: 1), .sizeIsBad("x"),

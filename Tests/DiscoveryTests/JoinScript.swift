@@ -98,7 +98,7 @@ struct JoinScript {
         return outcome
     }
 
-    var fault: DiscoveryFault? {
+    var fault: DiscoveryError? {
         guard case .failed(let fault)? = outcome else { return nil }
         return fault
     }

@@ -17,15 +17,15 @@ import Testing
         SRVDiscovery.Target(priority: 0, weight: 0, port: 2380, host: "gone.test"),
     ]
 
-    private static func noSuchHost(_ name: String) throws -> DNSFault {
+    private static func noSuchHost(_ name: String) throws -> DNSError {
         let server = try SocketAddress(ipAddress: "127.0.0.1", port: 53)
-        return DNSFault(
+        return DNSError(
             name: try #require(DNSName("\(name).example.com")), server: server, code: .noSuchHost)
     }
 
     private static func find(
         _ name: String?, _ advertised: String,
-        look: (String) throws(DNSFault) -> [SRVDiscovery.Target]
+        look: (String) throws(DNSError) -> [SRVDiscovery.Target]
     ) throws -> SRVDiscovery.Found {
         try SRVDiscovery.cluster(
             name: name, advertised: [EndpointURL(advertised)], resolve: { hosts[$0] }, look: look)
@@ -33,7 +33,7 @@ import Testing
 
     @Test func ownRecordGetsOwnName() throws {
         let fault = try Self.noSuchHost("_etcd-server-ssl._tcp")
-        let found = try Self.find("b", "http://10.0.0.2:2380") { service throws(DNSFault) in
+        let found = try Self.find("b", "http://10.0.0.2:2380") { service throws(DNSError) in
             if service.contains("ssl") { throw fault }
             return Self.records
         }
@@ -52,7 +52,7 @@ import Testing
     /// Members use different names for each other, but the same ids.
     @Test func idsDoNotDependOnNames() throws {
         let ids = try ["http://infra0.test:2380", "http://infra1.test:2380"].map { own in
-            try Self.find("x", own) { service throws(DNSFault) in
+            try Self.find("x", own) { service throws(DNSError) in
                 service.contains("ssl") ? [] : Self.records
             }.cluster.makeMembers(token: "t").map(\.id)
         }
@@ -60,7 +60,7 @@ import Testing
     }
 
     @Test func combinesBothServices() throws {
-        let found = try Self.find(nil, "http://nobody.test:1") { service throws(DNSFault) in
+        let found = try Self.find(nil, "http://nobody.test:1") { service throws(DNSError) in
             service.contains("ssl") ? [Self.records[0]] : [Self.records[1]]
         }
         #expect(
@@ -70,13 +70,13 @@ import Testing
     @Test func reportsUnusableRecords() throws {
         let fault = try Self.noSuchHost("_etcd-server._tcp")
         var texts: [String] = []
-        let cases: [(String, (String) throws(DNSFault) -> [SRVDiscovery.Target])] = [
-            ("http://infra0.test:2380", { _ throws(DNSFault) in throw fault }),
-            ("http://infra0.test:9999", { _ throws(DNSFault) in Self.records }),
-            ("http://gone.test:2380", { _ throws(DNSFault) in Self.records }),
+        let cases: [(String, (String) throws(DNSError) -> [SRVDiscovery.Target])] = [
+            ("http://infra0.test:2380", { _ throws(DNSError) in throw fault }),
+            ("http://infra0.test:9999", { _ throws(DNSError) in Self.records }),
+            ("http://gone.test:2380", { _ throws(DNSError) in Self.records }),
         ]
         for (advertised, look) in cases {
-            do { _ = try Self.find("a", advertised, look: look) } catch let error as SRVFault {
+            do { _ = try Self.find("a", advertised, look: look) } catch let error as SRVError {
                 texts.append("\(error)")
                 #expect(!error.advice.isEmpty)
             }
@@ -114,7 +114,7 @@ import Testing
             answer.flags |= 3
             return [answer.bytes]
         }
-        await #expect(throws: DNSFault.self) {
+        await #expect(throws: DNSError.self) {
             try await server.ask { try $0.targets(of: "_etcd-server._tcp.example.com") }
         }
         try await server.stop()
@@ -140,7 +140,7 @@ import Testing
         do {
             _ = try await server.ask(searching: search) { try $0.targets(of: "_x._tcp.prod") }
             Issue.record("it got an answer")
-        } catch let fault as DNSFault {
+        } catch let fault as DNSError {
             #expect(fault.description.hasPrefix("lookup _x._tcp.prod on "))
         }
         try await server.stop()
@@ -153,7 +153,7 @@ import Testing
                 try $0.targets(of: "_etcd-server._tcp.example.com")
             }
             Issue.record("it got an answer")
-        } catch let fault as DNSFault {
+        } catch let fault as DNSError {
             #expect(fault.description.hasSuffix("i/o timeout"))
         }
         try await server.stop()

@@ -3,7 +3,7 @@ import GoldenSupport
 import ProcessSupport
 import Testing
 
-@testable import ClientAPI
+@testable import V2API
 
 /// `Fixtures/openapi/client-api.json` describes all answers of the server.
 @Suite struct OpenAPITests {

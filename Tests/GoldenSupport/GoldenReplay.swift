@@ -67,12 +67,12 @@ package struct GoldenWarmUp {
         var remaining = 600
         while !isReady() {
             remaining -= 1
-            guard remaining > 0 else { throw GoldenFailure("the server is not ready after 30 s") }
+            guard remaining > 0 else { throw GoldenError("the server is not ready after 30 s") }
             usleep(50_000)
         }
         var reached = try pad()
         guard reached <= index else {
-            throw GoldenFailure("the index is at \(reached) already, above the base \(index)")
+            throw GoldenError("the index is at \(reached) already, above the base \(index)")
         }
         while reached < index { reached = try pad() }
     }
@@ -96,7 +96,7 @@ package struct GoldenWarmUp {
         let response = try RawClient(port: port).request("PUT", "/v2/keys/_pad", form: "value=0")
         guard response.status == 200 || response.status == 201,
             let index = response["X-Etcd-Index"].flatMap({ Int($0) })
-        else { throw GoldenFailure("the server does not take writes: \(response)") }
+        else { throw GoldenError("the server does not take writes: \(response)") }
         return index
     }
 }
@@ -182,7 +182,7 @@ private struct GoldenRun {
 
     private func watch(_ step: GoldenStep) throws -> RawClient {
         guard let client = watches[step.watch] else {
-            throw GoldenFailure("no watch \(step.watch) is open")
+            throw GoldenError("no watch \(step.watch) is open")
         }
         return client
     }

@@ -12,7 +12,7 @@ import Testing
             encoding: .utf8
         ).split(separator: "\n").map { $0.drop { $0 == " " } }.joined(separator: "\n")
         var count = 0
-        for path in ["Sources/KVClient/KVClient.docc/KVClient.md", "docs/client.md"] {
+        for path in ["Sources/Client/KVClient/KVClient.docc/KVClient.md", "docs/client.md"] {
             let page = try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
             for block in page.split(separator: "```swift\n").dropFirst() {
                 let code = (block.split(separator: "```").first ?? "").split(separator: "\n")

@@ -104,10 +104,10 @@ import Testing
     }
 
     @Test func faultsHaveExitCodesAndNotes() {
-        let line = ConfigurationFault(.commandLine, "text", advice: "Do this.")
+        let line = ConfigurationError(.commandLine, "text", advice: "Do this.")
         #expect(line.exitCode == 2 && line.notes.isEmpty)
-        for stage in [ConfigurationFault.Stage.environment, .check, .start] {
-            let fault = ConfigurationFault(stage, "text", second: "more", advice: "Do this.")
+        for stage in [ConfigurationError.Stage.environment, .check, .start] {
+            let fault = ConfigurationError(stage, "text", second: "more", advice: "Do this.")
             #expect(fault.exitCode == 1 && fault.notes.count == 3)
             #expect(fault.description == "text. Do this.")
         }

@@ -1,5 +1,5 @@
 import Cluster
-import KeyStore
+import V2Store
 import RaftModel
 import StateMachine
 import Testing

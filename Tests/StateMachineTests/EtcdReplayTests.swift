@@ -1,7 +1,7 @@
 import Cluster
 import FixtureSupport
 import Foundation
-import KeyStore
+import V2Store
 import RaftModel
 import StorageIO
 import Testing

@@ -1,7 +1,7 @@
 import Cluster
 import FixtureSupport
 import Foundation
-import KeyStore
+import V2Store
 import Platform
 import RaftModel
 import StorageIO

@@ -1,4 +1,4 @@
-import KeyStore
+import V2Store
 import Platform
 import RaftModel
 import StorageIO

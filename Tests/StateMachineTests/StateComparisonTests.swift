@@ -3,7 +3,7 @@ import RaftModel
 import StorageIO
 import Testing
 
-@testable import KeyStore
+@testable import V2Store
 @testable import StateMachine
 
 /// Compares encoded states with the state, piece by piece.

@@ -1,4 +1,4 @@
-import KeyStore
+import V2Store
 import RaftModel
 import StateRecovery
 import Storage

@@ -1,5 +1,5 @@
 import Cluster
-import KeyStore
+import V2Store
 import Platform
 import RaftModel
 import StateMachine

@@ -22,8 +22,8 @@ import Testing
             trustedCAs: [authority.certificate], requiresClientCertificate: auth)
     }
 
-    private func faults(_ files: TLSFiles) -> [TLSFault] {
-        do throws(TLSFaults) {
+    private func faults(_ files: TLSFiles) -> [TLSError] {
+        do throws(TLSErrors) {
             _ = try Credentials(files)
             return []
         } catch {
@@ -195,7 +195,7 @@ import Testing
     }
 
     @Test func everyFaultHasAdvice() {
-        let codes: [TLSFault.Code] = [
+        let codes: [TLSError.Code] = [
             .unreadable("x"), .empty(.certificate), .malformed(.privateKey, "x"), .encryptedKey,
             .keyMismatch(certificate: "c", subject: "s"), .expired(subject: "s", at: 0),
             .notYetValid(subject: "s", from: 0), .expiresSoon(subject: "s", at: 0),
@@ -203,7 +203,7 @@ import Testing
             .noSignatures("s"), .unknownIssuer("i", trust: "t"), .other("x"),
         ]
         for code in codes {
-            let fault = TLSFault(code: code, flag: "--cert-file", file: "/c")
+            let fault = TLSError(code: code, flag: "--cert-file", file: "/c")
             #expect(fault.text.hasPrefix("--cert-file /c: ") && fault.advice.hasSuffix("."))
         }
     }

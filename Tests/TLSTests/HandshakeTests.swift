@@ -8,7 +8,7 @@ import ProcessSupport
 import Testing
 
 @testable import TLS
-@testable import Transport
+@testable import PeerTransport
 
 /// TLS connections on loopback: which are refused, and how both sides explain it.
 @Suite(.timeLimit(.minutes(3 * Patience.factor))) struct HandshakeTests {

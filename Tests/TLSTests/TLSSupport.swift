@@ -3,14 +3,14 @@ import Cluster
 import FixtureSupport
 import Foundation
 import Logging
-import Logs
+import LogOutput
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Testing
 
 @testable import TLS
-@testable import Transport
+@testable import PeerTransport
 
 /// Log output in a temporary file.
 ///
@@ -28,7 +28,7 @@ final class LogFile {
         try #require(descriptor >= 0)
     }
 
-    var logger: Logger { Logs.logger("tls", sink: LogSink(descriptor: descriptor)) }
+    var logger: Logger { LogOutput.logger("tls", sink: LogSink(descriptor: descriptor)) }
     var text: String { (try? String(contentsOfFile: path, encoding: .utf8)) ?? "" }
 }
 

@@ -8,7 +8,7 @@ import ProcessSupport
 import Testing
 
 @testable import TLS
-@testable import Transport
+@testable import PeerTransport
 
 /// TLS through an HTTP proxy's `CONNECT`.
 @Suite(.timeLimit(.minutes(3 * Patience.factor))) struct TunnelTests {

@@ -1,0 +1,128 @@
+package import NIOCore
+internal import NIOPosix
+
+/// Asks DNS servers, one after the other, until one answers.
+///
+/// Each question has a random id and its own socket, which is connected to the server and has a
+/// port chosen by the kernel. Answers that do not repeat id and question are ignored until the time
+/// is up. A truncated answer is requested again over TCP. Blocks the calling thread, so do not call
+/// it on an event loop. Source: RFC 1035 §4.2, RFC 5452.
+package struct DNSResolver: Sendable {
+    private let settings: ResolverSettings
+    private let eventLoop: any EventLoop
+
+    package init(_ settings: ResolverSettings, eventLoop: any EventLoop) {
+        precondition(!settings.servers.isEmpty, "a resolver needs a server")
+        (self.settings, self.eventLoop) = (settings, eventLoop)
+    }
+
+    /// Returns the records of the first name in the search list that has any, or none if `name` is
+    /// invalid.
+    func search(
+        _ kind: DNSMessage.Kind, _ name: String
+    ) throws(DNSError) -> [DNSMessage.Record.Content] {
+        var fault: DNSError?
+        for candidate in settings.candidates(for: name) {
+            do throws(DNSError) { return try ask(DNSQuestion(kind, candidate)) } catch {
+                // A server that ignores one question would ignore the next, too.
+                guard error.code != .silent else { throw error }
+                // If no candidate exists, report the name that was asked for.
+                let isAsked = error.name == DNSName(name)
+                if fault == nil || (isAsked && fault?.code == .noSuchHost) { fault = error }
+            }
+        }
+        if let fault { throw fault }
+        return []
+    }
+
+    /// Returns the records that answer `question`, at least one. As in Go, a name without records
+    /// of the type counts as `noSuchHost`.
+    func ask(_ question: DNSQuestion) throws(DNSError) -> [DNSMessage.Record.Content] {
+        var last = DNSError(name: question.name, server: settings.servers[0], code: .silent)
+        for _ in 0..<settings.attempts {
+            for server in settings.servers {
+                do throws(DNSError) { return try ask(question, of: server) } catch {
+                    // This is a definite answer, so the other servers are not asked.
+                    guard error.code != .noSuchHost else { throw error }
+                    last = error
+                }
+            }
+        }
+        throw last
+    }
+
+    private func ask(
+        _ question: DNSQuestion, of server: SocketAddress
+    ) throws(DNSError) -> [DNSMessage.Record.Content] {
+        var answer = try exchange(question, server, byTCP: false)
+        if answer.isTruncated { answer = try exchange(question, server, byTCP: true) }
+        let fault: DNSError.Code
+        switch answer.responseCode {
+        case 0 where answer.isTruncated: fault = .misbehaving("its answer by TCP is truncated")
+        case 0 where answer.records.isEmpty: fault = .noSuchHost
+        case 0: return answer.records
+        case 3: fault = .noSuchHost
+        default: fault = .misbehaving("response code \(answer.responseCode)")
+        }
+        throw DNSError(name: question.name, server: server, code: fault)
+    }
+
+    private func exchange(
+        _ question: DNSQuestion, _ server: SocketAddress, byTCP: Bool
+    ) throws(DNSError) -> DNSMessage {
+        let promise = eventLoop.makePromise(of: DNSMessage.self)
+        let exchange = DNSExchange(question, id: .random(in: .min ... .max))
+        let timeout = TimeAmount(settings.timeout)
+        let setUp: @Sendable (any Channel) -> EventLoopFuture<Void> = { channel in
+            channel.eventLoop.makeCompletedFuture {
+                let pipeline = channel.pipeline.syncOperations
+                if byTCP {
+                    try pipeline.addHandler(DNSStreamHandler(exchange, promise: promise))
+                } else {
+                    try pipeline.addHandler(DNSDatagramHandler(exchange, promise: promise))
+                }
+            }
+        }
+        let connection =
+            byTCP
+            ? ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer(setUp)
+                .connect(to: server)
+            : DatagramBootstrap(group: eventLoop).channelInitializer(setUp).connect(to: server)
+        let timer = eventLoop.scheduleTask(in: timeout) { promise.fail(DNSExchange.Silent()) }
+        connection.whenFailure { promise.fail($0) }
+        let result = Result { try promise.futureResult.wait() }
+        timer.cancel()
+        connection.whenSuccess { $0.close(promise: nil) }
+        switch result {
+        case .success(let message): return message
+        case .failure(is DNSExchange.Silent):
+            throw DNSError(name: question.name, server: server, code: .silent)
+        case .failure(let error):
+            throw DNSError(name: question.name, server: server, code: .misbehaving("\(error)"))
+        }
+    }
+}
+
+/// Why a question has no answer, in the words of Go's resolver.
+package struct DNSError: Error, Equatable, CustomStringConvertible {
+    enum Code: Equatable {
+        case noSuchHost
+        case silent
+        case misbehaving(String)
+    }
+
+    let name: DNSName
+    let server: SocketAddress
+    let code: Code
+
+    package var description: String {
+        let place = "\(server.ipAddress ?? "?"):\(server.port ?? 0)"
+        let reason =
+            switch code {
+            case .noSuchHost: "no such host"
+            case .silent: "i/o timeout"
+            case .misbehaving(let what): "server misbehaving (\(what))"
+            }
+        return "lookup \(name) on \(place): \(reason)"
+    }
+}

@@ -1,0 +1,135 @@
+internal import HTTPServer
+internal import MemberEngine
+internal import Metrics
+
+/// The statuses of the client port's answers.
+enum Status: Int, CaseIterable, Sendable {
+    case ok, created, noContent
+    case movedPermanently
+    case badRequest, unauthorized, forbidden, notFound, methodNotAllowed, preconditionFailed
+    case requestTimeout, conflict, gone, bodyTooLarge, unsupportedMediaType
+    case expectationFailed, misdirected, tooManyRequests, headersTooLarge
+    case internalServerError, notImplemented, serviceUnavailable
+
+    /// A redirection is not a failure.
+    var isFailure: Bool {
+        switch self {
+        case .ok, .created, .noContent, .movedPermanently: false
+        default: true
+        }
+    }
+
+    /// Status and reason, as in a status line.
+    var text: StaticString {
+        switch self {
+        case .ok: "200 OK"
+        case .created: "201 Created"
+        case .noContent: "204 No Content"
+        case .movedPermanently: "301 Moved Permanently"
+        case .badRequest: "400 Bad Request"
+        case .unauthorized: "401 Unauthorized"
+        case .forbidden: "403 Forbidden"
+        case .notFound: "404 Not Found"
+        case .methodNotAllowed: "405 Method Not Allowed"
+        case .preconditionFailed: "412 Precondition Failed"
+        case .requestTimeout: "408 Request Timeout"
+        case .conflict: "409 Conflict"
+        case .gone: "410 Gone"
+        case .bodyTooLarge: "413 Request Entity Too Large"
+        case .unsupportedMediaType: "415 Unsupported Media Type"
+        case .expectationFailed: "417 Expectation Failed"
+        case .misdirected: "421 Misdirected Request"
+        case .tooManyRequests: "429 Too Many Requests"
+        case .headersTooLarge: "431 Request Header Fields Too Large"
+        case .internalServerError: "500 Internal Server Error"
+        case .notImplemented: "501 Not Implemented"
+        case .serviceUnavailable: "503 Service Unavailable"
+        }
+    }
+}
+
+/// An answer without its body, its date, and the headers that depend on the connection.
+///
+/// `reference/client-api.md` §1, §3 and §8 list the headers.
+struct Answer: Sendable {
+    enum ContentType {
+        case json, jsonUTF8, plainText, html, bytes, metrics
+        case other(StaticString)
+
+        var text: StaticString {
+            switch self {
+            case .json: "application/json"
+            case .jsonUTF8: "application/json; charset=utf-8"
+            case .plainText: "text/plain; charset=utf-8"
+            case .html: "text/html; charset=utf-8"
+            case .bytes: "application/octet-stream"
+            case .metrics: Metrics.contentType
+            case .other(let text): text
+            }
+        }
+    }
+
+    var status: Status
+    var contentType: ContentType?
+    /// `X-Etcd-Cluster-Id`
+    var hasClusterID = false
+    /// `X-Etcd-Index`
+    var storeIndex: UInt64?
+    /// `X-Raft-Index` and `X-Raft-Term`
+    var appliedAt: AppliedAt?
+    /// `Allow`
+    var allow: StaticString?
+    /// `X-Content-Type-Options: nosniff`
+    var forbidsSniffing = false
+    /// `Location`
+    var location: [UInt8] = []
+    /// Rare header lines, each with its end.
+    var extraLines: [UInt8] = []
+    /// The connection closes after this answer.
+    var closes = false
+
+    init(_ status: Status, _ contentType: ContentType?) {
+        (self.status, self.contentType) = (status, contentType)
+    }
+
+    /// A JSON answer with the cluster's id.
+    static func json(_ status: Status) -> Answer {
+        var answer = Answer(status, .json)
+        answer.hasClusterID = true
+        return answer
+    }
+
+    /// The answer to a successful request for keys.
+    static func keys(_ status: Status, storeIndex: UInt64, at appliedAt: AppliedAt) -> Answer {
+        var answer = json(status)
+        answer.storeIndex = storeIndex
+        answer.appliedAt = appliedAt
+        return answer
+    }
+
+    /// The answer to a failed request for keys.
+    static func keysError(_ status: Status, storeIndex: UInt64) -> Answer {
+        var answer = json(status)
+        answer.storeIndex = storeIndex
+        return answer
+    }
+
+    /// A page of plain text, such as those of 404 and 405.
+    static func page(_ status: Status) -> Answer {
+        var answer = Answer(status, .plainText)
+        answer.forbidsSniffing = true
+        return answer
+    }
+}
+
+/// The properties of a request that decide the framing of its answer.
+struct AnswerFraming: Equatable {
+    /// The request is a HEAD, so the answer has no body.
+    var isHead = false
+    /// The client uses HTTP/1.0, which has no chunks, and keep-alive only on request.
+    var isHTTP10 = false
+    /// The client wants to keep the connection.
+    var keepsAlive = true
+    /// The web page that sent the request, if it may read the answer.
+    var grant = CrossOrigins.Grant.none
+}

@@ -1,0 +1,59 @@
+internal import V2Auth
+internal import MemberEngine
+
+/// The rights of clients, as one event loop knows them.
+///
+/// The engine counts a new revision with each change below `/2` of the store, whichever member it
+/// came from. While auth is off, a request costs one comparison of revisions. After a change,
+/// decoded users and roles are dropped. Results of hashing passwords stay, because they are bound
+/// to a stored hash (`CredentialCache`).
+struct AuthGate {
+    enum Mode {
+        case off, on
+        /// The switch is malformed, and all requests are denied.
+        case unreadable(AuthError)
+    }
+
+    /// The revision at which auth is known to be off.
+    var openRevision = UInt64.max
+    /// The revision of `mode` and `directory`.
+    var revision = UInt64.max
+    /// The revision that open watches were checked for.
+    var watchesRevision = UInt64.max
+    var mode = Mode.off
+    var directory = AuthDirectory()
+    var cache: CredentialCache
+    /// Requests that wait for the check of their credentials. Many connections may send the same
+    /// ones.
+    var waiting: [CredentialCache.Fingerprint: [Ticket]] = [:]
+    /// The access of the watch that was checked last.
+    var watchAccess: WatchAccess?
+
+    /// - Parameter cache: shares its key with those of the other event loops.
+    init(_ cache: CredentialCache) { self.cache = cache }
+
+    static let deniedText = "Insufficient credentials"
+}
+
+/// The result of checking the credentials of a request.
+struct CheckedCredentials {
+    /// The stored hash they were checked against; nil if there was no such user.
+    var hash: [UInt8]?
+    var isRight: Bool
+}
+
+/// The access of a watch. It is checked again whenever a user, a role or the switch changes.
+struct WatchAccess {
+    var identity: AuthDirectory.Identity
+    var key: [UInt8]
+    var isRecursive: Bool
+}
+
+/// Why a client may not make a request.
+enum AuthRefusal: Error {
+    case denied
+    case mustWait(seconds: Int)
+    /// Too many passwords wait for their check.
+    case busy
+    case unreadable(AuthError)
+}

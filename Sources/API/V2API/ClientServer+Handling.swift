@@ -1,0 +1,207 @@
+internal import HTTPServer
+internal import MemberEngine
+internal import V2Store
+internal import NIOCore
+internal import NIOHTTP1
+
+/// The next step of a request.
+enum Handling {
+    /// Send this answer. Its body is in `ClientServer.body` until the next request is handled.
+    case answer(Answer)
+    /// The engine has the request, and an `Outcome` follows.
+    case proposed
+    /// Handle the request again when the engine says `.readable`; it may then read.
+    case waitsToRead
+    /// Handle the request again from the start when the engine says `.readable`.
+    case waitsForStore
+    /// Handle the request again from the start when its credentials have been checked.
+    case waitsForCheck
+    case changesAuth(PendingAuthChange)
+    /// Ask the engine for this watch.
+    ///
+    /// `access` is nil if auth is off.
+    case watch(WatchQuery, access: WatchAccess?)
+    /// Ask for this page about the member.
+    case page(Endpoint)
+    case stream(BodyOpening)
+    /// The engine has a write of the router's. Send one of the pages after its `Outcome`.
+    case pageAfterWrite(PageAfterWrite)
+}
+
+extension ClientServer {
+    /// Handles one request.
+    ///
+    /// - Parameter isReadable: the engine has said `.readable` to this request.
+    func handle(_ request: ClientRequest, ticket: Ticket, isReadable: Bool) -> Handling {
+        body.removeAll()
+        noteRequest()
+        if request.facts.hasOrigin || !hostNames.admitsAll,
+            let refusal = refusal(of: request, ticket: ticket)
+        {
+            return .answer(refusal)
+        }
+        if let router {
+            return handle(request, by: router, ticket: ticket, isReadable: isReadable)
+        }
+        return request.head.target.withUnsafeReadableBytes { line in
+            handle(request, target: line, ticket: ticket, isReadable: isReadable)
+        }
+    }
+
+    /// - Parameter line: stands in for the target of the request line.
+    func handle(
+        _ request: ClientRequest, target line: UnsafeRawBufferPointer, ticket: Ticket,
+        isReadable: Bool
+    ) -> Handling {
+        let method = request.head.method
+        if method == .OPTIONS, ByteSearch.equal(line, "*") { return .answer(Answer(.ok, nil)) }
+        switch RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch) {
+        case .endpoint(.keys, let target):
+            return handleKeys(request, target, ticket: ticket, isReadable: isReadable)
+        case .endpoint(.backup, _):
+            asked.kind = .backup
+            // A backup contains all keys and the hashes of all passwords.
+            return checkRoot(request, ticket: ticket) ?? .page(.backup)
+        case .badTarget: return .answer(badRequest(""))
+        // For unknown paths, too.
+        case _ where method == .OPTIONS: return .answer(Answer(.ok, nil))
+        case .endpoint(.members, let target):
+            asked.kind = .members
+            return members(request, target, ticket: ticket)
+        case .endpoint(.auth(let page), let target):
+            asked.kind = .auth
+            return auth(page, request, target, ticket: ticket)
+        case .endpoint(.webPage(let route), let target):
+            asked.kind = .page
+            return webPage(route, request, target, ticket: ticket)
+        case .endpoint(let endpoint, _):
+            asked.kind = RequestKind(endpoint)
+            return answer(endpoint, request)
+        case .redirection(let target):
+            return .answer(redirection(target, method))
+        case .notFound: return .answer(notFound())
+        case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
+        }
+    }
+
+    private func answer(_ endpoint: Endpoint, _ request: ClientRequest) -> Handling {
+        switch endpoint {
+        case .keys, .members, .auth, .webPage:
+            preconditionFailure("these have functions of their own")
+        case .machines: .answer(machines())
+        case .invalidAuthPath: .answer(invalidAuthPath())
+        case .version: .answer(version())
+        case .logLevel: .answer(setLogLevel(request))
+        case .statsSelf, .statsStore, .statsLeader, .metrics, .health, .status, .memberStatuses,
+            .debugVariables, .backup:
+            .page(endpoint)
+        }
+    }
+
+    // MARK: - Pages
+
+    func notFound() -> Answer {
+        body.append("404 page not found\n")
+        return .page(.notFound)
+    }
+
+    private func methodNotAllowed(_ route: Route) -> Answer {
+        body.append("Method Not Allowed\n")
+        var answer = Answer.page(.methodNotAllowed)
+        answer.allow = route.allow
+        return answer
+    }
+
+    /// - Parameter reason: follows the status in the body; may be empty.
+    private func badRequest(_ reason: StaticString) -> Answer {
+        body.append("400 Bad Request")
+        body.append(reason)
+        var answer = Answer(.badRequest, .plainText)
+        answer.closes = true
+        return answer
+    }
+
+    private func redirection(_ target: RequestTarget, _ method: HTTPMethod?) -> Answer {
+        var location = PathCleaner.escaped(PathCleaner.cleaned(target.path))
+        if !target.query.isEmpty {
+            location.append(UInt8(ascii: "?"))
+            location.append(contentsOf: target.query)
+        }
+        // A HEAD has the headers of the body that a GET would get.
+        let isRead = method == .GET || method == .HEAD
+        var answer = Answer(.movedPermanently, isRead ? .html : nil)
+        if isRead {
+            body.append("<a href=\"")
+            for byte in location { appendHTML(byte) }
+            body.append("\">Moved Permanently</a>.\n\n")
+        }
+        answer.location = location
+        return answer
+    }
+
+    private func appendHTML(_ byte: UInt8) {
+        switch byte {
+        case UInt8(ascii: "&"): body.append("&amp;")
+        case UInt8(ascii: "<"): body.append("&lt;")
+        case UInt8(ascii: ">"): body.append("&gt;")
+        case UInt8(ascii: "\""): body.append("&#34;")
+        case UInt8(ascii: "'"): body.append("&#39;")
+        default: body.append(byte)
+        }
+    }
+
+    /// The connection closes after the answer.
+    func handle(_ fault: RequestFault) -> Handling {
+        body.removeAll()
+        switch fault {
+        case .malformed: return .answer(badRequest(""))
+        case .missingHost: return .answer(badRequest(": missing required Host header"))
+        case .tooManyHosts: return .answer(badRequest(": too many Host headers"))
+        case .headersTooLarge:
+            body.append("431 Request Header Fields Too Large")
+            return .answer(Answer(.headersTooLarge, .plainText))
+        case .unknownExpectation: return .answer(Answer(.expectationFailed, nil))
+        case .tooSlow:
+            body.append("408 Request Timeout")
+            return .answer(Answer(.requestTimeout, .plainText))
+        case .unknownMethod(let target, _, _): return handleUnknownMethod(at: target)
+        }
+    }
+
+    private func handleUnknownMethod(at target: String) -> Handling {
+        var target = target
+        return target.withUTF8 { line in
+            let line = UnsafeRawBufferPointer(line)
+            switch RouteTable.resolve(line, .other, scratch: &pathScratch) {
+            case .badTarget: return .answer(badRequest(""))
+            case .redirection(let target): return .answer(redirection(target, nil))
+            case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
+            // These take any method.
+            case .endpoint(.invalidAuthPath, _): return .answer(invalidAuthPath())
+            case .endpoint(.metrics, _): return .page(.metrics)
+            case .endpoint, .notFound: return .answer(notFound())
+            }
+        }
+    }
+
+    /// Asks for a page about the member. Returns nil if it comes later.
+    func page(_ endpoint: Endpoint, ticket: Ticket) -> PageReply? {
+        let reply = engine.page(endpoint, ticket: ticket, meter)
+        if reply == nil { gaveWork() }
+        return reply
+    }
+
+    // MARK: - Encoding
+
+    /// Writes an answer with the content of `body`.
+    func write(_ answer: Answer, framing: AnswerFraming, into out: inout ByteBuffer) {
+        encoder.write(
+            answer, body: body.bytes, framing: framing, unixSeconds: Self.unixSeconds(),
+            into: &out)
+    }
+
+    func writeHeadOfStream(_ answer: Answer, framing: AnswerFraming, into out: inout ByteBuffer) {
+        encoder.writeHeadOfStream(
+            answer, framing: framing, unixSeconds: Self.unixSeconds(), into: &out)
+    }
+}

@@ -1,0 +1,42 @@
+package import HTTPServer
+package import LogOutput
+package import NIOCore
+package import WebPage
+
+/// The client port's limits and settings.
+package struct ClientServerConfiguration: Sendable {
+    package var connections = ConnectionLimits()
+    /// Requests that one connection may have in flight. Beyond that, nothing more is read from it.
+    package var inFlightMax = 128
+    /// Bytes of answers that may wait for a slow client. Beyond that, no request of the connection
+    /// starts. Bytes in the kernel's buffers do not count.
+    package var pipelinedBytesMax = 256 << 10
+    /// Bytes that may wait for a stream watcher. If there are more at the next event, the
+    /// connection is closed.
+    package var unsentBytesMax = 4 << 20
+    /// `--max-request-bytes`, the limit of a form. With etcd's own limit, the error is etcd's, too.
+    package var formBytesMax = RequestIntake.etcdFormBytesMax
+    /// `--max-watchers`
+    package var watchersMax = Int.max
+    /// `--max-key-bytes`, the limit of keys that are written or watched.
+    package var keyBytesMax = 32 << 10
+    /// The most elements in such a key.
+    package var keyDepthMax = 1024
+
+    /// `--ui`
+    package var webPage = WebPage.Mode.read
+    /// kvd's own version, for `/v2/status`.
+    package var version = ""
+
+    /// Passwords that may wait to be hashed, about 3 s of work. Beyond that, requests are refused.
+    package var passwordsWaitingMax = 64
+
+    /// Returns the common name in the certificate of a connection with TLS. nil if such names do
+    /// not stand for users.
+    package var commonName: (@Sendable (any Channel) -> String?)?
+
+    /// Set by `/config/local/log`.
+    package var logLevels = LogLevels.shared
+
+    package init() {}
+}

@@ -1,0 +1,97 @@
+internal import MemberEngine
+internal import V2Store
+internal import Platform
+internal import Synchronization
+
+/// Plain GETs. Source: `reference/client-api.md` §4. An etcd has no pages and counts
+/// (`PageRequest`).
+extension ClientServer {
+    /// Answers from the store, or from the earlier version that the request names.
+    func read(_ path: UnsafeRawBufferPointer, _ keys: KeysRequest) -> Handling {
+        let version = keys.page.version
+        let newest = engine.tree
+        guard version != 0, version != newest.index else { return read(path, keys, in: newest) }
+        let now = MachineClock.monotonicNanoseconds
+        let kept = shared.keptVersions.withLock { $0.version(version, now: now) }
+        guard let tree = kept else {
+            return .answer(
+                keysError(
+                    .eventIndexCleared,
+                    cause: "this member does not keep version \(version) (any more): "
+                        + "ask it for the first page again",
+                    index: newest.index))
+        }
+        return read(path, keys, in: tree)
+    }
+
+    private func read(
+        _ path: UnsafeRawBufferPointer, _ keys: KeysRequest, in tree: borrowing Tree
+    ) -> Handling {
+        do throws(StoreError) {
+            if keys.isRecursive { meter.readRecursively() }
+            let node = try tree.node(at: path)
+            engine.countGet(isFound: true)
+            return list(node, ByteWriter.clientKey(path), keys, of: tree)
+        } catch {
+            engine.countGet(isFound: false)
+            return .answer(answer(to: error))
+        }
+    }
+
+    private func list(
+        _ node: Node, _ key: UnsafeRawBufferPointer, _ keys: KeysRequest, of tree: borrowing Tree
+    ) -> Handling {
+        let page = keys.page
+        guard let after = page.relativeAfter(in: key), after.isEmpty || Node.isClean(after) else {
+            let fault = KeysError(
+                .invalidField, "\"after\" must be a key in the directory that is read")
+            return .answer(answer(to: fault))
+        }
+        let time = AnswerTime(
+            now: node.expires ? engine.clusterTime : 0, wallOffset: engine.wallOffset)
+        let plan = ListingPlan(
+            isRecursive: keys.isRecursive, keysOnly: page.keysOnly, isCount: page.isCount,
+            limit: page.limit, time: time, version: tree.index)
+        let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
+        if page.limit != .max, listing.isCut || !isWhole {
+            let (kept, now) = (copy tree, MachineClock.monotonicNanoseconds)
+            shared.keptVersions.withLock { $0.keep(kept, now: now) }
+        }
+        let answer = Answer.keys(.ok, storeIndex: tree.index, at: engine.appliedAt)
+        guard !isWhole else { return .answer(answer) }
+        var writer = ListingWriter()
+        swap(&writer, &listing)
+        return .stream(
+            BodyOpening(
+                answer: answer, stream: ListingStream(begun: Array(body.bytes), writer)))
+    }
+}
+
+/// The rest of a listing that is too large to be written on the event loop.
+///
+/// `@unchecked Sendable`: one thread at a time uses it, as `BodyStream` says, and it reads an
+/// immutable version of the store.
+private final class ListingStream: BodyStream, @unchecked Sendable {
+    private var begun: [UInt8]?
+    private var writer: ListingWriter
+    private var piece = ByteWriter(capacity: ListingWriter.pieceBytesMax + 4096)
+    private var isDone = false
+
+    init(begun: [UInt8], _ writer: consuming ListingWriter) {
+        self.begun = begun
+        self.writer = writer
+    }
+
+    func next() -> [UInt8]? {
+        if let bytes = begun.take() { return bytes }
+        guard !isDone else { return nil }
+        piece.removeAll()
+        isDone = writer.resume(into: &piece)
+        return Array(piece.bytes)
+    }
+}
+
+extension Node {
+    /// Whether an answer with this node or nodes below it may need the time.
+    fileprivate var expires: Bool { isDirectory || expiration != 0 }
+}

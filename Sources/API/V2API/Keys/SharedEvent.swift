@@ -1,0 +1,84 @@
+internal import V2Store
+internal import NIOCore
+
+/// An event as watchers get it, encoded once for all watchers of an event loop.
+///
+///     +-----------+--------------+------+-----------+
+///     | size CRLF | JSON newline | CRLF | 0 CRLF CRLF |
+///     +-----------+--------------+------+-----------+
+///     |<------ a stream's chunk ------->|
+///     |<--------- a long poll's whole rest -------->|
+///                 |<- HTTP/1.0 ->|
+///
+/// All watchers get slices of the same memory. Each client thread encodes the event for itself:
+/// encoding costs less than sharing a reference count between processors.
+struct SharedEvent {
+    private var bytes = ByteBuffer()
+    private var json = 0..<0
+    private var chunkEnd = 0
+    private var id: ObjectIdentifier?
+    /// Keeps another event from getting the same `id`.
+    private var event: Event?
+    private let scratch = Scratch()
+
+    /// A class, because a `SharedEvent` is copied.
+    private final class Scratch {
+        var writer = ByteWriter()
+    }
+
+    /// Does nothing if `event` is the one encoded last.
+    mutating func encode(_ event: Event, wallOffset: Int64) {
+        if id == event.id { return }
+        self.event = event
+        id = event.id
+        scratch.writer.removeAll()
+        scratch.writer.append(event: event, wallOffset: wallOffset)
+        frame()
+    }
+
+    /// Encodes the error that ends a watch.
+    mutating func encode(error code: ErrorCode, cause: String, index: UInt64) {
+        forget()
+        scratch.writer.removeAll()
+        var cause = cause
+        cause.withUTF8 {
+            scratch.writer.append(error: code, cause: UnsafeRawBufferPointer($0), index: index)
+        }
+        frame()
+    }
+
+    private mutating func frame() {
+        let text = scratch.writer.bytes
+        bytes = ByteBuffer()
+        bytes.reserveCapacity(text.count + 32)
+        bytes.writeString(String(text.count, radix: 16))
+        bytes.writeString("\r\n")
+        json = bytes.writerIndex..<bytes.writerIndex + text.count
+        bytes.writeBytes(text)
+        bytes.writeString("\r\n")
+        chunkEnd = bytes.writerIndex
+        bytes.writeString(ChunkEnd.text)
+    }
+
+    /// See `ByteWriter`. Keeps the encoded event.
+    func giveBackScratch() { scratch.writer.giveBack() }
+
+    mutating func forget() {
+        (id, event) = (nil, nil)
+        bytes = ByteBuffer()
+    }
+
+    /// Returns the bytes for a watcher of this kind.
+    func slice(isStream: Bool, isHTTP10: Bool) -> ByteBuffer {
+        let range = isHTTP10 ? json : 0..<(isStream ? chunkEnd : bytes.writerIndex)
+        guard let slice = bytes.getSlice(at: range.lowerBound, length: range.count) else {
+            preconditionFailure("an event was encoded")
+        }
+        return slice
+    }
+}
+
+/// The end of a chunked body.
+enum ChunkEnd {
+    static let text = "0\r\n\r\n"
+}

@@ -1,0 +1,78 @@
+internal import MemberEngine
+internal import V2Store
+internal import RaftModel
+
+/// A request from a client thread to the engine.
+enum EngineRequest: Sendable {
+    /// A command of the log, without its id.
+    case write(Ticket, command: [UInt8], lifetime: Int64?)
+    case changeMembers(Ticket, ConfChange, isForced: Bool)
+    case readLinearizably(Ticket)
+    /// The answer is `.readable` when plain reads are served by a store at or after this index.
+    case waitUntilReadable(Ticket, storeIndex: UInt64)
+    case watch(Ticket, WatchQuery)
+    case cancelWatch(Ticket)
+    case page(Ticket, Endpoint)
+
+    /// The ticket that the answer goes to; nil if the request gets no answer.
+    var ticket: Ticket? {
+        switch self {
+        case .write(let ticket, _, _), .changeMembers(let ticket, _, _),
+            .readLinearizably(let ticket), .waitUntilReadable(let ticket, _),
+            .watch(let ticket, _), .page(let ticket, _):
+            ticket
+        case .cancelWatch: nil
+        }
+    }
+}
+
+/// Selects the events that a watch receives.
+struct WatchQuery: Sendable {
+    /// The store's path.
+    var path: [UInt8]
+    var isRecursive: Bool
+    var isStream: Bool
+    /// The first index of interest; 0 for the store's next index.
+    var sinceIndex: UInt64
+    /// Whether a stream has received one part of the history and requests the next.
+    var isContinued = false
+}
+
+/// The result of starting or continuing a watch.
+typealias WatchReply = Result<StartedWatch, WatchError>
+
+struct StartedWatch: Sendable {
+    var start: WatchStart
+    var storeIndex: UInt64
+    var appliedAt: AppliedAt
+}
+
+enum WatchError: Error {
+    case store(StoreError)
+    /// The `--max-watchers` limit is reached.
+    case tooMany
+}
+
+extension Engine {
+    /// Registers a watch. No event is lost or duplicated, because only this thread changes the
+    /// store.
+    func register(_ query: WatchQuery, ticket: Ticket, watchersMax: Int) -> WatchReply {
+        if query.isContinued { store.cancelWatch(ticket.watcher) }
+        guard query.isContinued || store.watchersCount < watchersMax else {
+            return .failure(.tooMany)
+        }
+        let storeIndex = store.currentIndex
+        do throws(StoreError) {
+            let start = try query.path.withUnsafeBufferPointer { path throws(StoreError) in
+                try store.watch(
+                    UnsafeRawBufferPointer(path), as: ticket.watcher,
+                    isRecursive: query.isRecursive, isStream: query.isStream,
+                    sinceIndex: query.sinceIndex, pastBytesMax: FairnessQuota.bytesMax)
+            }
+            return .success(
+                StartedWatch(start: start, storeIndex: storeIndex, appliedAt: appliedAt))
+        } catch {
+            return .failure(.store(error))
+        }
+    }
+}

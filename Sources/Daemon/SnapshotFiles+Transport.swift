@@ -1,6 +1,0 @@
-import Node
-import Transport
-
-/// Snapshot files, as the transport sends and receives them.
-extension OpenSnapshot: SnapshotSource {}
-extension IncomingSnapshot: SnapshotSink {}

@@ -1,0 +1,159 @@
+import MemberEngine
+import Platform
+package import RaftModel
+import StateMachine
+import StateRecovery
+package import Storage
+package import StorageIO
+
+/// The notes and snapshots of a running member. Its methods block, and are called on one thread at
+/// a time. `incoming` can be called on any thread.
+package struct DriverFiles<Disk: FileStorage>: Sendable {
+    package let directory: DataDirectory<Disk>
+    package let snapshots: SnapshotDirectory<Disk>
+    package let incoming: IncomingSnapshots<Disk>
+    package let identity: WALMetadata
+    /// 0 keeps all.
+    private let snapshotsMax: Int
+    private let pacing: SnapshotPacing
+    private let stopFlag = SleepingLock(false)
+
+    package init(
+        _ directory: DataDirectory<Disk>, identity: WALMetadata, snapshotsMax: Int,
+        pacing: SnapshotPacing = SnapshotPacing()
+    ) {
+        (self.directory, self.identity) = (directory, identity)
+        (self.snapshotsMax, self.pacing) = (snapshotsMax, pacing)
+        snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        incoming = IncomingSnapshots(snapshots, identity.clusterID)
+    }
+
+    var isStopping: Bool { stopFlag.withLock { $0 } }
+
+    /// Breaks off a snapshot that is being written, which can take a minute. The next start has the
+    /// log and an older snapshot. Can be called on any thread.
+    func stopSaving() { stopFlag.withLock { $0 = true } }
+
+    // MARK: To the disk
+
+    /// Writes `image`, reads it back, and then removes old snapshots. On a full disk it writes at
+    /// full speed, because all other writes wait, and it replaces all older snapshots.
+    func save(
+        _ image: StateImage, createdAt: Int64, isDiskFull: Bool
+    ) throws(SnapshotError) -> SavedSnapshot {
+        let started = MachineClock.monotonicNanoseconds
+        let outcome = try write(
+            image, createdAt: createdAt, isDiskFull ? SnapshotPacing() : pacing)
+        var saved = SavedSnapshot(
+            metadata: image.metadata, nodeCount: image.nodeCount,
+            fileBytes: outcome.file.fileBytes, stateBytes: Int(outcome.file.stateBytes),
+            nanoseconds: MachineClock.monotonicNanoseconds - started,
+            marshallingNanoseconds: outcome.marshallingNanoseconds)
+        do throws(StorageError) {
+            // 0 keeps all.
+            let count = isDiskFull ? min(snapshotsMax, 1) : snapshotsMax
+            saved.purgedPaths = try snapshots.purge(keeping: count, upTo: image.index)
+                .map(snapshots.path)
+        } catch {
+            saved.purgeError = error
+        }
+        incoming.forget(upTo: image.index)
+        saved.oldestIndex = (try? snapshots.list())?.map(\.index).min()
+        return saved
+    }
+
+    private func write(
+        _ image: StateImage, createdAt: Int64, _ pacing: SnapshotPacing
+    ) throws(SnapshotError) -> SnapshotSave<Disk>.Outcome {
+        let header = SnapshotHeader(
+            image, member: identity.memberID, cluster: identity.clusterID, createdAt: createdAt)
+        return try SnapshotSave(
+            image, header, in: snapshots, pace: pacing.pace, restRatio: pacing.restRatio
+        ).run(firstOn: pacing.idle, upTo: pacing.idleLimit) { [stopFlag] in
+            !stopFlag.withLock { $0 }
+        }
+    }
+
+    // MARK: To a follower
+
+    /// Returns the newest readable snapshot at `indexMin` or later. Converts it to etcd's JSON
+    /// unless it is wanted as a file.
+    func outgoing(indexMin: UInt64, asFile: Bool) -> OutgoingSnapshot<Disk>? {
+        guard let file = newest(indexMin: indexMin) else { return nil }
+        guard !asFile else { return .file(file) }
+        guard let loaded = try? snapshots.load(file.name) else { return nil }
+        return .data(EtcdSnapshot.encodeStore(loaded.image), file.metadata)
+    }
+
+    private func newest(indexMin: UInt64) -> OpenSnapshot<Disk>? {
+        guard let names = try? snapshots.list() else { return nil }
+        for name in names where name.format == .kvd && name.index >= indexMin {
+            if let file = try? OpenSnapshot(name, in: snapshots) { return file }
+        }
+        return nil
+    }
+
+    // MARK: From a leader
+
+    /// Saves the snapshot that an etcd 2.x leader sent inside its message as a file.
+    func importEtcdSnapshot(
+        _ snapshot: Snapshot, createdAt: Int64, clusterTime: Int64
+    ) throws -> ReceivedSnapshot {
+        var image = try snapshot.data.withUnsafeBytes { data in
+            try EtcdSnapshot.decodeStore(data, snapshot.metadata)
+        }
+        image.clusterTime = clusterTime
+        let file = try write(image, createdAt: createdAt, SnapshotPacing()).file
+        return ReceivedSnapshot(
+            metadata: snapshot.metadata, image: image, stateBytes: Int(file.stateBytes))
+    }
+}
+
+/// How much of the machine's time saving a snapshot can use.
+package struct SnapshotPacing: Sendable {
+    var pace = WritePace.unlimited
+    /// Pauses this many times as long as it works, piece by piece.
+    var restRatio: Int64 = 0
+    /// A thread of the idle class, which does the work first, for up to `idleLimit`.
+    var idle: SerialWorker?
+    var idleLimit = Duration.zero
+
+    /// At full speed.
+    package init() {}
+
+    package init(_ pace: WritePace, restRatio: Int64, idle: SerialWorker, upTo limit: Duration) {
+        (self.pace, self.restRatio) = (pace, restRatio)
+        (self.idle, idleLimit) = (idle, limit)
+    }
+}
+
+/// A snapshot that this member has saved and read back.
+package struct SavedSnapshot: Sendable {
+    package var metadata: SnapshotMetadata
+    package var nodeCount: Int
+    package var fileBytes: Int
+    /// Uncompressed.
+    package var stateBytes: Int
+    package var nanoseconds: Int64
+    /// The part of `nanoseconds` spent on encoding. The rest was writing or waiting.
+    package var marshallingNanoseconds: Int64
+    package var purgedPaths: [String] = []
+    package var purgeError: StorageError?
+    /// The index of the oldest snapshot that is left, after which the log is needed. nil if the
+    /// directory cannot be read.
+    package var oldestIndex: UInt64?
+}
+
+/// A snapshot for a follower.
+enum OutgoingSnapshot<Disk: FileStorage>: Sendable {
+    case file(OpenSnapshot<Disk>)
+    /// For an etcd 2.x: etcd's JSON, sent inside the message.
+    case data([UInt8], SnapshotMetadata)
+
+    var metadata: SnapshotMetadata {
+        switch self {
+        case .file(let file): file.metadata
+        case .data(_, let metadata): metadata
+        }
+    }
+}

@@ -1,0 +1,69 @@
+import MemberEngine
+package import RaftModel
+import StateMachine
+import StateRecovery
+package import Storage
+package import StorageIO
+
+/// A leader's snapshot while it arrives. It goes to a file. Once the file is complete, its state
+/// waits for the leader's message. Called on threads that can block, one call at a time.
+package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
+    package let name: SnapshotName
+    /// Identifies the sender's file.
+    package let identity: String
+    package let metadata: SnapshotMetadata
+    /// Weak, because it can hold this object.
+    private weak var owner: IncomingSnapshots<Disk>?
+    private let receiver: SnapshotReceiver<Disk>
+
+    init(
+        _ owner: IncomingSnapshots<Disk>, _ metadata: SnapshotMetadata, identity: String
+    ) throws(SnapshotError) {
+        (self.owner, self.metadata, self.identity) = (owner, metadata, identity)
+        name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
+        receiver = try owner.directory.receive(name, identity: identity)
+        try receiver.restart()
+    }
+
+    /// Recovers a file that an earlier run received in part. Returns nil, and removes the file, if
+    /// it is unusable.
+    init?(
+        _ owner: IncomingSnapshots<Disk>, _ cluster: ClusterID, recovering partial: PartialSnapshot
+    ) throws(SnapshotError) {
+        let receiver = try owner.directory.receive(partial.name, identity: partial.identity)
+        guard let header = try receiver.keepIntact(), header.name == partial.name,
+            header.cluster == cluster
+        else {
+            receiver.abandon()
+            return nil
+        }
+        (self.owner, self.receiver) = (owner, receiver)
+        (name, identity, metadata) = (partial.name, partial.identity, header.metadata)
+    }
+
+    package var receivedBytes: Int { receiver.receivedBytes }
+
+    package func append(_ bytes: UnsafeRawBufferPointer) throws { try receiver.append(bytes) }
+
+    /// Verifies the file, makes it durable, and reads its state.
+    package func finish() throws {
+        var image: StateImage?
+        let file = try receiver.finish(expecting: metadata) { reader in
+            image = try StateImage.read(reader)
+        }
+        guard let image else { preconditionFailure("finish has read it") }
+        owner?.arrived(
+            ReceivedSnapshot(metadata: metadata, image: image, stateBytes: Int(file.stateBytes)),
+            as: name)
+    }
+
+    /// The connection was lost. Another one can bring the rest.
+    package func suspend() { owner?.suspend(self) }
+
+    package func abandon() {
+        removeFile()
+        owner?.settled(name)
+    }
+
+    func removeFile() { receiver.abandon() }
+}

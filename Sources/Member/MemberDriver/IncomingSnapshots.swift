@@ -1,0 +1,140 @@
+import MemberEngine
+package import RaftModel
+package import Storage
+package import StorageIO
+import Synchronization
+
+/// The snapshots that kvd leaders send. An interrupted one is kept, also over a restart of this
+/// member, so that its leader can continue where it stopped.
+///
+/// Can be called on any thread. Refuses all snapshots until `recover` has finished.
+package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
+    private struct State {
+        /// The files that are being written, with the identities of the senders' files.
+        var active: [SnapshotName: String] = [:]
+        var suspended: IncomingSnapshot<Disk>?
+        /// The file of the last run is not verified yet.
+        var isRecovering = true
+        /// Durable, and waiting for the leader's message.
+        var arrived: [ReceivedSnapshot] = []
+    }
+
+    let directory: SnapshotDirectory<Disk>
+    private let cluster: ClusterID
+    private let state = Mutex(State())
+
+    init(_ directory: SnapshotDirectory<Disk>, _ cluster: ClusterID) {
+        (self.directory, self.cluster) = (directory, cluster)
+    }
+
+    package enum Refusal: Error, CustomStringConvertible {
+        case busy(SnapshotName)
+        case recovering
+        case gone(offset: Int)
+        case file(SnapshotError)
+
+        package var description: String {
+            switch self {
+            case .busy(let name): "\(name) is coming in already"
+            case .recovering:
+                "a snapshot that arrived in part before a restart is being verified: send it "
+                    + "again later"
+            case .gone(let offset):
+                "the first \(offset) bytes of that snapshot are not here any more: send all of it"
+            case .file(let error): "\(error)"
+            }
+        }
+    }
+
+    /// Returns how much of that file has arrived. Returns nil while bytes of a lost connection are
+    /// still being written, because with the answer 0 the leader would send all of it again.
+    package func offset(of identity: String) -> Int? {
+        state.withLock { state in
+            guard !state.isRecovering, !state.active.values.contains(identity) else { return nil }
+            guard let suspended = state.suspended, suspended.identity == identity else { return 0 }
+            return suspended.receivedBytes
+        }
+    }
+
+    /// Recovers and verifies what the last run received in part.
+    func recover() -> IncomingSnapshot<Disk>? {
+        var found: IncomingSnapshot<Disk>?
+        if let partial = try? directory.partial() {
+            found = try? IncomingSnapshot(self, cluster, recovering: partial)
+        }
+        state.withLock { state in (state.suspended, state.isRecovering) = (found, false) }
+        return found
+    }
+
+    /// This member's own snapshot is at `index`, so older ones are useless.
+    func forget(upTo index: UInt64) {
+        let old = state.withLock { state -> IncomingSnapshot<Disk>? in
+            guard let suspended = state.suspended, suspended.name.index <= index else { return nil }
+            state.suspended = nil
+            return suspended
+        }
+        old?.removeFile()
+    }
+
+    /// Starts a snapshot, or continues one at `offset`. An interrupted snapshot that does not
+    /// continue is removed.
+    ///
+    /// - Parameter identity: identifies the sender's file; empty if unknown.
+    package func take(
+        _ metadata: SnapshotMetadata, identity: String, offset: Int
+    ) throws(Refusal) -> IncomingSnapshot<Disk> {
+        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
+        guard !state.withLock({ $0.isRecovering }) else { throw .recovering }
+        let (isFree, suspended) = state.withLock { state in
+            guard state.active[name] == nil else {
+                return (false, nil as IncomingSnapshot<Disk>?)
+            }
+            state.active[name] = identity
+            defer { state.suspended = nil }
+            return (true, state.suspended)
+        }
+        guard isFree else { throw .busy(name) }
+        if let suspended, !identity.isEmpty, suspended.identity == identity,
+            suspended.metadata == metadata, suspended.receivedBytes == offset
+        {
+            return suspended
+        }
+        suspended?.removeFile()
+        guard offset == 0 else {
+            settled(name)
+            throw .gone(offset: offset)
+        }
+        do throws(SnapshotError) {
+            return try IncomingSnapshot(self, metadata, identity: identity)
+        } catch {
+            settled(name)
+            throw .file(error)
+        }
+    }
+
+    func suspend(_ snapshot: IncomingSnapshot<Disk>) {
+        let old = state.withLock { state in
+            state.active[snapshot.name] = nil
+            defer { state.suspended = snapshot }
+            return state.suspended
+        }
+        old?.removeFile()
+    }
+
+    func settled(_ name: SnapshotName) { state.withLock { $0.active[name] = nil } }
+
+    func arrived(_ snapshot: ReceivedSnapshot, as name: SnapshotName) {
+        state.withLock { state in
+            state.active[name] = nil
+            state.arrived.append(snapshot)
+        }
+    }
+
+    /// Removes and returns a snapshot that has arrived as a file.
+    func takeArrived(_ metadata: SnapshotMetadata) -> ReceivedSnapshot? {
+        state.withLock { state in
+            let place = state.arrived.firstIndex { $0.metadata == metadata }
+            return place.map { state.arrived.remove(at: $0) }
+        }
+    }
+}

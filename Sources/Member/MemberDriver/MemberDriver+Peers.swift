@@ -1,0 +1,78 @@
+import Cluster
+import MemberEngine
+import Logging
+package import RaftModel
+import Storage
+import StorageIO
+
+/// The other members and their abilities. Features that etcd 2.3 does not have are used only while
+/// every member is a kvd.
+///
+/// Each member tells what it is when it connects. The data dir stores this (`KnownKvdPeers`), so
+/// that it stays known while a member is down and this one restarts. Otherwise a cluster of three
+/// with one dead member would lose pre-votes, quorum checks and read rounds at the next restart.
+///
+/// If an etcd has replaced the member meanwhile, it tells so before anything else. Nothing that
+/// etcd does not understand is sent to it before that.
+extension MemberDriver {
+    /// Records what `member` has told about itself. Must be called before any other message from
+    /// that connection.
+    package func learnt(_ abilities: PeerAbilities, of member: MemberID) {
+        self.abilities[member] = abilities
+        engine.setIsKvd(member, abilities.isKvd)
+        engine.setOrdersProposals(member, abilities.ordersProposals)
+        if !abilities.isKvd, knownKvds.remove(member) != nil {
+            log.warning(
+                """
+                member \(member) was a kvd and is none any more, or an older one: features that \
+                etcd 2.3 does not have are off
+                """)
+        }
+        updateFeatures()
+    }
+
+    /// Called while messages to `member` get lost.
+    package func unreachable(_ member: MemberID) {
+        engine.reportUnreachable(member)
+        needsTurn()
+    }
+
+    /// Restores what the last run knew about the others.
+    func restoreKnownKvds() {
+        guard !knownKvds.isEmpty else { return }
+        for member in knownKvds { engine.setIsKvd(member, true) }
+        let ids = knownKvds.sorted().map { "\($0)" }.joined(separator: ", ")
+        log.info("were kvds when last heard of: \(ids)")
+    }
+
+    func peersChanged() {
+        io.membersChanged(engine.membership.listed.filter { $0.id != ownID })
+        updateFeatures()
+    }
+
+    private func updateFeatures() {
+        let membership = engine.membership
+        knownKvds.subtract(membership.removed)
+        for member in membership.listed where member.id != ownID {
+            if abilities[member.id]?.isKvd ?? false { knownKvds.insert(member.id) }
+        }
+        let areKvd = membership.ids.allSatisfy { $0 == ownID || knownKvds.contains($0) }
+        // A joining member does not know the others before it has the log.
+        engine.setAllMembersAreKvd(areKvd && !membership.ids.isEmpty)
+        if knownKvds != notedKvds { noteKvds() }
+    }
+
+    private func noteKvds() {
+        let before = notedKvds
+        notedKvds = knownKvds
+        let note = KnownKvdPeers(owner: files.identity, members: knownKvds)
+        writeNote { directory throws(StorageError) in
+            try directory.save(note)
+        } then: { [weak self] error in
+            guard let self, let error else { return }
+            log.warning("\(files.directory.knownKvdPeersPath) could not be replaced: \(error)")
+            // The next change of the members tries again.
+            notedKvds = before
+        }
+    }
+}

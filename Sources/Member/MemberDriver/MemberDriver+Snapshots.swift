@@ -1,0 +1,236 @@
+import Cluster
+import MemberEngine
+import Logging
+import Raft
+package import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// Snapshots: saved to the disk, sent to followers, and received from the leader.
+extension MemberDriver {
+    // MARK: To the disk
+
+    func save(_ image: StateImage) {
+        let (files, createdAt, index) = (files, io.clocks.wall, image.index)
+        let isDiskFull = engine.isDiskFull
+        // Only the job holds the image. Freeing the old versions of many keys takes 50 ms and more.
+        io.run(.saveSnapshot) { () -> Result<SavedSnapshot, SnapshotError> in
+            do throws(SnapshotError) {
+                return .success(try files.save(image, createdAt: createdAt, isDiskFull: isDiskFull))
+            } catch {
+                return .failure(error)
+            }
+        } then: { [weak self] result in
+            self?.saved(result, index: index)
+        }
+    }
+
+    private func saved(_ result: Result<SavedSnapshot, SnapshotError>, index: UInt64) {
+        advance()
+        let waiting = waitingForSnapshot
+        waitingForSnapshot = []
+        switch result {
+        case .success(let saved):
+            note(saved)
+            nameInLog(saved.metadata)
+            engine.snapshotSaved(index: index, stateBytes: saved.stateBytes)
+            if let oldest = saved.oldestIndex { io.releaseLog(through: oldest) }
+            send(waiting)
+        case .failure where files.isStopping:
+            log.info("the snapshot at index \(index) is broken off, because this member stops")
+        case .failure(let error):
+            log.error("the snapshot at index \(index) was not saved: \(error)")
+            io.note(.snapshotFailed(error))
+            engine.snapshotFailed(index: index, isReadBack: error.isFailedReadBack)
+            for wanted in waiting { engine.reportSnapshot(wanted.member, succeeded: false) }
+            if engine.isDiskFull { makeSpaceLater() }
+        }
+        needsTurn()
+    }
+
+    /// The snapshot did not fit. Tries again, because other programs may free some space.
+    private func makeSpaceLater() {
+        io.wait(.seconds(5)) { [weak self] in
+            guard let self, engine.isDiskFull else { return }
+            replaceSnapshot()
+        }
+    }
+
+    private func note(_ saved: SavedSnapshot) {
+        log.info(
+            """
+            saved snapshot at index \(saved.metadata.index): \(saved.nodeCount) keys, \
+            \(saved.fileBytes) bytes, in \(saved.nanoseconds / 1_000_000) ms
+            """)
+        for path in saved.purgedPaths { log.info("purged file \(path) successfully") }
+        if let error = saved.purgeError {
+            log.warning("an old snapshot could not be removed: \(error)")
+        }
+        io.note(.snapshotSaved(saved))
+    }
+
+    // MARK: To followers
+
+    /// An interrupted transfer continues with the same file, if the log still has the entries after
+    /// it.
+    func send(_ wanted: [Raft.SnapshotWanted]) {
+        for wanted in wanted {
+            let takesFiles = abilities[wanted.member]?.takesSnapshotFiles ?? false
+            if takesFiles, let file = offers[wanted.member]?.file,
+                file.metadata.index >= wanted.indexMin
+            {
+                send(.file(file), to: wanted)
+                continue
+            }
+            let files = files
+            io.run(.findSnapshot) {
+                files.outgoing(indexMin: wanted.indexMin, asFile: takesFiles)
+            } then: { [weak self] found in
+                self?.send(found, to: wanted)
+            }
+        }
+    }
+
+    private func send(_ outgoing: OutgoingSnapshot<IO.Disk>?, to wanted: Raft.SnapshotWanted) {
+        advance()
+        defer { needsTurn() }
+        guard let outgoing else {
+            // No snapshot is new enough, so the follower gets the next one.
+            if engine.wantSnapshot() {
+                waitingForSnapshot.append(wanted)
+            } else {
+                engine.reportSnapshot(wanted.member, succeeded: false)
+            }
+            return
+        }
+        guard var message = engine.snapshotMessage(outgoing.metadata, to: wanted.member) else {
+            offers[wanted.member] = nil
+            return engine.reportSnapshot(wanted.member, succeeded: false)
+        }
+        switch outgoing {
+        case .file(let file):
+            offers[wanted.member] = SnapshotOffer(file: file)
+            io.send(file, with: message)
+        case .data(let data, _):
+            message.snapshot?.data = data
+            io.send([message])
+        }
+    }
+
+    /// Reports the result of sending a snapshot to `member`. After a failure, the file stays open
+    /// for another attempt, even if it is purged, and the log keeps the entries after it.
+    package func snapshotFinished(_ member: MemberID, succeeded: Bool) {
+        advance()
+        if succeeded {
+            offers[member] = nil
+        } else {
+            offers[member]?.failedAt = io.clocks.monotonic
+        }
+        engine.reportSnapshot(member, succeeded: succeeded)
+        needsTurn()
+    }
+
+    /// Closes files whose followers did not come back, or that another leader now sends.
+    func withdrawOffers() {
+        guard engine.isLeader else { return offers.removeAll() }
+        let (listed, now) = (engine.membership.listed, io.clocks.monotonic)
+        let kept = offers.filter { id, offer in
+            listed.contains { $0.id == id } && !offer.isForgotten(now: now)
+        }
+        if kept.count < offers.count { offers = kept }
+    }
+
+    // MARK: From the leader
+
+    /// Takes the message that announces a snapshot. A kvd has sent the file before it. An etcd's
+    /// snapshot is inside the message.
+    func receiveSnapshot(_ message: Message) {
+        guard let snapshot = message.snapshot else { return drop(message) }
+        guard snapshot.data.isEmpty else { return importEtcdSnapshot(snapshot, of: message) }
+        guard let arrived = files.incoming.takeArrived(snapshot.metadata) else {
+            return drop(message)
+        }
+        passToRaft(arrived, message)
+    }
+
+    private func drop(_ message: Message) {
+        log.error("dropped a snapshot message of \(message.from): no state came with it")
+    }
+
+    /// Saves the state that an etcd 2.x leader sent as a snapshot file, and only then passes the
+    /// message to Raft.
+    private func importEtcdSnapshot(_ snapshot: Snapshot, of message: Message) {
+        // A repeated snapshot can be ignored while the first is being written. The leader sends
+        // another one when it hears how far this member's log goes.
+        guard engine.snapshotSender != message.from else { return }
+        engine.snapshotSender = message.from
+        importCount += 1
+        var bare = message
+        bare.snapshot?.data = []
+        let (files, createdAt, number, told) = (files, io.clocks.wall, importCount, bare)
+        // An etcd's snapshot has no time. This member's last SYNC is not later than the snapshot's.
+        let clusterTime = engine.state.clock.synced ?? 0
+        io.run(.takeSnapshot) {
+            Result {
+                try files.importEtcdSnapshot(
+                    snapshot, createdAt: createdAt, clusterTime: clusterTime)
+            }
+        } then: { [weak self] result in
+            self?.imported(result, told, number: number)
+        }
+    }
+
+    private func imported(
+        _ result: Result<ReceivedSnapshot, any Error>, _ message: Message, number: Int
+    ) {
+        // A later leader may have sent another one meanwhile.
+        if number == importCount { engine.snapshotSender = .none }
+        switch result {
+        case .success(let taken): passToRaft(taken, message)
+        case .failure(let error):
+            log.error("the snapshot of leader \(message.from) is not taken: \(error)")
+        }
+    }
+
+    /// If Raft does not need the snapshot, its file stays until newer ones replace it, because it
+    /// may have the name of a snapshot that this member made itself.
+    private func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
+        advance()
+        if !engine.receive(snapshot, with: message) {
+            log.info(
+                """
+                the leader's snapshot at index \(snapshot.metadata.index) was not needed any more
+                """)
+        }
+        needsTurn()
+    }
+
+    /// Recovers a snapshot that an earlier run received in part.
+    func recoverPartialSnapshot() {
+        let incoming = files.incoming
+        io.run(.takeSnapshot) {
+            incoming.recover()
+        } then: { [log] found in
+            guard let found else { return }
+            log.info(
+                """
+                \(found.receivedBytes) bytes of the snapshot \(found.name) had come in before the \
+                restart: its sender may go on behind them
+                """)
+        }
+    }
+}
+
+/// A file that is being sent to a follower, or whose transfer was interrupted.
+struct SnapshotOffer<Disk: FileStorage> {
+    var file: OpenSnapshot<Disk>
+    /// The monotonic time of the interruption, or nil while the file is being sent.
+    var failedAt: Int64?
+
+    /// How long an interrupted transfer can be resumed.
+    private static var patience: Int64 { 60_000_000_000 }
+
+    func isForgotten(now: Int64) -> Bool { failedAt.map { now - $0 > Self.patience } ?? false }
+}

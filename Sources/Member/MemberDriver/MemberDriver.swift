@@ -1,0 +1,258 @@
+import Cluster
+package import MemberEngine
+import Logging
+import Raft
+package import RaftModel
+import StateRecovery
+import Storage
+import StorageIO
+
+/// A running member. Owns an `Engine` and carries out its effects. This is the only place that
+/// knows the order of a member's duties.
+///
+///     data dir ──▶ MemberStart ──▶ Engine, log, notes         the steps of a start
+///                                     │
+///     messages, syncs, ticks ──▶ MemberDriver ──▶ MemberIO    log, peers, clients, files, clocks
+///                                     │
+///                                 DriverFiles                   notes and snapshots; can block
+///
+/// The driver is synchronous: it starts no thread, reads no clock and opens no socket. `kvd`
+/// implements `MemberIO` with threads, files and sockets, `kvd-sim` with virtual time and a faulty
+/// disk, and the tests of `MemberEngine` with variables.
+///
+/// One turn serves everything that arrived since the last one: all requests, all messages, all
+/// finished syncs. So batches grow with the load.
+package final class MemberDriver<IO: MemberIO> {
+    package let engine: Engine
+    unowned let io: IO
+    let files: DriverFiles<IO.Disk>
+    private var effects = Effects()
+    private var isTurnScheduled = false
+    /// The last batch that went to the log.
+    private var submittedSequence: UInt64 = 0
+    /// When this batch is durable, a leader's snapshot has replaced the state. A damaged state is
+    /// repaired then.
+    private var restoringSequence: UInt64?
+    /// The last index written to `AppliedIndexFile`, or being written.
+    private var notedIndex: UInt64 = 0
+    private var isNotingIndex = false
+
+    // MARK: Snapshots
+
+    /// Followers that wait for the next snapshot, because existing ones are too old.
+    var waitingForSnapshot: [Raft.SnapshotWanted] = []
+    /// The snapshot files that followers are being sent, or whose transfer failed.
+    var offers: [MemberID: SnapshotOffer<IO.Disk>] = [:] {
+        didSet { engine.offeredIndex = offers.values.map(\.file.metadata.index).min() }
+    }
+    /// Counts the snapshots of etcd leaders, to recognize the latest.
+    var importCount = 0
+
+    // MARK: Peers
+
+    /// The abilities that other members have announced since this member started.
+    var abilities: [MemberID: PeerAbilities] = [:]
+    /// Members that have identified themselves as kvds, in this run or an earlier one.
+    var knownKvds: Set<MemberID>
+    /// The members in the data dir's note.
+    var notedKvds: Set<MemberID>
+
+    /// Set during a clean stop.
+    var retirement: Retirement?
+
+    /// - Parameters:
+    ///   - knownKvds: members that were kvds before this start.
+    ///   - io: must outlive the driver.
+    package init(
+        engine: Engine, files: DriverFiles<IO.Disk>, knownKvds: Set<MemberID> = [], io: IO
+    ) {
+        (self.engine, self.files, self.io) = (engine, files, io)
+        (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
+    }
+
+    /// Continues from a start that made `engine`.
+    package convenience init(
+        _ start: MemberStart<IO.Disk>, engine: Engine, files: DriverFiles<IO.Disk>, io: IO
+    ) {
+        self.init(engine: engine, files: files, knownKvds: start.knownKvds, io: io)
+        if start.wantsSnapshot { engine.wantSnapshot(always: true) }
+    }
+
+    var log: Logger { engine.configuration.serverLog }
+    var ownID: MemberID { engine.configuration.member }
+
+    /// Starts the member. The first turn applies the entries that are known to be committed.
+    package func begin() {
+        restoreKnownKvds()
+        // Only the snapshot's members are known yet. Others follow as the log is applied.
+        peersChanged()
+        recoverPartialSnapshot()
+        needsTurn()
+    }
+
+    // MARK: Input
+
+    /// Called once a heartbeat interval.
+    package func tick() {
+        advance()
+        if !offers.isEmpty { withdrawOffers() }
+        engine.tick()
+        noteAppliedIndex()
+        needsTurn()
+    }
+
+    /// Takes messages from other members.
+    package func receive(_ messages: [Message]) {
+        advance()
+        for message in messages where message.kind == .snapshot { receiveSnapshot(message) }
+        engine.receive(messages)
+        needsTurn()
+    }
+
+    /// Everything up to and including this batch is durable.
+    package func persisted(through sequence: UInt64) {
+        engine.persisted(through: sequence)
+        if let restoring = restoringSequence, restoring <= sequence {
+            restoringSequence = nil
+            change(.stateIsVoid, isSet: false)
+        }
+        needsTurn()
+    }
+
+    /// The log reports a full disk, or that there is space again. A new snapshot may free space,
+    /// because older snapshots and the log before it are then removed.
+    package func diskBecame(full isFull: Bool) {
+        advance()
+        engine.diskBecame(full: isFull)
+        if isFull { engine.wantSnapshot(always: true) }
+        needsTurn()
+    }
+
+    /// Makes a new snapshot, because the newest one or the log after it is damaged.
+    package func replaceSnapshot() {
+        engine.wantSnapshot(always: true)
+        needsTurn()
+    }
+
+    /// Requests a turn. Must be called after any direct call to `engine`.
+    package func needsTurn() {
+        guard !isTurnScheduled else { return }
+        isTurnScheduled = true
+        io.scheduleTurn()
+    }
+
+    package func advance() {
+        let clocks = io.clocks
+        engine.advance(monotonic: clocks.monotonic, wall: clocks.wall)
+    }
+
+    // MARK: A turn
+
+    /// Hands out the effects of everything that arrived since the last turn.
+    ///
+    /// None of them waits for the disk: the engine holds back what depends on unwritten state. The
+    /// order only decides what starts first.
+    package func turn() {
+        isTurnScheduled = false
+        advance()
+        engine.pump(into: &effects)
+        // The log is first, because a sync takes longest.
+        for batch in effects.persist { persist(batch) }
+        io.note(.logHandedOver)
+        // The peers are next, because their answers commit the entries. Messages go out before the
+        // members change, so that a removed member still gets the last ones.
+        if !effects.messages.isEmpty { io.send(effects.messages) }
+        if effects.peersChanged { peersChanged() }
+        // A watch ends after the events that it still gets.
+        io.deliver(answers: effects.answers, notifications: effects.notifications)
+        if !effects.endedWatches.isEmpty { io.endWatches(effects.endedWatches) }
+        // Nothing waits for the rest.
+        if !effects.removedContent.isEmpty { io.discard(effects.removedContent) }
+        if effects.wantsVersions { askVersions() }
+        if let image = effects.snapshot.take() { save(image) }
+        if !effects.snapshotsWanted.isEmpty { send(effects.snapshotsWanted) }
+        noteState()
+        continueRetiring()
+        if let reason = effects.stop { stopSoon(for: reason) }
+    }
+
+    private func persist(_ batch: Raft.PersistBatch) {
+        if let metadata = batch.snapshot?.metadata {
+            io.note(.snapshotInstalled(metadata, sequence: batch.sequence))
+            // Before the entries that follow the snapshot. Reports as the previous batch, because
+            // this one is not written yet.
+            nameInLog(metadata, sequence: batch.sequence - 1)
+            restoringSequence = batch.sequence
+        }
+        io.write(
+            LogBatch(
+                sequence: batch.sequence, hardState: batch.hardState, entries: batch.entries,
+                needsSync: batch.needsSync))
+        submittedSequence = batch.sequence
+    }
+
+    /// Names a snapshot in the log, where a start looks for it, as etcd does.
+    func nameInLog(_ metadata: SnapshotMetadata, sequence: UInt64? = nil) {
+        let record = WALSnapshotRecord(index: metadata.index, term: metadata.term)
+        io.write(LogBatch(sequence: sequence ?? submittedSequence, snapshot: record))
+    }
+
+    private func askVersions() {
+        let others = engine.membership.members.filter { $0.id != ownID }
+        io.askVersions(of: others) { [weak self] versions in
+            guard let self else { return }
+            advance()
+            engine.versionsLearnt(versions)
+            needsTurn()
+        }
+    }
+
+    // MARK: Notes for the next start
+
+    private func noteAppliedIndex() {
+        let index = engine.durablyAppliedIndex
+        guard index > notedIndex, !isNotingIndex else { return }
+        (notedIndex, isNotingIndex) = (index, true)
+        let file = AppliedIndexFile(files.directory, of: ownID)
+        io.run(.noteAppliedIndex) {
+            // A failure is harmless, except that a log that loses its end may look complete.
+            try? file.write(index)
+        } then: { [weak self] _ in
+            self?.isNotingIndex = false
+        }
+    }
+
+    private func noteState() {
+        if effects.stateIsVoid {
+            io.note(.stateIsVoid)
+            change(.stateIsVoid, isSet: true)
+        }
+        if effects.hasRejoined {
+            change(.rejoining, isSet: false) { [weak self] in self?.io.note(.rejoined) }
+        }
+    }
+
+    private func change(
+        _ note: DataDirectoryNote, isSet: Bool, then done: @escaping () -> Void = {}
+    ) {
+        writeNote { directory throws(StorageError) in
+            if isSet { try directory.leave(note) } else { try directory.remove(note) }
+        } then: { [log] error in
+            guard let error else { return done() }
+            log.error("the note \(note.rawValue) could not be changed: \(error)")
+        }
+    }
+
+    func writeNote(
+        _ write: @escaping @Sendable (DataDirectory<IO.Disk>) throws(StorageError) -> Void,
+        then done: @escaping (StorageError?) -> Void
+    ) {
+        let directory = files.directory
+        io.run(.writeNote) { () -> StorageError? in
+            do throws(StorageError) { try write(directory) } catch { return error }
+            return nil
+        } then: { error in
+            done(error)
+        }
+    }
+}

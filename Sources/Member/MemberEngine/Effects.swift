@@ -1,0 +1,80 @@
+package import V2Store
+package import Raft
+package import RaftModel
+package import StateMachine
+
+/// The work that a pump leaves to the engine's owner.
+///
+/// `persist` goes to the log first, so that the disk starts early. The rest can follow in any order
+/// and does not wait for `persist`: a message or answer that depends on unwritten state appears
+/// only after `persisted` was reported.
+package struct Effects {
+    package var persist: [Raft.PersistBatch] = []
+    /// An image of the state, to be saved as a snapshot on another thread. The owner reports
+    /// `Engine.snapshotSaved` or `snapshotFailed`.
+    package var snapshot: StateImage?
+    /// Followers that need a snapshot.
+    package var snapshotsWanted: [Raft.SnapshotWanted] = []
+    /// The store is damaged. The data dir has to say so, in case this member restarts.
+    package var stateIsVoid = false
+    /// This member has restored what its log had lost, so the data dir's note about it can go.
+    package var hasRejoined = false
+    /// To other members. Any of them may get lost.
+    package var messages: [Message] = []
+    package var answers: [(Ticket, Outcome)] = []
+    package var notifications: [Notification] = []
+    /// Watches that cannot continue after a leader's snapshot replaced the state. They end after
+    /// `notifications`.
+    package var endedWatches: [WatcherID] = []
+    /// Content of removed directories. Freeing it can take long, so another thread does it.
+    package var removedContent: [RemovedContent] = []
+    /// `Engine.membership` has changed.
+    package var peersChanged = false
+    /// The owner has to ask every other member for its versions, and report them to
+    /// `Engine.versionsLearnt`.
+    package var wantsVersions = false
+    /// The reason to stop serving.
+    package var stop: StopReason?
+
+    package init() {}
+
+    /// Removes everything, but keeps the memory for the next pump.
+    package mutating func removeAll() {
+        persist.removeAll(keepingCapacity: true)
+        messages.removeAll(keepingCapacity: true)
+        answers.removeAll(keepingCapacity: true)
+        notifications.removeAll(keepingCapacity: true)
+        endedWatches.removeAll()
+        removedContent.removeAll()
+        snapshot = nil
+        snapshotsWanted.removeAll()
+        (stateIsVoid, hasRejoined) = (false, false)
+        peersChanged = false
+        wantsVersions = false
+        stop = nil
+    }
+}
+
+/// Why the engine cannot continue.
+package enum StopReason: Equatable, Sendable, CustomStringConvertible {
+    /// This member was removed from the cluster. It exits with code 0.
+    case removedFromCluster
+    /// The cluster's version is higher than this program's.
+    case clusterVersionTooHigh(String)
+    /// A committed entry cannot be decoded. Skipping it would make this member's store differ.
+    case unknownCommand(index: UInt64, problem: String)
+
+    package var description: String {
+        switch self {
+        case .removedFromCluster:
+            "the member has been permanently removed from the cluster"
+        case .clusterVersionTooHigh(let version):
+            "the cluster runs version \(version), which this kvd does not speak. Start a newer kvd"
+        case .unknownCommand(let index, let problem):
+            """
+            entry \(index) of the log is no command of the v2 API (\(problem)). It was written by \
+            another version; look at it with kvd-dump wal, and start the server that wrote it
+            """
+        }
+    }
+}

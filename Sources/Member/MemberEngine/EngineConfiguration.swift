@@ -1,0 +1,64 @@
+package import Cluster
+package import V2Store
+package import Logging
+import Raft
+package import RaftModel
+
+/// An engine's settings.
+package struct EngineConfiguration: Sendable {
+    package var member: MemberID
+    package var cluster: ClusterID
+    /// The attributes that this member publishes.
+    package var attributes: MemberAttributes
+    /// Heartbeat intervals until an election. The timeout is drawn between this and twice this.
+    package var electionTicks: Int
+    package var heartbeatInterval: Duration
+    /// Seeds the election timeouts. Every member should have a different one.
+    package var seed: UInt64
+    /// The most requests that can wait at once. More are refused.
+    package let pendingMax = 65_536
+    package var store = Store.Options()
+    /// `--snapshot-count` and `--snapshot-bytes`: see `SnapshotPolicy`.
+    package var snapshotEntryCount: UInt64 = 10_000
+    package var snapshotLogBytes = 64 << 20
+    /// Entries that stay in memory after a snapshot, for followers that are slightly behind. As in
+    /// etcd.
+    package var catchUpEntries = 5000
+    /// The log in memory is trimmed whenever so many bytes of it were applied. Entries that stay
+    /// longer keep the pages of closed connections from going back to the system.
+    package var trimLogBytes = 256 << 10
+    /// Entries between comparisons of the members' stores, or 0 for none.
+    package var verifyEntryCount: UInt64 = 10_000
+    /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.
+    package var refusesUnsafeReconfiguration = false
+    package var serverLog = Logger(label: "etcdserver")
+    package var raftLog = Logger(label: "raft")
+
+    package init(
+        member: MemberID, cluster: ClusterID, attributes: MemberAttributes, electionTicks: Int,
+        heartbeatInterval: Duration, seed: UInt64
+    ) {
+        precondition(member != .none, "0 is not a member's id")
+        precondition(electionTicks > 1, "an election takes longer than a heartbeat")
+        self.member = member
+        self.cluster = cluster
+        self.attributes = attributes
+        self.electionTicks = electionTicks
+        self.heartbeatInterval = heartbeatInterval
+        self.seed = seed
+    }
+
+    /// How long a request waits for its answer: 5 s and two election timeouts, as in etcd.
+    package var requestTimeout: Duration {
+        .seconds(5) + heartbeatInterval * (2 * electionTicks)
+    }
+}
+
+extension EngineConfiguration {
+    var raft: Raft.Configuration {
+        var raft = Raft.Configuration(id: member, electionTicks: electionTicks, seed: seed)
+        raft.fastForwardsFirstElection = true
+        raft.features = .etcd23
+        return raft
+    }
+}

@@ -1,0 +1,26 @@
+/// One member's logic: proposals, persistence, applying entries, linearizable reads, and periodic
+/// duties.
+///
+/// `Engine` is single-threaded. It does no I/O, reads no clock and starts no thread. Its owner,
+/// `MemberDriver`, tells it the time, passes in work, pumps it once a turn, and carries out the
+/// `Effects`:
+///
+///     client port ── propose, readLinearizably ──▶ ┌────────┐ ──▶ persist    the log's writer
+///     peer port   ── receive(messages) ──────────▶ │ Engine │ ──▶ messages   the peers
+///     log writer  ── persisted(through:) ────────▶ │        │ ──▶ answers    the clients
+///     timer       ── tick ───────────────────────▶ └────────┘ ──▶ events     the watchers
+///
+/// `propose` encodes a write once, as the data of its log entry. The pump appends all commands of a
+/// turn together: one batch for the disk, one message for each follower. When an entry is committed
+/// and durable here, its command is read in place and applied to the store. The client that waits
+/// for the command's id gets the event.
+///
+/// A plain read uses `engine.store` directly while `engine.isReadable`. After a restart this is
+/// false until the store has everything that this member may have shown before. A linearizable read
+/// waits for a round of heartbeats, which all reads of a turn share.
+///
+/// `Engine` holds the state and the pump. Each extension holds one topic.
+package enum MemberEngine {
+    /// The interval between SYNC commands, as in etcd.
+    static let syncIntervalNanoseconds: Int64 = 500_000_000
+}

@@ -1,0 +1,96 @@
+package import Cluster
+package import V2Store
+package import RaftModel
+
+/// The entry of an applied command, for the headers `X-Raft-Index` and `X-Raft-Term`.
+package struct AppliedAt: Equatable, Sendable {
+    package var raftIndex: UInt64
+    package var raftTerm: UInt64
+
+    package init(raftIndex: UInt64, raftTerm: UInt64) {
+        self.raftIndex = raftIndex
+        self.raftTerm = raftTerm
+    }
+}
+
+/// Why a request ended without an answer from the store.
+///
+/// After a time-out and `.stopped` the command can still be applied later. A client that must not
+/// apply it twice has to read before it writes again.
+package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
+    case timedOut
+    /// The leader was lost while the request waited.
+    case timedOutLeaderLost
+    /// This member's disk stalled while the request waited.
+    case timedOutDiskStalled
+    /// The server is stopping.
+    case stopped
+    /// Too many requests are waiting already. Nothing was written.
+    case tooManyRequests(limit: Int)
+    /// The member was removed from its cluster.
+    case removed
+    /// This member's disk is full. Nothing was written.
+    case diskFull
+    /// This member's disk does not finish a sync. Nothing was written.
+    case diskStalled
+    /// This member's store is damaged and is being replaced.
+    case stateIsVoid
+    /// A read requested a later index than this member reached in time.
+    case behind(wanted: UInt64, at: UInt64)
+
+    /// The `cause` of the error 300 that clients see, with etcd's texts where it has one.
+    package var description: String {
+        switch self {
+        case .timedOut: "etcdserver: request timed out"
+        case .timedOutLeaderLost:
+            "etcdserver: request timed out, possibly due to previous leader failure"
+        case .timedOutDiskStalled:
+            "etcdserver: request timed out, because this member's disk is stalled"
+        case .diskStalled:
+            "etcdserver: this member's disk is stalled, so its keys may be old; ask another member"
+        case .stopped: "etcdserver: server stopped"
+        case .tooManyRequests(let limit):
+            "etcdserver: too many requests (\(limit) are waiting already); retry with a pause"
+        case .removed: "etcdserver: member was removed from the cluster"
+        case .diskFull:
+            "etcdserver: no space left on this member's disk; free some, or write to another member"
+        case .stateIsVoid:
+            """
+            etcdserver: this member's store is damaged and being fetched from the leader; \
+            ask another member
+            """
+        case .behind(let wanted, let index):
+            """
+            etcdserver: request timed out: minIndex=\(wanted), and this member is at \(index); \
+            ask another member, or use quorum=true
+            """
+        }
+    }
+}
+
+/// Why a member was not added, updated or removed.
+package enum MemberChangeError: Error, Equatable, Sendable {
+    /// The cluster's members do not allow the change.
+    case membership(MembershipError)
+    /// The change was not applied, as far as this member knows.
+    case refused(Refusal)
+    /// `--strict-reconfig-check`: after the change, too few started members would be left for a
+    /// quorum.
+    case tooFewStarted
+    /// `--strict-reconfig-check`: too many of the members that would be left cannot be reached.
+    case unreachable([Member], of: Int)
+}
+
+/// The result of a request that had to wait.
+package enum Outcome {
+    /// The command was applied and changed the store.
+    case applied(Event, AppliedAt)
+    /// The command was applied and the store refused it.
+    case failed(StoreError)
+    /// The command was not applied, as far as this member knows.
+    case refused(Refusal)
+    /// The result of a conf change.
+    case memberChange(ConfChange.Kind, Result<Membership.Effect, MemberChangeError>)
+    /// The client can now read the store.
+    case readable
+}

@@ -1,0 +1,148 @@
+import V2Store
+package import StateMachine
+package import Storage
+package import StorageIO
+
+/// A snapshot file of kvd or etcd that was read into a state. Every byte and count was checked.
+package struct LoadedSnapshot: Sendable {
+    package let image: StateImage
+    /// nil for etcd's files, which have none.
+    package let header: SnapshotHeader?
+    package let fileBytes: Int
+    /// The size of the uncompressed state.
+    package let stateBytes: Int
+
+    /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
+    ///
+    /// - Parameter note: called with the size of each piece of the state that was read.
+    package static func read<IO: FileStorage>(
+        _ path: String, storage: IO, note: (Int) -> Void = { _ in }
+    ) throws(SnapshotLoadError) -> LoadedSnapshot {
+        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage) }
+        let reader: SnapshotReader<IO>
+        do throws(SnapshotError) { reader = try SnapshotReader(path, storage: storage) } catch {
+            throw SnapshotLoadError(error)
+        }
+        try checkName(path, reader.header)
+        return LoadedSnapshot(
+            image: try StateImage.read(reader, note: note), header: reader.header,
+            fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
+    }
+
+    private static func readEtcd(
+        _ path: String, _ storage: some FileStorage
+    ) throws(SnapshotLoadError) -> LoadedSnapshot {
+        let bytes: [UInt8]
+        do throws(StorageError) { bytes = try storage.open(path, for: .reading).readAll() } catch {
+            throw .unreadable("\(error)")
+        }
+        do throws(EtcdSnapshotError) {
+            return LoadedSnapshot(
+                image: try EtcdSnapshot.decode(bytes), header: nil, fileBytes: bytes.count,
+                stateBytes: bytes.count)
+        } catch {
+            throw .damaged("\(path): \(error). Use another snapshot or a backup.")
+        }
+    }
+
+    /// A start would take a renamed snapshot for the one that had the name. Backups may have any
+    /// name.
+    private static func checkName(
+        _ path: String, _ header: SnapshotHeader
+    ) throws(SnapshotLoadError) {
+        let last = path.split(separator: "/").last.map(String.init) ?? path
+        guard let name = SnapshotName(last), name != header.name else { return }
+        throw .damaged(
+            "\(path) holds the snapshot \(header.name): it was renamed. Give it back its name.")
+    }
+}
+
+/// Why a snapshot file could not be read into a state. The texts say what to do.
+package enum SnapshotLoadError: Error, CustomStringConvertible {
+    /// Another snapshot may do.
+    case damaged(String)
+    /// The disk failed, or a later kvd wrote the file.
+    case unreadable(String)
+
+    init(_ error: SnapshotError) {
+        self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)")
+    }
+
+    package var description: String {
+        switch self {
+        case .damaged(let text), .unreadable(let text): text
+        }
+    }
+}
+
+extension SnapshotDirectory {
+    package func load(_ name: SnapshotName) throws(SnapshotLoadError) -> LoadedSnapshot {
+        try LoadedSnapshot.read(path(of: name), storage: storage)
+    }
+}
+
+extension StateImage {
+    /// Reads a whole snapshot of kvd, and compares it with its header.
+    package static func read(
+        _ reader: SnapshotReader<some FileStorage>, note: (Int) -> Void = { _ in }
+    ) throws(SnapshotLoadError) -> StateImage {
+        var decoder = StateDecoder()
+        while let piece = try next(of: reader) {
+            do throws(StateError) { try decoder.append(piece) } catch {
+                throw .damaged("\(reader.path): \(error).")
+            }
+            note(piece.count)
+        }
+        let header = reader.header
+        let image: StateImage
+        do throws(StateError) {
+            image = try decoder.finish(
+                index: header.index, term: header.term, confState: header.confState,
+                clusterTime: header.clusterTime)
+        } catch {
+            throw .damaged("\(reader.path): \(error).")
+        }
+        try check(image, header, reader.path)
+        return image
+    }
+
+    private static func next(
+        of reader: SnapshotReader<some FileStorage>
+    ) throws(SnapshotLoadError) -> UnsafeRawBufferPointer? {
+        do throws(SnapshotError) { return try reader.next() } catch {
+            throw SnapshotLoadError(error)
+        }
+    }
+
+    private static func check(
+        _ image: StateImage, _ header: SnapshotHeader, _ path: String
+    ) throws(SnapshotLoadError) {
+        guard image.contentHash == header.contentHash else {
+            throw .damaged(
+                "\(path): its keys hash to \(hex(image.contentHash)), but when it was written they "
+                    + "hashed to \(hex(header.contentHash)). Use another snapshot or a backup.")
+        }
+        guard image.store.currentIndex == header.storeIndex,
+            UInt64(image.nodeCount) == header.nodeCount,
+            UInt64(image.eventCount) == header.eventCount
+        else {
+            throw .damaged(
+                "\(path): its header tells other counts than its state has. Use another snapshot "
+                    + "or a backup.")
+        }
+    }
+
+    private static func hex(_ hash: UInt64) -> String {
+        let digits = String(hash, radix: 16)
+        return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    }
+}
+
+extension EtcdSnapshot {
+    /// Reads a whole `.snap` file.
+    package static func decode(_ file: [UInt8]) throws(EtcdSnapshotError) -> StateImage {
+        try file.withUnsafeBufferPointer { bytes throws(EtcdSnapshotError) in
+            try decode(UnsafeRawBufferPointer(bytes), crc32c: { CRC32C.of($0) })
+        }
+    }
+}

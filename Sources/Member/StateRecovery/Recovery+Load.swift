@@ -1,0 +1,123 @@
+import V2Store
+import Logging
+import Platform
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+extension Recovery {
+    /// Loads the newest snapshot that is intact and that the log contains, and the log after it.
+    static func load(
+        _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> Recovery {
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        let names = try RecoveryError.disk { () throws(StorageError) in
+            try snapshots.removeTemporaries()
+            return try snapshots.list()
+        }
+        for name in names {
+            let loaded: LoadedSnapshot
+            do throws(SnapshotLoadError) { loaded = try snapshots.load(name) } catch {
+                try setAside(name, error, snapshots, options.logger)
+                continue
+            }
+            guard let (wal, log) = try readLog(after: name, directory, options) else { continue }
+            try checkCluster(loaded, name, log, directory)
+            options.logger.info(
+                "loaded snapshot \(name): \(loaded.image.nodeCount) keys at index \(name.index)")
+            return try Recovery(loaded, wal, log, directory, options)
+        }
+        let (wal, log) = try RecoveryError.log { () throws(WALError) in
+            try WAL.recover(
+                in: directory, options: options.wal, progress: reportProgress(options))
+        }
+        return try Recovery(nil, wal, log, directory, options)
+    }
+
+    private init(
+        _ loaded: LoadedSnapshot?, _ wal: WAL<IO>, _ log: RecoveredLog,
+        _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) {
+        state = MemberState(options: options.store)
+        if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        // Another member's wall clock can differ from this one's.
+        if let header = loaded?.header, header.member == log.metadata.memberID {
+            state.clock.snapshotWasWritten(atWall: header.createdAt)
+        }
+        state.logOrigin = LogOrigin(
+            lastIndex: log.lastIndex, isEtcds: log.report.writer != .kvd,
+            writtenAt: options.logWrittenAt)
+        snapshot = loaded?.image.metadata ?? SnapshotMetadata()
+        snapshotStateBytes = loaded?.stateBytes ?? 0
+        hasOwnSnapshot = loaded?.header != nil
+        (self.wal, self.log) = (wal, log)
+        let storage = directory.storage
+        (vote, isRejoining, isFounding) = try RecoveryError.disk { () throws(StorageError) in
+            let isJoining = try directory.has(.joining)
+            if isJoining, log.lastIndex > 0 { try directory.remove(.joining) }
+            let isRejoining = try directory.has(.rejoining)
+            let vote = try VoteRecord.open(
+                directory.votePath, storage: storage, member: log.metadata.memberID)
+            return (vote, isRejoining, log.lastIndex == 0 && !isRejoining && !isJoining)
+        }
+    }
+
+    /// Returns nil if the log does not contain the snapshot. The member stopped while it took the
+    /// snapshot over from a leader, so an older one and the log are all that it ever acknowledged.
+    private static func readLog(
+        after name: SnapshotName, _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> (WAL<IO>, RecoveredLog)? {
+        do throws(WALError) {
+            let (wal, log) = try WAL.recover(
+                in: directory, from: WALSnapshotRecord(index: name.index, term: name.term),
+                options: options.wal, progress: reportProgress(options))
+            return (wal, log)
+        } catch {
+            guard error.concernsOnlyTheSnapshot else { throw RecoveryError(error) }
+            options.logger.warning("snapshot \(name) is passed over: \(error.problem)")
+            return nil
+        }
+    }
+
+    /// The snapshot may be another member's, because leaders send theirs, but not another
+    /// cluster's.
+    private static func checkCluster(
+        _ loaded: LoadedSnapshot, _ name: SnapshotName, _ log: RecoveredLog,
+        _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        guard let cluster = loaded.header?.cluster, cluster != log.metadata.clusterID else {
+            return
+        }
+        throw RecoveryError(
+            "etcdserver",
+            """
+            \(directory.snapPath)/\(name) is of cluster \(cluster), but the log in \
+            \(directory.walPath) of cluster \(log.metadata.clusterID): one of the two does not \
+            belong here. Move the snapshot out of the dir, or check --data-dir and --wal-dir
+            """)
+    }
+
+    /// Logs a line every few seconds.
+    private static func reportProgress(_ options: Options) -> (Int, Int) -> Void {
+        var reportedAt = MachineClock.monotonicNanoseconds
+        return { read, total in
+            let now = MachineClock.monotonicNanoseconds
+            guard now - reportedAt > 3_000_000_000 else { return }
+            reportedAt = now
+            options.logger.info("reading the log: \(read >> 20) of \(total >> 20) MB")
+        }
+    }
+
+    /// Renames a damaged snapshot as etcd does, so that no later start reads it.
+    private static func setAside(
+        _ name: SnapshotName, _ error: SnapshotLoadError, _ snapshots: SnapshotDirectory<IO>,
+        _ logger: Logger
+    ) throws(RecoveryError) {
+        guard case .damaged(let problem) = error else {
+            throw RecoveryError("etcdserver", "\(error)")
+        }
+        logger.error("snapshot \(name) is damaged and set aside as \(name).broken: \(problem)")
+        try RecoveryError.disk { () throws(StorageError) in try snapshots.markBroken(name) }
+    }
+}

@@ -1,0 +1,169 @@
+package import Cluster
+package import V2Store
+package import Logging
+import Platform
+package import RaftModel
+package import StateMachine
+package import Storage
+package import StorageIO
+
+/// The state of a member that starts, as read from its data dir.
+///
+///     newest snapshot that the log contains ─▶ the log after it ─▶ are applied entries missing?
+///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
+///       ─▶ the first entries of a new cluster ─▶ --force-new-cluster ─▶ the vote record
+package struct Recovery<IO: FileStorage> {
+    package let state: MemberState
+    /// The snapshot that the state was loaded from. Its index is 0 if there is none.
+    package let snapshot: SnapshotMetadata
+    package let snapshotStateBytes: Int
+    package let wal: WAL<IO>
+    package internal(set) var log: RecoveredLog
+    package let vote: VoteRecord<IO>
+    /// Whether the log lost entries that the member has not got back yet.
+    package internal(set) var isRejoining: Bool
+    /// Whether this start writes the first entries of a new cluster.
+    package let isFounding: Bool
+    /// Whether the snapshot is one of kvd's.
+    package let hasOwnSnapshot: Bool
+
+    /// Whether etcd wrote the data dir.
+    package var isEtcds: Bool {
+        log.report.writer != .kvd || (snapshot.index > 0 && !hasOwnSnapshot)
+    }
+
+    package struct Options {
+        package var store: Store.Options
+        package var wal: WALOptions
+        /// The monotonic clock in nanoseconds. The cluster's clock continues from it.
+        package var monotonic: Int64
+        /// The wall clock, which names a damaged log that is set aside.
+        package var unixSeconds: Int64
+        package var logger: Logger
+        package var walLog = Logger(label: "wal")
+        /// The last change of the log's files before this start, in Unix nanoseconds.
+        package var logWrittenAt: Int64?
+        /// `--rejoin`
+        package var rejoins = false
+        /// `--force-new-cluster`
+        package var forcesNewCluster = false
+
+        package init(
+            store: Store.Options, wal: WALOptions, monotonic: Int64, unixSeconds: Int64,
+            logger: Logger = Logger(label: "etcdserver")
+        ) {
+            (self.store, self.wal, self.logger) = (store, wal, logger)
+            (self.monotonic, self.unixSeconds) = (monotonic, unixSeconds)
+        }
+    }
+
+    /// Reads the data dir, and writes what the start adds to it. Blocks on the disk.
+    ///
+    /// - Parameters:
+    ///   - firstMembers: returns the members of the new cluster whose log is still empty.
+    ///   - failure: converts the errors of the recovery itself.
+    package static func run<Failure: Error>(
+        _ directory: DataDirectory<IO>, _ options: Options,
+        firstMembers: (WALMetadata) throws(Failure) -> [Member],
+        failure: (RecoveryError) -> Failure
+    ) throws(Failure) -> Recovery {
+        var recovery: Recovery
+        do throws(RecoveryError) { recovery = try read(directory, options) } catch {
+            throw failure(error)
+        }
+        let members = recovery.isFounding ? try firstMembers(recovery.log.metadata) : []
+        do throws(RecoveryError) { try recovery.complete(members, directory, options) } catch {
+            throw failure(error)
+        }
+        return recovery
+    }
+
+    private static func read(
+        _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> Recovery {
+        let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
+        let problem: RecoveryError
+        // Holds the lock of a log that is then salvaged.
+        var refused: Recovery?
+        do throws(RecoveryError) {
+            let found = try load(directory, options)
+            refused = found
+            if !found.isRejoining, !found.isFounding, !isCopy {
+                try found.log.checkNothingIsMissing(in: directory)
+                if options.rejoins {
+                    options.logger.notice("--rejoin: the log is whole; starting as without it")
+                }
+            }
+            return found
+        } catch {
+            problem = error
+        }
+        let isUnderWay = try RecoveryError.disk { () throws(StorageError) in
+            try directory.has(.rejoining)
+        }
+        guard options.rejoins, problem.isDamage, !isUnderWay || options.forcesNewCluster else {
+            throw problem
+        }
+        options.logger.warning("--rejoin: \(problem)")
+        try updateVoteRecord(directory)
+        try Salvage.run(directory, options)
+        withExtendedLifetime(refused) {}
+        return try load(directory, options)
+    }
+
+    /// Adds what this start writes.
+    private mutating func complete(
+        _ firstMembers: [Member], _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) {
+        for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
+        if log.report.writer != .kvd { describeEtcd(options.logger) }
+        if isFounding {
+            try writeFirstEntries(firstMembers)
+            try log.checkNothingIsMissing(in: directory)
+        }
+        if options.forcesNewCluster { try forceNewCluster(in: directory, options.logger) }
+        recallVote()
+    }
+
+    /// Writes the entries that every first member's log begins with.
+    private mutating func writeFirstEntries(_ members: [Member]) throws(RecoveryError) {
+        let state = Bootstrap.hardState(members)
+        let entries = Bootstrap.entries(members)
+        let wal = wal
+        try RecoveryError.log { () throws(WALError) in
+            try wal.append(hardState: state, entries: entries)
+            try wal.sync()
+        }
+        (log.hardState, log.entries) = (state, entries)
+        (log.lastIndex, log.lastTerm) = (UInt64(entries.count), Bootstrap.term)
+    }
+
+    /// A log that lost its end may have lost the last vote, which the vote record still has.
+    private mutating func recallVote() {
+        guard let (term, vote) = vote.recalled else { return }
+        let state = log.hardState
+        guard term > state.term || (term == state.term && state.vote == .none && vote != .none)
+        else { return }
+        (log.hardState.term, log.hardState.vote) = (term, vote)
+    }
+}
+
+extension RecoveredLog {
+    /// Throws if the log ends before what was applied: see `AppliedIndexFile`.
+    fileprivate func checkNothingIsMissing(
+        in directory: DataDirectory<some FileStorage>
+    ) throws(RecoveryError) {
+        let file = AppliedIndexFile(directory, of: metadata.memberID)
+        let applied = try RecoveryError.disk { () throws(StorageError) in try file.read() }
+        guard applied > lastIndex else { return }
+        throw RecoveryError(
+            "wal",
+            """
+            the log in \(directory.walPath) ends at index \(lastIndex), but this member had \
+            applied entries up to \(applied) (\(directory.markPath)): entries that were \
+            acknowledged are missing at its end. Start it with --rejoin to fetch them from its \
+            peers, or restore the data dir from a backup. If this is a copy of a running member's \
+            dir, --force-new-cluster makes a new cluster from it
+            """, isDamage: true)
+    }
+}

@@ -1,0 +1,162 @@
+import Cluster
+import V2Store
+import Logging
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+/// `--rejoin`: replaces a damaged log by one that a member can start from.
+///
+/// Copies the committed entries between the newest intact snapshot and the first damage into a new
+/// log, and keeps the old log beside it. A note in the data dir then keeps the member from voting
+/// until it has fetched what it lost (see `Raft+Rejoin`). Its term and vote come from the vote
+/// record, because the log may have lost them. Without that record the member cannot rejoin.
+///
+/// With `--force-new-cluster` the member fetches nothing and owes the others nothing. It keeps all
+/// entries before the damage, and needs neither peers nor the vote record.
+struct Salvage<IO: FileStorage> {
+    private let directory: DataDirectory<IO>
+    private let options: Recovery<IO>.Options
+    private let metadata: WALMetadata
+
+    static func run(
+        _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options
+    ) throws(RecoveryError) {
+        var found: WALMetadata?
+        try scan(directory) { record in
+            if record.type == .metadata, record.isIntact {
+                found = try? WALMetadata.decode(record.data)
+            }
+            return found == nil
+        }
+        guard let found else {
+            throw RecoveryError(
+                "etcdserver",
+                """
+                --rejoin: nothing in \(directory.walPath) says any more whose log it was. Remove \
+                this member from the cluster and add it again with an empty data dir
+                """)
+        }
+        try Salvage(directory: directory, options: options, metadata: found).rebuild()
+    }
+
+    private static func scan(
+        _ directory: DataDirectory<IO>, from index: UInt64? = nil, endsAtDamage: Bool = false,
+        _ visit: (LogRecord) -> Bool
+    ) throws(RecoveryError) {
+        do throws(WALError) {
+            _ = try LogScan.run(
+                directory.walPath, storage: directory.storage, from: index,
+                endsAtDamage: endsAtDamage, visit)
+        } catch {
+            throw RecoveryError("etcdserver", "--rejoin: \(error)", storage: error.storage)
+        }
+    }
+
+    private func rebuild() throws(RecoveryError) {
+        let (snapshot, state) = try newestSnapshot()
+        let (entries, commit) = try committedEntries(after: snapshot)
+        try checkPeers(state, entries)
+        let promise = try promise()
+        var hardState = HardState(term: promise.term, vote: promise.vote, commit: snapshot.index)
+        hardState.commit = max(
+            snapshot.index, min(commit, entries.last?.index ?? snapshot.index))
+        let old = "\(directory.memberPath)/wal.damaged-\(options.unixSeconds)"
+        let (directory, storage) = (directory, directory.storage)
+        try RecoveryError.disk { () throws(StorageError) in
+            // If the member stops after this, the next start continues even without the flag.
+            try directory.leave(.rejoining)
+            try storage.rename(directory.walPath, to: old)
+            directory.releaseLog()
+            try storage.createDirectory(directory.walPath)
+            try storage.syncDirectory(directory.memberPath)
+        }
+        try RecoveryError.log { () throws(WALError) in
+            let wal = try WAL.create(
+                in: directory.walPath, storage: storage, metadata: metadata,
+                options: options.wal)
+            if snapshot.index > 0 { try wal.append(snapshot) }
+            try wal.append(hardState: hardState, entries: entries)
+            try wal.sync()
+            try wal.close()
+        }
+        let rest =
+            "; the rest comes from the leader, and until it is here this member does not vote"
+        options.logger.notice(
+            """
+            --rejoin: kept \(entries.count) entries behind the snapshot at index \
+            \(snapshot.index)\(options.forcesNewCluster ? "" : rest). The damaged log is kept in \
+            \(old): remove it when it is not needed any more
+            """)
+    }
+
+    private func newestSnapshot() throws(RecoveryError) -> (WALSnapshotRecord, MemberState) {
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
+        let state = MemberState(options: options.store)
+        for name in names {
+            guard let loaded = try? snapshots.load(name) else { continue }
+            state.restore(loaded.image, monotonic: options.monotonic)
+            return (WALSnapshotRecord(index: name.index, term: name.term), state)
+        }
+        return (.none, state)
+    }
+
+    /// Returns the committed entries between the snapshot and the first damage, and the highest
+    /// commit index there.
+    ///
+    /// Later entries may have been replaced by lost ones. The leader counts what this member
+    /// reports as acknowledged, so it must not report them.
+    private func committedEntries(
+        after snapshot: WALSnapshotRecord
+    ) throws(RecoveryError) -> ([Entry], commit: UInt64) {
+        var replay = LogReplay(from: snapshot)
+        var commit: UInt64 = 0
+        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
+            guard record.isIntact else { return false }
+            if record.type == .snapshot {
+                guard let taken = try? WALSnapshotRecord.decode(record.data),
+                    replay.accountsFor(taken)
+                else { return false }
+            }
+            guard replay.take(record.type, record.data) == nil else { return false }
+            commit = max(commit, replay.hardState.commit)
+            return true
+        }
+        return (replay.entries.filter { $0.index <= commit || options.forcesNewCluster }, commit)
+    }
+
+    /// Throws if no other member is known, because the lost entries could not be fetched.
+    private func checkPeers(_ state: MemberState, _ entries: [Entry]) throws(RecoveryError) {
+        guard !options.forcesNewCluster else { return }
+        let members = ForcedCluster.members(state.membership.ids, after: entries)
+        guard members.allSatisfy({ $0 == metadata.memberID }) else { return }
+        throw RecoveryError(
+            "etcdserver",
+            """
+            --rejoin: nothing that is left of \(directory.memberPath) names another member, so \
+            there is nobody to fetch the rest from. Restore this member from a backup (kvd-dump \
+            restore), or remove it from its cluster and add it again with an empty data dir. To go \
+            on with the writes before the damage, add --force-new-cluster
+            """)
+    }
+
+    private func promise() throws(RecoveryError) -> (term: UInt64, vote: MemberID) {
+        let record = try RecoveryError.disk { () throws(StorageError) in
+            try VoteRecord.open(
+                directory.votePath, storage: directory.storage, member: metadata.memberID)
+        }
+        guard let promise = record.recalled else {
+            if options.forcesNewCluster { return (1, .none) }
+            throw RecoveryError(
+                "etcdserver",
+                """
+                --rejoin: \(directory.votePath) does not say what this member has promised, so it \
+                could vote twice. Remove it from the cluster and add it again with an empty data \
+                dir
+                """)
+        }
+        return promise
+    }
+}

@@ -1,0 +1,162 @@
+internal import Cluster
+internal import Logging
+internal import LogOutput
+internal import NIOCore
+internal import Platform
+internal import RaftModel
+internal import TextFormats
+
+/// The state of a link's peer, from streams, POSTs and probes. Changes are logged.
+extension PeerLink {
+    // MARK: Dialled streams
+
+    func opened(_ dialer: StreamDialer, _ features: PeerFeatures, at url: EndpointURL) {
+        transport.logger.debug("reading peer \(id)'s \(dialer.kind.rawValue) stream")
+        urls.worked(url)
+        learn(features)
+        setActive()
+    }
+
+    func failed(
+        _ dialer: StreamDialer, _ fault: DialFault, at url: EndpointURL, wasOpen: Bool
+    ) {
+        urls.failed(url)
+        isIdentified = false
+        let stream = "peer \(id)'s \(dialer.kind.rawValue) stream"
+        switch fault {
+        case .removed:
+            transport.removed(by: id)
+        case .notRecognised(let text):
+            transport.logger.warning(
+                """
+                peer \(id) at \(url) does not know this member, \(configuration.member) (\(text)); \
+                trying again until it does
+                """)
+        case .mismatch(let text):
+            transport.logger.error(
+                """
+                peer \(id) at \(url) refuses this member: \(text). This is member \
+                \(configuration.member) of cluster \(configuration.cluster), version \
+                \(configuration.compatibility.local): check what listens at that URL
+                """)
+        case .faulty:
+            transport.logger.error("closed \(stream): \(fault)")
+        default:
+            let lost = wasOpen ? "lost" : "cannot read"
+            transport.logger.warning("\(lost) \(stream) at \(url): \(fault)")
+        }
+        if !appendDialer.isOpen, !messageDialer.isOpen { setInactive() }
+    }
+
+    func received(_ messages: [Message], bytes: Int) {
+        statistics.receivedBytes += UInt64(bytes)
+        transport.deliver(messages, from: id)
+    }
+
+    // MARK: POSTs
+
+    func posted(_ message: Message, _ features: PeerFeatures, after latency: TimeAmount) {
+        sentMessages.left(MessageKinds(message.kind), by: .post, after: latency)
+        statistics.sentBytes += UInt64(message.encodedSize)
+        if message.kind == .snapshot { finishSnapshot(true) }
+        learn(features)
+        setActive()
+    }
+
+    func postFailed(_ messages: [Message], at url: EndpointURL, _ fault: DialFault) {
+        guard !isStopped, !messages.isEmpty else { return }
+        statistics.failedPostCount += UInt64(messages.count)
+        for message in messages { sentMessages.failed(MessageKinds(message.kind), by: .post) }
+        urls.failed(url)
+        // The streams of a member report its loss.
+        if !isMember { isIdentified = false }
+        transport.logger.warning("cannot post to peer \(id) at \(url): \(fault)")
+        for message in messages where message.kind == .snapshot { finishSnapshot(false) }
+        reportUnreachable()
+        if !appendDialer.isOpen, !messageDialer.isOpen { setInactive() }
+    }
+
+    // MARK: Features and liveness
+
+    func learn(_ new: PeerFeatures) {
+        isIdentified = true
+        guard features != new else { return }
+        features = new
+        statistics.features = new
+        // Reported for an etcd, too. It may be known as a kvd from before a restart.
+        transport.learnt(new, of: id)
+    }
+
+    /// Ends the delay before the next dial, as the peer has just connected.
+    func peerIsAlive() {
+        guard isMember else { return }
+        appendDialer.peerIsAlive()
+        messageDialer.peerIsAlive()
+    }
+
+    private func setActive() {
+        guard isMember, !statistics.isActive else { return }
+        (statistics.isActive, statistics.wasActive) = (true, true)
+        statistics.changedAt = NIODeadline.now().uptimeNanoseconds
+        transport.logger.info("the connection with \(id) became active")
+    }
+
+    private func setInactive() {
+        guard isMember, statistics.isActive else { return }
+        statistics.isActive = false
+        statistics.changedAt = NIODeadline.now().uptimeNanoseconds
+        transport.logger.info("the connection with \(id) became inactive")
+    }
+
+    // MARK: Probing
+
+    func probe() {
+        let url = urls.current
+        let sentAt = WallClock.unixNanoseconds
+        let isKvd = features?.isEmpty == false
+        let path = isKvd ? "/raft/probing?status" : "/raft/probing"
+        transport.client.get(path, from: url, timeout: configuration.timing.silenceMax)
+            .assumeIsolated().whenComplete { [weak self] result in
+                guard let self, !isStopped else { return }
+                switch result {
+                case .success(let answer): probed(answer, sentAt: sentAt)
+                case .failure(let error): lostProbe("\(error)")
+                }
+            }
+    }
+
+    /// Moves to a new URL as soon as the peer answers there.
+    func probeNewURL() {
+        guard let url = urls.nextUntried() else { return }
+        transport.client.get("/raft/probing", from: url, timeout: configuration.timing.silenceMax)
+            .assumeIsolated().whenSuccess { [weak self] answer in
+                guard let self, !isStopped, answer.status == 200, urls.use(url) else { return }
+                move()
+            }
+    }
+
+    private func probed(_ answer: PeerClient.Answer, sentAt: Int64) {
+        guard answer.status == 200, let json = try? JSONValue(parsingFirstOf: answer.body),
+            json["OK"] == .bool(true), let text = try? json.string("Now"),
+            let now = CivilTime.unixNanoseconds(rfc3339: text)
+        else { return lostProbe("its answer to a probe has status \(answer.status)") }
+        let halfway = sentAt + Int64(answer.roundTrip / .nanoseconds(2))
+        let status = Array(answer.body.drop { $0 != UInt8(ascii: "\n") })
+        let isValid = (try? JSONValue(parsing: status)) != nil
+        statistics.status = isValid ? PeerStatus(json: status) : nil
+        let difference = Duration.nanoseconds(now - halfway)
+        statistics.health.answered(roundTrip: answer.roundTrip, clockDifference: difference)
+        let limit = Duration.nanoseconds(configuration.timing.clockDifferenceMax.nanoseconds)
+        guard difference > limit || difference < .zero - limit else { return }
+        transport.logger.warning(
+            """
+            the clock of peer \(id) differs from this machine's by more than \(limit): check that \
+            both follow a time server
+            """)
+    }
+
+    private func lostProbe(_ problem: String) {
+        statistics.health.lost()
+        transport.logger.warning("the connection to peer \(id) is unhealthy: \(problem)")
+    }
+}

@@ -1,0 +1,56 @@
+package import Cluster
+package import RaftModel
+
+/// Whether a sender is a member, by this member's log.
+package enum PeerStanding: Sendable {
+    case member
+    /// A removed id is never used again.
+    case removed
+    case unknown
+}
+
+/// Receives the messages of peers, and answers the transport's questions about this member.
+///
+/// All calls are made on the transport's event loop. None is made while `PeerTransport.send` or
+/// `update` runs: their results are reported in a later turn of the loop.
+package protocol PeerTransportDelegate: AnyObject {
+    /// The messages of one read of a socket, in the order in which `peer` sent them. All are
+    /// addressed to this member, and none is of a local kind.
+    func received(_ messages: [Message], from peer: MemberID)
+    /// Messages to `peer` were lost, or probably were.
+    func unreachable(_ peer: MemberID)
+    /// Reports the outcome of a snapshot that was sent. Called exactly once for each.
+    func snapshotFinished(_ peer: MemberID, succeeded: Bool)
+    /// `peer` wants to send a snapshot, or the rest of one. When the sink has all of it, `message`,
+    /// which has no data, is received like any other.
+    func snapshotSink(
+        for message: Message, from peer: MemberID, _ part: SnapshotPart
+    ) -> SnapshotSinkVerdict
+    /// Returns how many bytes of that snapshot's file an interrupted transfer has left here; nil
+    /// while they are still being written, or being checked after a restart.
+    func snapshotOffset(of identity: String) -> Int?
+    /// A peer says that this member was removed from the cluster.
+    func removedFromCluster()
+    /// `peer` is a kvd (`features` is not empty) or an etcd. Called when this is first known and
+    /// when it changes, before the messages that came with it are received.
+    func learnt(_ features: PeerFeatures, of peer: MemberID)
+    func standing(of member: MemberID) -> PeerStanding
+    /// For `GET /members`.
+    var members: [Member] { get }
+    /// For `GET /version`; nil until the cluster has agreed on one.
+    var clusterVersion: SemanticVersion? { get }
+    /// For the other members: what this one says of itself, as JSON.
+    var status: [UInt8] { get }
+}
+
+extension PeerTransportDelegate {
+    package func snapshotSink(
+        for message: Message, from peer: MemberID, _ part: SnapshotPart
+    ) -> SnapshotSinkVerdict {
+        .refuse(reason: "this member takes no snapshots")
+    }
+
+    package func snapshotOffset(of identity: String) -> Int? { 0 }
+
+    package var status: [UInt8] { [] }
+}

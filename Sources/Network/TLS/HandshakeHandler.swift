@@ -1,0 +1,120 @@
+internal import NIOCore
+internal import NIOSSL
+internal import NIOTLS
+
+/// Follows the TLS handler: limits the duration of the handshake, logs why one failed, and replaces
+/// TLS errors by readable ones for the handlers after it.
+final class HandshakeHandler: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    private let security: PortSecurity
+    private let credentials: Credentials
+    /// The host that was called, or nil for an accepted connection.
+    private let host: String?
+    private let comparesName: Bool
+    private let plain: PlainHTTPGuard?
+    private let timeout: TimeAmount
+    private var promise: EventLoopPromise<Void>?
+    private var timer: Scheduled<Void>?
+    private var isOver = false
+
+    /// For an accepted connection.
+    init(
+        _ security: PortSecurity, _ credentials: Credentials, guarding plain: PlainHTTPGuard,
+        timeout: TimeAmount
+    ) {
+        (self.security, self.credentials, self.timeout) = (security, credentials, timeout)
+        (host, comparesName, self.plain) = (nil, false, plain)
+    }
+
+    /// For a connection to `host`. The promise completes with the handshake.
+    ///
+    /// - Parameter comparesName: whether this handler has to check the host name, because the
+    ///   context does not.
+    init(
+        _ security: PortSecurity, _ credentials: Credentials, calling host: String,
+        comparesName: Bool, _ promise: EventLoopPromise<Void>, timeout: TimeAmount
+    ) {
+        (self.security, self.credentials, self.timeout) = (security, credentials, timeout)
+        (self.host, self.comparesName, self.promise, plain) = (host, comparesName, promise, nil)
+    }
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        let channel = context.channel
+        timer = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
+            guard let self, !isOver else { return }
+            fail(.timedOut, channel)
+            channel.close(promise: nil)
+        }
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { fail(.ended, context.channel) }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case .handshakeCompleted? = event as? TLSUserEvent {
+            if let refusal = refusalOfServer(context) {
+                fail(refusal, context.channel)
+                return context.close(promise: nil)
+            }
+            end()
+            promise?.succeed()
+            promise = nil
+        }
+        context.fireUserInboundEventTriggered(event)
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        fail(.ended, context.channel)
+        context.fireChannelInactive()
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // HTTP messages have a length, so a missing close_notify cannot truncate one unnoticed.
+        if case NIOSSLError.uncleanShutdown = error { return }
+        guard error is NIOSSLError || error is NIOSSLExtraError || error is BoringSSLError else {
+            return context.fireErrorCaught(error)
+        }
+        let fault = fault(error, context)
+        guard isOver else { return fail(fault, context.channel) }
+        // In TLS 1.3 the caller's handshake ends before the other side verifies its certificate.
+        context.fireErrorCaught(fault)
+    }
+
+    /// Returns why the server that was called is refused although its certificate is trusted.
+    private func refusalOfServer(_ context: ChannelHandlerContext) -> HandshakeError? {
+        // The rules of a client port are about clients, and not about the members behind a proxy.
+        let files = credentials.files
+        let isRestricted = files.port == .peer && files.restrictsCertificates
+        guard let host, comparesName || isRestricted else { return nil }
+        guard let peer = CertificateFacts(peerOf: context.channel),
+            !comparesName || peer.isFor(host)
+        else { return fault(NIOSSLExtraError.failedToValidateHostname, context) }
+        guard isRestricted, let objection = credentials.objection(to: peer) else { return nil }
+        return HandshakeError(.badCertificate(peer.description, [objection]), host: host, files)
+    }
+
+    private func fault(_ error: any Error, _ context: ChannelHandlerContext) -> HandshakeError {
+        HandshakeError(
+            error, peer: CertificateFacts(peerOf: context.channel), host: host, credentials,
+            now: PortSecurity.unixSeconds())
+    }
+
+    private func end() {
+        isOver = true
+        timer?.cancel()
+    }
+
+    private func fail(_ rule: HandshakeError.Rule, _ channel: any Channel) {
+        guard !isOver else { return }
+        fail(HandshakeError(rule, host: host, credentials.files), channel)
+    }
+
+    /// Logs failures of accepted connections. For outgoing ones the promise reports the fault.
+    private func fail(_ fault: HandshakeError, _ channel: any Channel) {
+        end()
+        promise?.fail(fault)
+        promise = nil
+        guard let plain, plain.hasSeenTLS || fault.rule == .timedOut else { return }
+        security.logRefusal(fault, channel)
+    }
+}

@@ -1,0 +1,165 @@
+package import Logging
+internal import LogOutput
+package import NIOCore
+internal import NIOSSL
+internal import Synchronization
+internal import TextFormats
+
+#if canImport(Glibc)
+    internal import Glibc
+#elseif canImport(Musl)
+    internal import Musl
+#endif
+
+/// TLS of one port: the certificates in use, the handlers for its connections, and reloading
+/// without a restart.
+///
+/// Thread-safe. A connection keeps the certificates that were in use when it began.
+package final class PortSecurity: Sendable {
+    private struct State {
+        var credentials: Credentials
+        /// The files' stamps at the last attempt to read them, successful or not.
+        var stamps: [FileStamp]
+        /// When expiry dates were last checked, in Unix seconds.
+        var checkedAt: Int64
+    }
+
+    private let state: Mutex<State>
+    let logger: Logger
+
+    /// The time limit for an accepted connection's handshake.
+    private let handshakeTimeout: TimeAmount
+
+    /// Reads the files, which blocks. Throws all their faults.
+    package init(
+        _ files: TLSFiles, logger: Logger, handshakeTimeout: TimeAmount = .seconds(10)
+    ) throws(TLSErrors) {
+        let stamps = files.all.map(FileStamp.init)
+        let credentials = try Credentials(files)
+        state = Mutex(
+            State(credentials: credentials, stamps: stamps, checkedAt: Self.unixSeconds()))
+        self.logger = logger
+        self.handshakeTimeout = handshakeTimeout
+    }
+
+    package var files: TLSFiles { credentials.files }
+
+    var credentials: Credentials { state.withLock { $0.credentials } }
+
+    /// Checks the certificates in use.
+    ///
+    /// - Parameters:
+    ///   - hosts: the hosts of the advertised https URLs.
+    ///   - urls: the flag that sets those URLs.
+    package func findings(hosts: [String], urls: String) -> TLSFindings {
+        CertificateChecks(credentials: credentials, now: Self.unixSeconds())
+            .findings(hosts: hosts, urls: urls)
+    }
+
+    // MARK: - Reloading
+
+    /// Reads the files again, even if they look unchanged. Blocks.
+    package func reload() {
+        let stamps = files.all.map(FileStamp.init)
+        do throws(TLSErrors) {
+            let new = try Credentials(files)
+            state.withLock { state in
+                (state.credentials, state.stamps) = (new, stamps)
+                state.checkedAt = Self.unixSeconds()
+            }
+            let leaf = new.own.first.map {
+                ": \($0.description); valid until \(TLSError.date($0.notAfter))"
+            }
+            logger.notice("took up new certificate files\(leaf ?? "")")
+            logDates(of: new)
+        } catch {
+            state.withLock { $0.stamps = stamps }
+            for fault in error.list {
+                logger.error("\(fault) The files read before stay in use until then")
+            }
+        }
+    }
+
+    /// Reloads if a file has changed, and logs once a day which certificates expire soon. Call it
+    /// every few seconds. Blocks.
+    package func reloadIfChanged() {
+        let (credentials, stamps, checkedAt) = state.withLock {
+            ($0.credentials, $0.stamps, $0.checkedAt)
+        }
+        guard credentials.files.all.map(FileStamp.init) == stamps else { return reload() }
+        let now = Self.unixSeconds()
+        guard now - checkedAt >= 24 * 3600 else { return }
+        state.withLock { $0.checkedAt = now }
+        logDates(of: credentials)
+    }
+
+    private func logDates(of credentials: Credentials) {
+        let dates = CertificateChecks(credentials: credentials, now: Self.unixSeconds()).dates
+        for fault in dates.faults { logger.error("\(fault)") }
+        for warning in dates.warnings { logger.warning("\(warning)") }
+    }
+
+    // MARK: - Connections
+
+    /// Adds TLS to an accepted connection, before all other handlers. Call it on the channel's
+    /// loop.
+    package func accept(_ channel: any Channel) throws {
+        let credentials = credentials
+        guard let context = credentials.server else {
+            throw HandshakeError(.other("there is no certificate"), host: nil, credentials.files)
+        }
+        let plain = PlainHTTPGuard(self)
+        try channel.pipeline.syncOperations.addHandlers([
+            plain, NIOSSLServerHandler(context: context),
+            HandshakeHandler(self, credentials, guarding: plain, timeout: handshakeTimeout),
+        ])
+        let files = credentials.files
+        let checksAddress = files.requiresClientCertificate && files.checksCallerAddress
+        guard files.restrictsCertificates || checksAddress else { return }
+        try channel.pipeline.syncOperations.addHandler(AdmissionHandler(self, credentials))
+    }
+
+    /// Returns the common name in the certificate of a connection's other side, or nil. Call it on
+    /// the channel's loop.
+    package static func commonName(ofPeerOf channel: any Channel) -> String? {
+        CertificateFacts(peerOf: channel)?.commonName
+    }
+
+    func logRefusal(_ fault: HandshakeError, _ channel: any Channel) {
+        let caller = channel.remoteAddress?.ipAddress?.withoutIPv4Mapping ?? "?"
+        // The port differs each time. In metadata it does not keep repeated lines from being
+        // merged.
+        logger.log(
+            level: fault.rule == .ended ? .info : .warning,
+            "refused a TLS connection from \(caller): \(fault)",
+            metadata: channel.remoteAddress?.port.map { ["port": "\($0)"] })
+    }
+
+    /// Adds TLS to an established connection to `host`, a name or an address. Call it on the
+    /// channel's loop. The future completes with the handshake, and its error explains a failure.
+    package func call(
+        _ channel: any Channel, host: String, timeout: TimeAmount = .seconds(5)
+    ) throws -> EventLoopFuture<Void> {
+        let credentials = credentials
+        guard let context = credentials.client else {
+            throw HandshakeError(
+                .other("its files are not for calls"), host: host, credentials.files)
+        }
+        let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
+        // swift-nio-ssl refuses to verify names with an underscore, which occur in containers and
+        // DNS.
+        let unnamed = host.contains("_") ? credentials.clientWithoutNames : nil
+        let promise = channel.eventLoop.makePromise(of: Void.self)
+        try channel.pipeline.syncOperations.addHandlers([
+            // Without a host name, swift-nio-ssl verifies the connection's address.
+            try NIOSSLClientHandler(
+                context: try unnamed?.get() ?? context, serverHostname: isAddress ? nil : host),
+            HandshakeHandler(
+                self, credentials, calling: host, comparesName: unnamed != nil, promise,
+                timeout: timeout),
+        ])
+        return promise.futureResult
+    }
+
+    static func unixSeconds() -> Int64 { Int64(time(nil)) }
+}

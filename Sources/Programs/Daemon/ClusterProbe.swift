@@ -1,0 +1,178 @@
+import Cluster
+import Dispatch
+import Logging
+import NIOCore
+import RaftModel
+import ServerSettings
+import Storage
+import Synchronization
+import PeerTransport
+
+/// Asks other members before this one makes its first log: which cluster it joins, and whether it
+/// had a log before.
+///
+/// Blocks the starting thread. Only the HTTP client uses the event loop.
+struct ClusterProbe {
+    private let client: PeerClient
+    private let eventLoop: any EventLoop
+    private let log = Logger(label: "etcdserver")
+
+    init(eventLoop: any EventLoop, security: TransportSecurity) {
+        self.eventLoop = eventLoop
+        client = PeerClient(eventLoop: eventLoop, security: security)
+    }
+
+    // MARK: Joining
+
+    /// Finds the running cluster that `--initial-cluster` names. Returns this member's identity for
+    /// its log, and the other members with the ids that the cluster gave them. Source:
+    /// `reference/peer-protocol.md` §7, steps 2 to 4.
+    func runningCluster(
+        _ configuration: ServerConfiguration
+    ) throws(StartError) -> (WALMetadata, hosts: [Member]) {
+        let cluster = configuration.initialCluster
+        let others = cluster.members.filter { $0.name != configuration.name }
+        let (id, members) = try firstMatch(cluster, of: others.flatMap(\.urls).sorted())
+        guard let own = members.first(where: { $0.name == configuration.name }) else {
+            preconditionFailure("checked: \(configuration.name) is in the initial cluster")
+        }
+        // This id had a log. Without it, the member would break its promises.
+        guard own.clientURLs.isEmpty else { throw alreadyBootstrapped(own.id) }
+        let hosts = members.filter { $0.id != own.id }
+        try checkVersions(of: hosts)
+        return (WALMetadata(memberID: own.id, clusterID: id), hosts)
+    }
+
+    private struct Listing: Sendable {
+        var cluster: ClusterID
+        var members: [Member]
+    }
+
+    /// Asks all of `urls` at once and returns the first listing that matches the flags. So members
+    /// that are down do not delay the start, and one that is behind may have an old listing.
+    private func firstMatch(
+        _ cluster: InitialCluster, of urls: [EndpointURL]
+    ) throws(StartError) -> (ClusterID, [Member]) {
+        let answers = Answers<Listing>()
+        for (place, url) in urls.enumerated() {
+            client.fetchMembers(from: [url]).whenComplete { result in
+                answers.add(place, result.map { Listing(cluster: $0.cluster, members: $0.members) })
+            }
+        }
+        var fault: (place: Int, fault: BootstrapError)?
+        for _ in urls {
+            let (place, answer) = answers.next()
+            let listing: Listing
+            do { listing = try answer.get() } catch {
+                log.warning("could not get cluster response from \(urls[place]): \(error)")
+                continue
+            }
+            do throws(BootstrapError) {
+                let members = try MemberMatcher.members(
+                    cluster, running: listing.members, resolve: HostResolver.system)
+                return (listing.cluster, members)
+            } catch  where place < fault?.place ?? .max {
+                fault = (place, error)
+            } catch {}
+        }
+        guard let fault = fault?.fault else { throw Self.nobodyAnswered(urls) }
+        throw StartError(
+            notes: [
+                ConfigurationNote(.critical, "etcdmain", fault.description),
+                ConfigurationNote(.info, "etcdmain", fault.advice),
+            ])
+    }
+
+    private static func nobodyAnswered(_ urls: [EndpointURL]) -> StartError {
+        StartError(
+            notes: [
+                ConfigurationNote(
+                    .critical, "etcdmain",
+                    "cannot fetch cluster info from peer urls: could not retrieve cluster "
+                        + "information from the given urls"),
+                ConfigurationNote(
+                    .info, "etcdmain",
+                    "None of \(urls.map(\.description).joined(separator: ", ")) answered (see "
+                        + "above). Give the running members' peer URLs in --initial-cluster, and "
+                        + "see that they can be reached from here; to form a new cluster, set "
+                        + "--initial-cluster-state new."),
+            ])
+    }
+
+    private func checkVersions(of hosts: [Member]) throws(StartError) {
+        let versions: [MemberID: MemberVersions?]
+        do {
+            versions = try client.fetchVersions(of: hosts.compactMap(Peer.init)).wait()
+        } catch {
+            throw StartError("etcdmain", "\(error)")
+        }
+        guard !ClusterVersion.canJoin(Array(versions.values)) else { return }
+        let found = hosts.map { host in
+            let version = versions[host.id]??.cluster?.majorMinor ?? "unknown"
+            return "\(host.name) (\(host.peerURLs.joined(separator: ", "))): \(version)"
+        }
+        throw StartError(
+            notes: [
+                ConfigurationNote(
+                    .critical, "etcdmain", "incomptible with current running cluster"),
+                ConfigurationNote(
+                    .info, "etcdmain",
+                    "The cluster's version, as its members tell it: "
+                        + "\(found.joined(separator: "; ")). This kvd joins clusters of version "
+                        + "\(SemanticVersion.minimumCluster.majorMinor) to "
+                        + "\(SemanticVersion.served.majorMinor). A cluster that has just been "
+                        + "formed decides on one within seconds: then start this member again."),
+            ])
+    }
+
+    // MARK: A new cluster
+
+    /// Refuses to start a member of a new cluster whose log was lost, because it would break its
+    /// promises. Members that do not answer may not have started yet, and are ignored.
+    func checkNotBootstrapped(_ own: MemberID, _ members: [Member]) throws(StartError) {
+        let others = members.filter { $0.id != own }
+        let asked = others.compactMap(Peer.init).map { peer in
+            client.fetchMembers(from: peer.urls, timeout: .seconds(1)).map { answer in
+                answer.members.contains { $0.id == own && !$0.clientURLs.isEmpty }
+            }
+        }
+        for answer in asked {
+            if let isKnown = try? answer.wait(), isKnown { throw alreadyBootstrapped(own) }
+        }
+    }
+
+    private func alreadyBootstrapped(_ own: MemberID) -> StartError {
+        StartError(
+            notes: [
+                ConfigurationNote(
+                    .critical, "etcdmain", "member \(own) has already been bootstrapped"),
+                ConfigurationNote(
+                    .info, "etcdmain",
+                    "The cluster runs, and knows this member as one that ran before, but there is "
+                        + "no log in its data dir. If --data-dir is not the one that it had, "
+                        + "correct that. If its data is lost, so is what it promised to the "
+                        + "others: remove it (DELETE /v2/members/\(own)), add it again (POST "
+                        + "/v2/members), and start it with --initial-cluster-state existing."),
+            ])
+    }
+}
+
+/// Passes answers from an event loop to a thread that waits for them, in the order of their
+/// arrival.
+private final class Answers<Value: Sendable>: Sendable {
+    typealias Answer = (place: Int, answer: Result<Value, any Error>)
+
+    private let waiting = Mutex<[Answer]>([])
+    private let count = DispatchSemaphore(value: 0)
+
+    func add(_ place: Int, _ answer: Result<Value, any Error>) {
+        waiting.withLock { $0.append((place, answer)) }
+        count.signal()
+    }
+
+    /// Blocks until there is an answer. Each answer can be taken once.
+    func next() -> Answer {
+        count.wait()
+        return waiting.withLock { $0.removeFirst() }
+    }
+}

@@ -1,0 +1,194 @@
+/// The server process: reads flags, connects the parts, starts and stops them.
+///
+///     Daemon                     reads flags and environment, starts a `Server`, waits for its end
+///     DataDirectoryChecks        finds a misplaced log, and for --check what would end a start
+///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
+///     StartupReservation,        take the locks and the ports before anything is written
+///     ReservedPorts
+///     Server                     starts and stops the parts in order
+///     ProxyReason, ProxyHost,    run a proxy instead of a member
+///     ProxyPlace
+///     MemberStartup              starts a new member, or the member in the data dir
+///     FirstMembers               finds the members of a new cluster: flags, discovery or DNS
+///     ClusterProbe               asks other members before the first start
+///     RunningMember, ServerIO   run a member's `MemberDriver` on an event loop
+///     ServerSecurity             certificates of both ports
+///     StopSignals                SIGTERM, SIGINT and SIGHUP
+///     ServiceManager,            report to systemd
+///     ServiceReport
+///     MemoryTrimmer              returns freed memory to the system
+///
+/// Threads: one event loop runs the engine and talks to peers. It also serves the clients, unless
+/// they have threads of their own (`ServerConfiguration.clientThreadCount`). The log's writer,
+/// snapshots and integrity checks have their own threads.
+import Glibc
+import Logging
+import LogOutput
+import Platform
+import ServerSettings
+import Storage
+import StorageIO
+
+package enum Daemon {
+    /// Runs the server until a signal, its removal from the cluster or a fault ends it.
+    package static func main() {
+        StopSignals.block()
+        Heap.shareArenas(among: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+        let arguments = Array(CommandLine.arguments.dropFirst())
+        let machine = HostEnvironment.system { dataDirectory, walDirectory in
+            DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
+        }
+        let result = Configuration.read(
+            arguments: arguments, environment: environment(), machine: machine)
+        switch result {
+        case .exit(let report): end(report)
+        case .run(let configuration): run(configuration, machine)
+        }
+    }
+
+    private static func run(_ asked: ServerConfiguration, _ machine: HostEnvironment) -> Never {
+        var configuration = asked
+        LogOutput.bootstrap()
+        let log = Logger(label: "etcdmain")
+        let warning = LogLevels.shared.configure(
+            isDebug: configuration.isDebugLogging, packageLevels: configuration.logPackageLevels)
+        if let warning { log.warning("\(warning)") }
+        write(configuration.isCheckOnly ? configuration.notes : configuration.startNotes)
+        var notes: [ConfigurationNote] = []
+        let reason = ProxyReason.find(&configuration, machine, &notes)
+        write(notes)
+        let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
+        if let etcd3 { configuration.followEtcd3(sign: etcd3.databasePath) }
+        var findings = configuration.findings(machine)
+        findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
+        var reservation: StartupReservation?
+        if findings.faults.isEmpty, !configuration.isCheckOnly {
+            reservation = reserve(configuration, isProxy: reason != nil)
+        }
+        // The reservation has waited for an etcd that is ending.
+        if let etcd3 { findings.add(etcd3.findings) }
+        // A start that will fail only checks the certificates and makes none.
+        var checked = configuration
+        checked.isCheckOnly = reservation == nil || !findings.faults.isEmpty
+        let security = ServerSecurity.load(checked, machine, &findings)
+        // The reason for an end is the last line, where people look for it.
+        write(findings.warnings + findings.faults.flatMap(\.notes))
+        guard findings.faults.isEmpty else { exit(1) }
+        if configuration.isCheckOnly {
+            print("kvd would start with these flags and variables: nothing is wrong with them")
+            exit(0)
+        }
+        guard let reservation else { exit(1) }
+        write(configuration.tlsNotes)
+        let started = ShutdownHandle()
+        var hangup: (@Sendable () -> Void)?
+        if security.isUsed, !StopSignals.isHangupOfTerminal {
+            StopSignals.block(SIGHUP)
+            hangup = { security.reload() }
+        }
+        StopSignals.watch(log: log, hangup: hangup) { signal in started.stop(by: signal) }
+        let end: Server.End
+        do throws(StartError) {
+            end = try serve(reservation, configuration, reason, security, started)
+        } catch {
+            write(error.notes)
+            exit(1)
+        }
+        LogOutput.flush()
+        switch end {
+        case .signal(let signal): StopSignals.die(by: signal)
+        case .removed: exit(0)
+        case .failed: exit(1)
+        }
+    }
+
+    private static func reserve(
+        _ configuration: ServerConfiguration, isProxy: Bool
+    ) -> StartupReservation {
+        do throws(StartError) {
+            return try StartupReservation.take(configuration, isProxy: isProxy)
+        } catch {
+            write(error.notes)
+            exit(1)
+        }
+    }
+
+    /// Starts a member or a proxy, and waits for its end.
+    private static func serve(
+        _ reservation: StartupReservation, _ configuration: ServerConfiguration,
+        _ reason: ProxyReason?,
+        _ security: ServerSecurity, _ started: ShutdownHandle
+    ) throws(StartError) -> Server.End {
+        let manager = ServiceManager(environment: environment())
+        guard let directory = reservation.directory else {
+            return try serveProxy(
+                reservation, configuration, reason ?? .asked, security, manager, started)
+        }
+        do throws(StartError) {
+            let server = try Server.start(
+                reservation, directory, configuration, security, manager)
+            started.set { server.stop(.signal($0)) }
+            return server.waitForEnd()
+        } catch {
+            guard let peers = error.fallback else { throw error }
+            write(error.notes)
+            return try serveProxy(
+                reservation.becomingProxy(configuration), configuration, .clusterFull(peers),
+                security, manager, started)
+        }
+    }
+
+    private static func serveProxy(
+        _ reservation: StartupReservation, _ configuration: ServerConfiguration,
+        _ reason: ProxyReason,
+        _ security: ServerSecurity, _ manager: ServiceManager?, _ started: ShutdownHandle
+    ) throws(StartError) -> Server.End {
+        let proxy = try ProxyHost.start(
+            reservation, configuration, reason, security, manager)
+        started.set { proxy.stop(.signal($0)) }
+        return proxy.waitForEnd()
+    }
+
+    private static func end(_ report: ExitReport) -> Never {
+        print(report.standardOutput, terminator: "")
+        for line in report.standardErrorLines {
+            LogSink.standardError.write(line, level: .error)
+        }
+        if !report.notes.isEmpty {
+            LogOutput.bootstrap()
+            write(report.notes)
+        }
+        exit(report.code)
+    }
+
+    static func write(_ notes: [ConfigurationNote]) {
+        for note in notes {
+            Logger(label: note.package).log(level: note.level.logLevel, "\(note.text)")
+        }
+    }
+
+    private static func environment() -> [String: String] {
+        var result: [String: String] = [:]
+        var cursor = environ
+        while let entry = cursor.pointee {
+            let text = String(cString: entry)
+            if let equals = text.firstIndex(of: "=") {
+                result[String(text[..<equals])] = String(text[text.index(after: equals)...])
+            }
+            cursor += 1
+        }
+        return result
+    }
+}
+
+extension ConfigurationNote.Level {
+    var logLevel: Logger.Level {
+        switch self {
+        case .critical: .critical
+        case .error: .error
+        case .warning: .warning
+        case .notice: .notice
+        case .info: .info
+        }
+    }
+}

@@ -1,0 +1,46 @@
+import V2API
+import MemberEngine
+import V2Store
+import Logging
+import Platform
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// `GET /v2/admin/backup`: a snapshot of the current state, written to a socket instead of a file.
+final class LiveBackups: BackupProvider {
+    private let engine: Engine
+
+    init(_ engine: Engine) { self.engine = engine }
+
+    /// Quick, because it keeps a version of the state and copies nothing.
+    func makeBackup() -> (any BackupStream)? {
+        guard engine.appliedIndex > 0, engine.isReadable else { return nil }
+        let image = engine.state.image()
+        let header = SnapshotHeader(
+            image, member: engine.memberID, cluster: engine.clusterID,
+            createdAt: WallClock.unixNanoseconds)
+        return LiveBackup(image, header)
+    }
+}
+
+/// A backup under way. One thread at a time calls its `next`.
+private final class LiveBackup: BackupStream, @unchecked Sendable {
+    let facts: BackupFacts
+    private var stream: SnapshotStream
+
+    init(_ image: StateImage, _ header: SnapshotHeader) {
+        facts = BackupFacts(
+            term: image.term, index: image.index, storeIndex: image.store.currentIndex,
+            contentHash: image.contentHash)
+        stream = SnapshotStream(image, header, pieceBytes: 128 << 10)
+    }
+
+    func next() throws -> [UInt8]? {
+        do throws(StorageError) { return try stream.next() } catch {
+            Logger(label: "etcdserver").error("a backup ends too early: \(error)")
+            throw error
+        }
+    }
+}

@@ -1,0 +1,158 @@
+import V2API
+import Cluster
+import MemberEngine
+import Metrics
+import RaftModel
+import Storage
+import StorageIO
+import PeerTransport
+
+/// Figures of disk, snapshots and peers for `/metrics` and `/v2/stats/leader`. Used on the engine's
+/// event loop. Each figure takes a lock for a short time.
+final class LiveMetrics: MemberReporter {
+    private let engine: Engine
+    private let writer: LogWriter<PosixStorage>
+    private let snapshots: SnapshotStatistics
+    private let peers: PeerTransport
+    /// Set when the integrity checks begin.
+    var scrubber: IntegrityChecker?
+    private var live: LiveProblems
+    /// The directories of log and snapshots.
+    private let storagePaths: [String]
+
+    init(
+        _ engine: Engine, _ writer: LogWriter<PosixStorage>,
+        _ snapshots: SnapshotStatistics, _ peers: PeerTransport, _ problems: LiveProblems,
+        storagePaths: [String]
+    ) {
+        live = problems
+        self.storagePaths = storagePaths
+        (self.engine, self.writer, self.peers) = (engine, writer, peers)
+        self.snapshots = snapshots
+    }
+
+    var localID: MemberID { engine.configuration.member }
+
+    var others: [(id: MemberID, statistics: PeerStatistics)] {
+        engine.membership.ids.filter { $0 != localID }.compactMap { id in
+            peers.statistics(of: id).map { (id, $0) }
+        }
+    }
+
+    func sentMessages(to member: MemberID) -> SentMessages? { peers.sentMessages(to: member) }
+
+    func peerLatencies() -> [PeerLatency] {
+        others.map { id, statistics in
+            let health = statistics.health
+            var latency = PeerLatency(member: id)
+            latency.current = (health.lastRoundTrip ?? .zero) / .milliseconds(1)
+            latency.sum = health.sum
+            latency.sumOfSquares = health.sumOfSquares
+            latency.minimum = health.shortest
+            latency.maximum = health.longest
+            latency.successCount = health.probeCount - health.lossCount
+            latency.failCount = health.lossCount + statistics.failedPostCount
+            return latency
+        }
+    }
+
+    func problems() -> [Problem] {
+        let named = others.map { id, statistics in
+            let name = engine.membership[id]?.name ?? ""
+            return (id: id, name: name.isEmpty ? "\(id)" : name, statistics: statistics)
+        }
+        return live.disk(writer.metrics, snapshots, scrubber?.statistics)
+            + live.peers(named)
+    }
+
+    var syncMilliseconds: Double? {
+        guard let syncs = live.recentSyncs, syncs.count > 0 else { return nil }
+        return Double(syncs.sumNanoseconds) / Double(syncs.count) / 1e6
+    }
+
+    func report(of member: MemberID) -> PeerReport? {
+        peers.statistics(of: member)?.status.map { PeerReport(json: $0.json, age: $0.age) }
+    }
+
+    func write(into page: inout MetricsPage) {
+        writeLog(&page)
+        writeSnapshots(&page)
+        if let scrubber { write(scrubber.statistics, &page) }
+        writePeers(&page)
+    }
+
+    private func writeLog(_ page: inout MetricsPage) {
+        let log = writer.metrics
+        page.histogram(
+            "etcd_wal_fsync_durations_seconds",
+            "Time of a write and fdatasync of the log, in seconds.", log.syncDurations)
+        page.histogram(
+            "etcd_disk_wal_fsync_duration_seconds",
+            "The same under etcd 3's name.", log.syncDurations)
+        page.gauge(
+            "etcd_mvcc_db_total_size_in_bytes", "What log and snapshots take up on the disk.",
+            DiskUsage.bytes(of: storagePaths))
+        page.gauge(
+            "etcd_wal_last_index_saved", "Last entry handed to the log.", engine.lastLogIndex)
+        page.counter(
+            "kvd_wal_slow_syncs_total", "Syncs that took more than 100 ms.", log.slowSyncCount)
+        page.gauge(
+            "kvd_wal_slowest_sync_seconds", "The longest sync since the start.",
+            log.slowestSync / .seconds(1))
+        page.counter("kvd_wal_entries_total", "Entries saved.", log.entryCount)
+        page.counter("kvd_wal_batches_total", "Batches submitted.", log.batchCount)
+        page.counter(
+            "kvd_wal_groups_total", "Group commits: batches written and synced as one.",
+            log.groupCount)
+        page.gauge(
+            "kvd_wal_group_batches_max", "The most batches that one group had.",
+            UInt64(log.groupBatchesMax))
+        page.gauge(
+            "kvd_wal_queued_bytes", "Submitted and not durable yet.", UInt64(writer.queuedBytes))
+        page.counter("kvd_wal_segments_total", "Segments begun.", log.segmentCount)
+        page.counter(
+            "kvd_wal_segments_recycled_total", "Segments released to be used again.",
+            log.recycledCount)
+        page.counter("kvd_wal_segments_removed_total", "Segments removed.", log.removedCount)
+        page.counter("kvd_wal_segments_archived_total", "Segments archived.", log.archivedCount)
+        page.counter(
+            "kvd_wal_archive_failures_total", "Failed tries at archiving.",
+            log.archiveFailureCount)
+    }
+
+    private func writeSnapshots(_ page: inout MetricsPage) {
+        page.histogram(
+            "etcd_snapshot_save_total_durations_seconds", "Time of saving a snapshot, in seconds.",
+            snapshots.saves)
+        page.histogram(
+            "etcd_snapshot_save_marshalling_durations_seconds",
+            "The part of it that turns the state into bytes, in seconds.", snapshots.marshallings)
+        page.counter(
+            "kvd_snapshot_failures_total", "Snapshots that could not be saved.",
+            snapshots.failureCount)
+        page.counter(
+            "kvd_snapshot_failed_read_backs_total",
+            "Those of them that did not read back as they were written.",
+            snapshots.failedReadBackCount)
+        page.counter(
+            "kvd_snapshot_written_bytes_total", "Bytes of all snapshots saved.",
+            snapshots.writtenBytes)
+        page.gauge(
+            "kvd_snapshot_file_bytes", "Size of the last snapshot saved.", snapshots.lastFileBytes)
+        page.gauge(
+            "kvd_snapshot_state_bytes", "Its size before compression.", snapshots.lastStateBytes)
+        page.counter("kvd_snapshot_purged_total", "Old snapshots removed.", snapshots.purgedCount)
+    }
+
+    private func write(_ scrub: IntegrityChecker.Statistics, _ page: inout MetricsPage) {
+        page.counter("kvd_scrub_rounds_total", "Whole rounds of scrubbing.", scrub.roundCount)
+        page.counter("kvd_scrub_read_bytes_total", "Bytes read again.", scrub.readBytes)
+        page.counter("kvd_scrub_damage_total", "Damaged files found.", scrub.damageCount)
+        page.gauge(
+            "kvd_scrub_last_damage", "Damaged files found in the last round.",
+            scrub.lastRoundDamageCount)
+        page.gauge(
+            "kvd_scrub_last_round_seconds", "End of the last round, in Unix seconds; 0: none.",
+            Double(scrub.lastRoundAt) / 1e9)
+    }
+}

@@ -1,0 +1,151 @@
+import Cluster
+import Logging
+import MemberDriver
+import Platform
+import RaftModel
+import ServerSettings
+import StateRecovery
+import Storage
+import StorageIO
+
+/// Starts the member in a data dir, or a new one with the help of flags, discovery and other
+/// members.
+///
+/// Blocks, so it runs before the event loop is used.
+struct MemberStartup {
+    private var configuration: ServerConfiguration
+    private let directory: DataDirectory<PosixStorage>
+    private let inquiry: ClusterProbe
+    /// The members of the running cluster that this one joins. They may connect before its log
+    /// names them. Empty for a member with a log.
+    private var hosts: [Member] = []
+
+    /// Makes a new member if the data dir has none.
+    ///
+    /// - Parameter inquiry: asks other members for a new one.
+    static func run(
+        _ reservation: DataDirectoryReservation<PosixStorage>,
+        _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
+    ) throws(StartError) -> (MemberStart<PosixStorage>, hosts: [Member]) {
+        let directory = try StartError.catching { () throws(DataDirectoryError) in
+            try reservation.open()
+        }
+        try describe(directory, configuration)
+        var options = configuration.recoveryOptions
+        options.logWrittenAt = DiskUsage.lastChange(in: directory.walPath)
+        options.rejoins = configuration.rejoins
+        options.forcesNewCluster = configuration.forcesNewCluster
+        var startup = MemberStartup(
+            configuration: configuration, directory: directory, inquiry: inquiry)
+        let start = try MemberStart.run(directory, options, &startup)
+        if start.log.lastIndex > 0, !start.isRejoining {
+            if !start.isFounding { startup.noteDiscoveryIgnored() }
+            try StartError.catching { () throws(StorageError) in
+                try directory.removeRegistrationRecord()
+            }
+        }
+        return (start, startup.hosts)
+    }
+
+    private static func describe(
+        _ directory: DataDirectory<PosixStorage>, _ configuration: ServerConfiguration
+    ) throws(StartError) {
+        let (isRestart, unknown) = try StartError.catching { () throws(DataDirectoryError) in
+            (try directory.hasWAL(), try directory.unknownNames())
+        }
+        for name in unknown {
+            Logger(label: "etcdmain").warning(
+                """
+                found invalid file/dir \(name) under data dir \(configuration.dataDirectory) \
+                (Ignore this if you are upgrading etcd)
+                """)
+        }
+        guard isRestart else { return }
+        Logger(label: "etcdmain").notice(
+            "the server is already initialized as member before, starting as etcd member...")
+        Daemon.write(configuration.memberNotes(isFirstStart: false))
+    }
+
+    private func noteDiscoveryIgnored() {
+        guard configuration.discoveryURL != nil else { return }
+        Logger(label: "etcdmain").warning(
+            """
+            discovery token ignored since a cluster has already been initialized. Valid log found \
+            at "\(directory.walPath)"
+            """)
+    }
+
+    // MARK: First members
+
+    /// Discovery and DNS add the members that the flags do not name.
+    private mutating func findMembers() throws(StartError) {
+        switch try FirstMembers.find(configuration, directory) {
+        case .member(let found): configuration = found
+        case .proxy(let cluster):
+            guard let cluster, !cluster.isEmpty else {
+                throw StartError(
+                    "etcdmain",
+                    """
+                    the members of the full cluster cannot be read from the discovery service, so \
+                    there is nobody to be a proxy of. Use a token with a place left
+                    """)
+            }
+            throw StartError(proxyOf: cluster.urls)
+        }
+    }
+
+    private func checkFlags() throws(StartError) {
+        let resolve = try FirstMembers.resolver(configuration)
+        let faults = configuration.bootstrapCheck.faults(resolve: resolve)
+        guard faults.isEmpty else {
+            throw StartError(notes: configuration.notes(for: faults))
+        }
+    }
+
+    /// Returns the members of `--initial-cluster` and this member's identity.
+    private func foundingMembers() throws(StartError) -> (WALMetadata, [Member]) {
+        try checkFlags()
+        let members = configuration.initialCluster.makeMembers(token: configuration.clusterToken)
+        guard let own = members.first(where: { $0.name == configuration.name }) else {
+            preconditionFailure("checked: \(configuration.name) is in the initial cluster")
+        }
+        let cluster = ClusterID(members: members.map(\.id))
+        return (WALMetadata(memberID: own.id, clusterID: cluster), members)
+    }
+}
+
+extension MemberStartup: MemberOrigin {
+    mutating func newMember() throws(StartError) -> NewMember {
+        try findMembers()
+        let isJoining = configuration.initialClusterState == .existing
+        let identity: WALMetadata
+        if isJoining {
+            try checkFlags()
+            (identity, hosts) = try inquiry.runningCluster(configuration)
+        } else {
+            let members: [Member]
+            (identity, members) = try foundingMembers()
+            try inquiry.checkNotBootstrapped(identity.memberID, members)
+        }
+        Daemon.write(configuration.memberNotes(isFirstStart: true))
+        return NewMember(identity, isJoining: isJoining)
+    }
+
+    mutating func firstMembers(of found: WALMetadata) throws(StartError) -> [Member] {
+        try findMembers()
+        let (identity, members) = try foundingMembers()
+        guard identity == found else {
+            throw StartError(
+                "etcdmain",
+                """
+                data dir \(configuration.dataDirectory) holds the unfinished first start of member \
+                \(found.memberID) of cluster \(found.clusterID), but the flags now say member \
+                \(identity.memberID) of cluster \(identity.clusterID). Nothing was ever written \
+                there: remove it and start again, or go back to the flags of that start
+                """)
+        }
+        return members
+    }
+
+    static func failure(_ error: RecoveryError) -> StartError { StartError(error) }
+}

@@ -1,0 +1,120 @@
+import V2API
+import Cluster
+import Logging
+import NIOCore
+import NIOPosix
+import Proxy
+import ServerSettings
+import Storage
+import StorageIO
+import PeerTransport
+
+/// Starts and stops a proxy, which runs instead of a member.
+///
+///     start: data dir, addresses of the cluster, ports served, endpoints requested
+///     stop:  ports closed, requests under way answered
+final class ProxyHost: Sendable {
+    private let group: MultiThreadedEventLoopGroup
+    private let running: NIOLoopBound<Running>
+    private let manager: ServiceManager?
+    private let ended = EndLatch()
+
+    private final class Running {
+        let server: ProxyServer
+        var listeners: [Listener] = []
+        var watchdog: RepeatedTask?
+
+        init(_ server: ProxyServer) { self.server = server }
+    }
+
+    private init(
+        _ group: MultiThreadedEventLoopGroup, _ running: NIOLoopBound<Running>,
+        _ manager: ServiceManager?
+    ) {
+        (self.group, self.running, self.manager) = (group, running, manager)
+    }
+
+    /// Blocks until clients are served.
+    static func start(
+        _ reservation: StartupReservation, _ configuration: ServerConfiguration,
+        _ reason: ProxyReason, _ security: ServerSecurity, _ manager: ServiceManager?
+    ) throws(StartError) -> ProxyHost {
+        if let warning = reason.warning(configuration) {
+            Logger(label: "etcdmain").critical("\(warning)")
+        }
+        let place = try ProxyPlace.open(configuration, reason)
+        var settings = configuration.proxyPort(seeds: place.seeds)
+        settings.security = security.callsOfProxy()
+        let group = reservation.group
+        let loop = group.next()
+        do {
+            let running = try loop.submit { [settings] in
+                NIOLoopBound(
+                    Running(
+                        ProxyServer(
+                            settings, learnt: place.learnt, directory: place.directory,
+                            eventLoop: loop)), eventLoop: loop)
+            }.wait()
+            try serve(reservation.ports.clients, running, loop, security.acceptClient)
+            security.watchFiles(on: loop)
+            let host = ProxyHost(group, running, manager)
+            host.tellReady(configuration, reason)
+            return host
+        } catch let error as ListenerError {
+            throw StartError(error)
+        } catch {
+            throw StartError("etcdmain", "\(error)")
+        }
+    }
+
+    private static func serve(
+        _ ports: [ReservedPort], _ running: NIOLoopBound<Running>,
+        _ loop: any EventLoop, _ secure: Listener.Setup?
+    ) throws {
+        let log = Logger(label: "etcdmain")
+        var bound: [EndpointURL] = []
+        for port in ports {
+            let listener = port.listener
+            try port.serve(
+                listener.connectionSetup(secure: secure) { channel in
+                    try running.value.server.initialize(channel)
+                })
+            log.info("proxy: listening for client requests on \(listener.url)")
+            bound.append(listener.url)
+            try loop.submit { running.value.listeners.append(listener) }.wait()
+        }
+        try loop.submit { [bound] in running.value.server.start(listening: bound) }.wait()
+    }
+
+    private func tellReady(_ configuration: ServerConfiguration, _ reason: ProxyReason) {
+        guard let manager else { return }
+        let why =
+            switch reason {
+            case .asked: ""
+            case .clusterFull: " (the discovered cluster was full)"
+            case .dataDirectory: " (so the data dir says)"
+            }
+        let what = configuration.proxy.mode == .readOnly ? "Read-only proxy" : "Proxy"
+        manager.tell("READY=1", "STATUS=\(what) of a cluster\(why), not a member")
+        let running = running
+        running.eventLoop.execute {
+            running.value.watchdog = manager.prove(running.eventLoop)
+        }
+    }
+
+    func stop(_ end: Server.End) { ended.set(end) }
+
+    /// Waits for a reason to end, then stops everything.
+    func waitForEnd() -> Server.End {
+        let end = ended.wait()
+        manager?.tell("STOPPING=1", "STATUS=Stopping")
+        let running = running
+        try? running.eventLoop.flatSubmit {
+            running.value.watchdog?.cancel()
+            for listener in running.value.listeners { _ = listener.close() }
+            return running.value.server.stop()
+        }.wait()
+        try? group.syncShutdownGracefully()
+        return end
+    }
+}

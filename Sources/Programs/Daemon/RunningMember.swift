@@ -1,0 +1,146 @@
+import V2API
+import Cluster
+import MemberEngine
+import Logging
+import NIOCore
+import MemberDriver
+import RaftModel
+import Storage
+import StorageIO
+import PeerTransport
+
+/// A member on the engine's event loop: its driver, and the sources of its events.
+final class RunningMember {
+    let driver: MemberDriver<ServerIO>
+    let io: ServerIO
+    let files: DriverFiles<PosixStorage>
+    let eventLoop: any EventLoop
+    private var ticker: RepeatedTask?
+    private var scrubTicker: RepeatedTask?
+    private let report: ServiceReport?
+    private let onStop: @Sendable (StopReason) -> Void
+
+    /// - Parameter onStop: is called on the event loop when this member has to stop.
+    init(
+        _ start: MemberStart<PosixStorage>, _ engine: Engine, snapshotFilesMax: Int,
+        workers: SnapshotWorkers, eventLoop: any EventLoop, report: ServiceReport?,
+        onStop: @escaping @Sendable (StopReason) -> Void
+    ) {
+        eventLoop.preconditionInEventLoop()
+        (self.eventLoop, self.report, self.onStop) = (eventLoop, report, onStop)
+        files = DriverFiles(
+            start.directory, identity: start.identity, snapshotsMax: snapshotFilesMax,
+            pacing: workers.pacing)
+        io = ServerIO(eventLoop: eventLoop, workers: workers, onStop: onStop)
+        driver = MemberDriver(start, engine: engine, files: files, io: io)
+        io.driver = driver
+    }
+
+    var engine: Engine { driver.engine }
+
+    /// Connects the parts and starts the clock. No input may reach the node before this.
+    ///
+    /// - Parameter hosts: the members of the cluster, if this one joins it with an empty log.
+    func begin(_ parts: ServerIO.Parts, hosts: [Peer]) {
+        precondition(io.parts == nil, "a node starts once")
+        io.parts = parts
+        let configuration = engine.configuration
+        let patience = configuration.heartbeatInterval * configuration.electionTicks
+        engine.isReachable = { [weak peers = parts.peers] in
+            !(peers?.statistics(of: $0)?.isMissing(for: patience) ?? true)
+        }
+        driver.begin()
+        parts.peers.join(hosts)
+        let interval = TimeAmount(configuration.heartbeatInterval)
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        ticker = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+            bound.value.tick()
+        }
+    }
+
+    private func tick() {
+        driver.tick()
+        io.parts?.clients.tick()
+        report?.update()
+    }
+
+    /// Checks all files at intervals.
+    func scrub(every interval: Duration, _ scrubber: IntegrityChecker) {
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        let (loop, interval) = (eventLoop, TimeAmount(interval))
+        scrubTicker = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+            scrubber.run { finding in
+                guard finding.wantsSnapshot else { return }
+                loop.execute { bound.value.driver.replaceSnapshot() }
+            }
+        }
+    }
+
+    /// Succeeds when this member can stop, and after some seconds in any case.
+    func retire() -> EventLoopFuture<Void> {
+        let promise = eventLoop.makePromise(of: Void.self)
+        driver.retire { [io] in
+            guard let clients = io.parts?.clients else { return promise.succeed() }
+            clients.settle { promise.succeed() }
+        }
+        return promise.futureResult
+    }
+
+    /// Answers all waiting requests and releases the parts.
+    func stop(_ reason: StopReason?) {
+        report?.stopping()
+        ticker?.cancel()
+        scrubTicker?.cancel()
+        driver.stop(reason)
+        io.parts = nil
+    }
+}
+
+extension RunningMember: PeerTransportDelegate {
+    func received(_ messages: [Message], from peer: MemberID) { driver.receive(messages) }
+
+    func unreachable(_ peer: MemberID) { driver.unreachable(peer) }
+
+    func removedFromCluster() { onStop(.removedFromCluster) }
+
+    func learnt(_ features: PeerFeatures, of peer: MemberID) {
+        let abilities = PeerAbilities(
+            isKvd: features.isSuperset(of: .baseline),
+            takesSnapshotFiles: features.contains(.snapshots),
+            ordersProposals: features.contains(.orderedProposals))
+        driver.learnt(abilities, of: peer)
+    }
+
+    func standing(of member: MemberID) -> PeerStanding {
+        let membership = engine.membership
+        if membership.removed.contains(member) { return .removed }
+        let known = membership[member] ?? membership.learner(member)
+        return known == nil ? .unknown : .member
+    }
+
+    var members: [Member] { engine.membership.listed }
+    var clusterVersion: SemanticVersion? { engine.clusterVersion }
+    var status: [UInt8] { io.parts?.clients.status() ?? [] }
+
+    // MARK: Snapshots
+
+    func snapshotFinished(_ peer: MemberID, succeeded: Bool) {
+        driver.snapshotFinished(peer, succeeded: succeeded)
+    }
+
+    func snapshotSink(
+        for message: Message, from peer: MemberID, _ part: SnapshotPart
+    ) -> SnapshotSinkVerdict {
+        guard let metadata = message.snapshot?.metadata else {
+            return .refuse(reason: "the message has no snapshot")
+        }
+        do throws(IncomingSnapshots<PosixStorage>.Refusal) {
+            return .accept(
+                try files.incoming.take(metadata, identity: part.identity, offset: part.offset))
+        } catch {
+            return .refuse(reason: "\(error)")
+        }
+    }
+
+    func snapshotOffset(of identity: String) -> Int? { files.incoming.offset(of: identity) }
+}

@@ -1,0 +1,302 @@
+import V2API
+import Cluster
+import MemberEngine
+import Logging
+import NIOCore
+import NIOPosix
+import MemberDriver
+import RaftModel
+import ServerSettings
+import Storage
+import StorageIO
+import Synchronization
+import PeerTransport
+
+/// Starts the parts of a node in order, and stops them in the reverse of it.
+///
+///     start: data dir locked and ports bound (`StartupReservation`), data dir read, engine, log
+///            writer, time begins, ports served
+///     stop:  leadership handed over, clients and peers refused, waiting requests answered, log
+///            written and closed
+///
+/// The locks come first, so that a second server with the same flags can name the process that has
+/// the data dir. The ports come last, because a node that has not begun would drop the log batches
+/// that a request or a message causes.
+final class Server: Sendable {
+    /// Why the process ends.
+    enum End: Equatable, Sendable {
+        case signal(Int32)
+        /// The member was removed from the cluster.
+        case removed
+        case failed
+    }
+
+    private let group: MultiThreadedEventLoopGroup
+    private let clientGroup: MultiThreadedEventLoopGroup?
+    private let running: NIOLoopBound<Running>
+    private let workers: SnapshotWorkers
+    private let scrubber: IntegrityChecker?
+    private let trimmer = MemoryTrimmer()
+    private let ended: EndLatch
+
+    /// The parts on the engine's event loop.
+    private final class Running {
+        let node: RunningMember
+        let parts: ServerIO.Parts
+        var listeners: [Listener] = []
+
+        init(_ node: RunningMember, _ parts: ServerIO.Parts) {
+            (self.node, self.parts) = (node, parts)
+        }
+    }
+
+    private init(
+        _ reservation: StartupReservation, running: NIOLoopBound<Running>,
+        workers: SnapshotWorkers, scrubber: IntegrityChecker?, ended: EndLatch
+    ) {
+        (group, clientGroup) = (reservation.group, reservation.clientGroup)
+        (self.running, self.ended) = (running, ended)
+        (self.workers, self.scrubber) = (workers, scrubber)
+    }
+
+    /// Opens the data dir, and starts everything. Blocks until clients are served.
+    static func start(
+        _ reservation: StartupReservation, _ directory: DataDirectoryReservation<PosixStorage>,
+        _ configuration: ServerConfiguration, _ security: ServerSecurity,
+        _ manager: ServiceManager?
+    ) throws(StartError) -> Server {
+        let loop = reservation.group.next()
+        let (start, hosts) = try MemberStartup.run(
+            directory, configuration, ClusterProbe(eventLoop: loop, security: security.transport))
+        warnOfUnsyncedNames(start.directory)
+        let seed = Seed(
+            configuration: configuration, start: start, hosts: hosts.compactMap(Peer.init),
+            manager: manager, security: security,
+            clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [])
+        do {
+            let running = try loop.submit { try makeRunning(seed, loop) }.wait()
+            try serve(reservation.ports, security, running, loop)
+            security.watchFiles(on: loop)
+            let scrubber = try startScrubbing(configuration, running, loop)
+            return Server(
+                reservation, running: running, workers: seed.workers, scrubber: scrubber,
+                ended: seed.ended)
+        } catch let failure as StartError {
+            throw failure
+        } catch {
+            throw StartError("etcdmain", "\(error)")
+        }
+    }
+
+    /// Shared folders and some network file systems cannot sync a directory.
+    private static func warnOfUnsyncedNames(_ directory: DataDirectory<PosixStorage>) {
+        let paths = [directory.walPath, directory.snapPath]
+        guard let path = paths.first(where: { !directory.storage.canSyncDirectory($0) }) else {
+            return
+        }
+        Logger(label: "etcdmain").warning(
+            """
+            the file system of \(path) cannot make new file names durable: after a power loss, \
+            files may be missing. Use a local disk where that matters
+            """)
+    }
+
+    /// The parts are made from this on the event loop. The starting thread does not use it any
+    /// more.
+    private struct Seed: @unchecked Sendable {
+        let configuration: ServerConfiguration
+        let start: MemberStart<PosixStorage>
+        /// The members of the cluster, if this one joins it with an empty log.
+        let hosts: [Peer]
+        let manager: ServiceManager?
+        let security: ServerSecurity
+        let clientLoops: [any EventLoop]
+        let ended = EndLatch()
+        let workers = SnapshotWorkers()
+    }
+
+    private static func makeRunning(
+        _ seed: Seed, _ loop: any EventLoop
+    ) throws -> NIOLoopBound<Running> {
+        let (configuration, start, ended) = (seed.configuration, seed.start, seed.ended)
+        let engine = start.makeEngine(engineConfiguration(configuration, start), .now)
+        let node = RunningMember(
+            start, engine, snapshotFilesMax: configuration.snapshotFilesMax, workers: seed.workers,
+            eventLoop: loop, report: seed.manager.map { ServiceReport($0, engine, loop) }
+        ) { reason in
+            ended.set(reason == .removedFromCluster ? .removed : .failed)
+        }
+        let writer = makeWriter(node, start, ended)
+        let peers = PeerTransport(
+            transportConfiguration(configuration, start.identity, seed.security),
+            eventLoop: loop, delegate: node)
+        let clients = ClientPort(
+            engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
+            configuration: configuration.clientPort(), router: configuration.makeRouter()
+        ) { node.driver.needsTurn() }
+        let backups = LiveBackups(engine)
+        clients.backupProvider = backups
+        let metrics = LiveMetrics(
+            engine, writer, node.io.statistics, peers,
+            LiveProblems(
+                dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
+                heartbeat: configuration.heartbeatInterval),
+            storagePaths: [start.directory.walPath, start.directory.snapPath])
+        clients.reporter = metrics
+        let parts = ServerIO.Parts(
+            writer: writer, peers: peers, clients: clients, backups: backups, metrics: metrics)
+        node.begin(parts, hosts: seed.hosts)
+        return NIOLoopBound(Running(node, parts), eventLoop: loop)
+    }
+
+    private static func makeWriter(
+        _ node: RunningMember, _ start: MemberStart<PosixStorage>, _ ended: EndLatch
+    ) -> LogWriter<PosixStorage> {
+        let (loop, bound) = (node.eventLoop, NIOLoopBound(node, eventLoop: node.eventLoop))
+        // Nothing else uses it: the start hands it over here.
+        nonisolated(unsafe) let wal = start.wal
+        return LogWriter(
+            wal: wal, voteRecord: start.vote, reportsUnsyncedBatches: false,
+            onDurable: { sequence in
+                loop.execute { bound.value.driver.persisted(through: sequence) }
+            },
+            onFailure: { error in
+                Logger(label: "etcdserver").critical(
+                    "the log cannot be written, so nothing can be acknowledged any more: \(error)")
+                ended.set(.failed)
+            },
+            onEvent: { event in loop.execute { bound.value.take(event) } })
+    }
+
+    private static func transportConfiguration(
+        _ configuration: ServerConfiguration, _ identity: WALMetadata, _ security: ServerSecurity
+    ) -> TransportConfiguration {
+        var transport = TransportConfiguration(
+            member: identity.memberID, cluster: identity.clusterID,
+            peerURLs: configuration.advertisedPeerURLs,
+            electionTimeout: configuration.electionTimeout)
+        transport.tls = security.transport
+        transport.configuredMemberURLs = configuration.initialCluster.members
+            .filter { $0.name != configuration.name }.flatMap(\.urls)
+        return transport
+    }
+
+    /// At most a tenth of a small disk, because the log behind the kept snapshots must fit on it.
+    private static func snapshotLogBytes(
+        _ configuration: ServerConfiguration, _ walPath: String
+    ) -> Int {
+        let wanted = configuration.snapshotLogBytes
+        guard let space = DiskUsage.space(at: walPath) else { return wanted }
+        return min(wanted, max(1 << 20, Int(clamping: space.total / 10)))
+    }
+
+    private static func engineConfiguration(
+        _ configuration: ServerConfiguration, _ start: MemberStart<PosixStorage>
+    ) -> EngineConfiguration {
+        let identity = start.identity
+        var engine = EngineConfiguration(
+            member: identity.memberID, cluster: identity.clusterID,
+            attributes: MemberAttributes(
+                name: configuration.name,
+                clientURLs: configuration.advertisedClientURLs.map(\.description)),
+            electionTicks: configuration.electionTicks,
+            heartbeatInterval: configuration.heartbeatInterval,
+            seed: identity.memberID.rawValue ^ UInt64.random(in: .min ... .max))
+        engine.store = configuration.storeOptions
+        engine.snapshotEntryCount = configuration.snapshotEntryCount
+        engine.snapshotLogBytes = snapshotLogBytes(configuration, start.directory.walPath)
+        engine.verifyEntryCount = configuration.verifyEntryCount
+        engine.refusesUnsafeReconfiguration = configuration.refusesUnsafeReconfiguration
+        return engine
+    }
+
+    /// Serves the ports, peers first.
+    private static func serve(
+        _ ports: ReservedPorts, _ security: ServerSecurity,
+        _ running: NIOLoopBound<Running>, _ loop: any EventLoop
+    ) throws {
+        let log = Logger(label: "etcdmain")
+        for port in ports.peers {
+            let listener = port.listener
+            try port.serve(
+                loop.submit { try running.value.parts.peers.adopt(listener) }.wait())
+            log.info("listening for peers on \(listener.url)")
+        }
+        let accept = try loop.submit { running.value.parts.clients.connectionSetup() }.wait()
+        for port in ports.clients {
+            let listener = port.listener
+            let setup = try listener.connectionSetup(secure: security.acceptClient) { channel in
+                try accept(channel, listener.url.scheme == .https)
+            }
+            try loop.submit { running.value.listeners.append(listener) }.wait()
+            try port.serve(setup)
+            log.info("listening for client requests on \(listener.url)")
+        }
+    }
+
+    private static func startScrubbing(
+        _ configuration: ServerConfiguration, _ running: NIOLoopBound<Running>,
+        _ loop: any EventLoop
+    ) throws -> IntegrityChecker? {
+        guard let interval = configuration.scrubInterval else { return nil }
+        return try loop.submit {
+            let node = running.value.node
+            let scrubber = IntegrityChecker(node.files.directory, node.files.snapshots)
+            node.scrub(every: interval, scrubber)
+            running.value.parts.metrics.scrubber = scrubber
+            return scrubber
+        }.wait()
+    }
+
+    /// Ends the server. The first reason counts.
+    func stop(_ end: End) { ended.set(end) }
+
+    /// Waits for a reason to end, then stops everything.
+    func waitForEnd() -> End {
+        let end = ended.wait()
+        if end == .removed { Self.sayRemoved() }
+        let running = self.running
+        if case .signal = end { retire() }
+        let writer = try? running.eventLoop.flatSubmit {
+            Self.stopServing(running.value, end)
+        }.wait()
+        scrubber?.stop()
+        trimmer.stop()
+        writer?.stop()
+        workers.stop()
+        try? clientGroup?.syncShutdownGracefully()
+        try? group.syncShutdownGracefully()
+        return end
+    }
+
+    /// Hands leadership over and finishes requests.
+    private func retire() {
+        let running = self.running
+        try? running.eventLoop.flatSubmit {
+            // New clients go to other members.
+            for listener in running.value.listeners { _ = listener.close() }
+            running.value.listeners = []
+            return running.value.node.retire()
+        }.wait()
+    }
+
+    /// In etcd's words.
+    private static func sayRemoved() {
+        let log = Logger(label: "etcdserver")
+        log.error("\(StopReason.removedFromCluster)")
+        log.info("the data-dir used by this member must be removed.")
+    }
+
+    /// Runs on the event loop. Returns the log's writer, whose stop may block.
+    private static func stopServing(
+        _ running: Running, _ end: End
+    ) -> EventLoopFuture<LogWriter<PosixStorage>> {
+        let closing = running.listeners.map { $0.close() }
+        running.node.stop(end == .removed ? .removedFromCluster : nil)
+        let writer = running.parts.writer
+        let loop = running.parts.peers.eventLoop
+        return EventLoopFuture.whenAllComplete(
+            closing + [running.parts.clients.finish(), running.parts.peers.stop()], on: loop
+        ).map { _ in writer }
+    }
+}

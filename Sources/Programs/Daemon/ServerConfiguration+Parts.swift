@@ -1,0 +1,72 @@
+import V2API
+import Cluster
+import Discovery
+import HTTPServer
+import MemberEngine
+import V2Store
+import Logging
+import Platform
+import ServerSettings
+import StateRecovery
+import Storage
+import StorageIO
+import TLS
+
+/// The configurations of the server's parts.
+extension ServerConfiguration {
+    var storeOptions: Store.Options {
+        var options = Store.Options()
+        options.historyEventsMax = historyEventsCount
+        return options
+    }
+
+    /// Returns the router of `kvd discovery`, or nil for an ordinary member.
+    func makeRouter() -> (any RequestRouter)? {
+        guard let service = discoveryService else { return nil }
+        let settings = DiscoveryService.Settings(
+            tokenTTL: service.tokenTTL, advertisedURL: service.advertisedURL,
+            scheme: listenClientURLs.first?.scheme ?? .http)
+        return DiscoveryService(settings)
+    }
+
+    /// Logs a warning if the limit of open files does not allow `--max-connections`.
+    ///
+    /// - Parameter descriptorsEach: the number of descriptors for each client.
+    func clientPort(descriptorsEach: Int = 1) -> ClientServerConfiguration {
+        var port = ClientServerConfiguration()
+        port.connections.allowedOrigins = allowedOrigins.origins
+        port.connections.hostNames = hostNames
+        port.formBytesMax = requestBytesMax
+        port.keyBytesMax = keyBytesMax
+        port.watchersMax = watchersMax ?? .max
+        port.webPage = webPage
+        port.version = ProductVersion.own
+        if etcd3Sign != nil, clientTLS.isCertificateDemandedByFlag {
+            port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
+        }
+        let room = (DescriptorLimit.raise() - DescriptorLimit.kept) / descriptorsEach
+        port.connections.connectionsMax = min(connectionsMax ?? .max, max(1, room))
+        if let wanted = connectionsMax, wanted > room {
+            Logger(label: "etcdmain").warning(
+                """
+                --max-connections=\(wanted) is more than the limit of open files allows; taking \
+                \(port.connections.connectionsMax). Raise the limit (ulimit -n, or LimitNOFILE= of \
+                the unit) to \(wanted * descriptorsEach + DescriptorLimit.kept)
+                """)
+        }
+        return port
+    }
+
+    var walOptions: WALOptions {
+        var options = WALOptions()
+        options.segmentFilesMax = walFilesMax
+        options.archiveDirectory = walArchiveDirectory
+        return options
+    }
+
+    var recoveryOptions: Recovery<PosixStorage>.Options {
+        Recovery.Options(
+            store: storeOptions, wal: walOptions, monotonic: MachineClock.sinceBootNanoseconds,
+            unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
+    }
+}

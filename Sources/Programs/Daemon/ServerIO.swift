@@ -1,0 +1,130 @@
+import V2API
+import Cluster
+import Dispatch
+import MemberEngine
+import V2Store
+import NIOCore
+import MemberDriver
+import Platform
+import RaftModel
+import Storage
+import StorageIO
+import PeerTransport
+
+/// Threads, files and sockets for a server's `MemberDriver`. Used on the engine's event loop.
+final class ServerIO: MemberIO {
+    /// Parts that need the driver's engine. Set after `init` and released at the stop.
+    struct Parts {
+        var writer: LogWriter<PosixStorage>
+        var peers: PeerTransport
+        var clients: ClientPort
+        /// `clients` has weak references to these two.
+        var backups: LiveBackups
+        var metrics: LiveMetrics
+    }
+
+    var parts: Parts?
+    weak var driver: MemberDriver<ServerIO>?
+    let statistics = SnapshotStatistics()
+    private let eventLoop: any EventLoop
+    private let workers: SnapshotWorkers
+    private let onStop: @Sendable (StopReason) -> Void
+
+    init(
+        eventLoop: any EventLoop, workers: SnapshotWorkers,
+        onStop: @escaping @Sendable (StopReason) -> Void
+    ) {
+        (self.eventLoop, self.workers, self.onStop) = (eventLoop, workers, onStop)
+    }
+
+    // MARK: Time
+
+    var clocks: Clocks { .now }
+
+    func scheduleTurn() {
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        eventLoop.execute { bound.value.driver?.turn() }
+    }
+
+    func wait(_ duration: Duration, then: @escaping () -> Void) {
+        eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(duration), then)
+    }
+
+    // MARK: Disk
+
+    func write(_ batch: LogBatch) { parts?.writer.submit(batch) }
+
+    func releaseLog(through index: UInt64) { parts?.writer.release(through: index) }
+
+    func run<Result: Sendable>(
+        _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void
+    ) {
+        let (loop, then) = (eventLoop, NIOLoopBound(then, eventLoop: eventLoop))
+        let work: @Sendable () -> Void = {
+            let result = job()
+            loop.execute { then.value(result) }
+        }
+        // A snapshot may take a minute, which is too long for the applied index.
+        if kind == .noteAppliedIndex {
+            DispatchQueue.global(qos: .utility).async(execute: work)
+        } else {
+            workers.files.submit(work)
+        }
+    }
+
+    // MARK: Peers
+
+    func send(_ messages: [Message]) { parts?.peers.send(messages) }
+
+    func send(_ file: OpenSnapshot<PosixStorage>, with message: Message) {
+        parts?.peers.sendSnapshot(message, source: file)
+    }
+
+    func membersChanged(_ others: [Member]) {
+        parts?.peers.update(peers: others.compactMap(Peer.init))
+    }
+
+    func askVersions(
+        of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
+    ) {
+        let then = NIOLoopBound(then, eventLoop: eventLoop)
+        parts?.peers.client.fetchVersions(of: members.compactMap(Peer.init))
+            .whenSuccess { then.value($0) }
+    }
+
+    // MARK: Clients
+
+    func deliver(answers: [(Ticket, Outcome)], notifications: [V2Store.Notification]) {
+        parts?.clients.deliver(answers: answers, notifications: notifications)
+    }
+
+    func endWatches(_ watchers: [WatcherID]) { parts?.clients.endWatches(watchers) }
+
+    func refuseClients() { parts?.clients.stop() }
+
+    /// Frees the content of large directories, which can take longer than 100 ms. By then no client
+    /// thread uses an older version of the store, which would otherwise free it there.
+    func discard(_ content: [RemovedContent]) {
+        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + 2) {
+            withExtendedLifetime(content) {}
+        }
+    }
+
+    // MARK: Ends and events
+
+    func stop(for reason: StopReason) { onStop(reason) }
+
+    func note(_ event: MemberEvent) {
+        switch event {
+        case .snapshotSaved(let saved): statistics.note(saved)
+        case .snapshotFailed(let error): statistics.note(error)
+        case .logHandedOver, .snapshotInstalled, .stateIsVoid, .rejoined: break
+        }
+    }
+}
+
+extension Clocks {
+    static var now: Clocks {
+        Clocks(monotonic: MachineClock.sinceBootNanoseconds, wall: WallClock.unixNanoseconds)
+    }
+}

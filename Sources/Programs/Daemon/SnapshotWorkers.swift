@@ -1,0 +1,23 @@
+import MemberDriver
+import Platform
+import Storage
+import StorageIO
+
+/// The threads that write notes and snapshots, one job after the other.
+final class SnapshotWorkers: Sendable {
+    let files = SerialWorker(named: "kvd-snapshot", .background)
+    private let idle = SerialWorker(named: "kvd-idle", .idle)
+
+    /// Slow enough not to delay the log's syncs. It rests seven times as long as it works, because
+    /// on two busy processors a snapshot without pauses slows writes down. A million keys take some
+    /// seconds.
+    var pacing: SnapshotPacing {
+        SnapshotPacing(.bytesPerSecond(64 << 20), restRatio: 7, idle: idle, upTo: .seconds(15))
+    }
+
+    /// Returns when the current job has ended. Drops the jobs that wait.
+    func stop() {
+        files.stop()
+        idle.stop()
+    }
+}

@@ -1,0 +1,110 @@
+import V2Store
+import RaftModel
+import StateMachine
+import Storage
+package import StorageIO
+
+/// `export`: converts a member's data dir for etcd 2.3.
+///
+///     member/snap/<term>-<index>.snap     the store at the end of the committed log
+///     member/wal/0…0-0…0.wal              ids, that snapshot, the entries after it, term and vote
+///
+/// The export includes entries that are not known to be committed, because they may have been
+/// acknowledged. It includes term and vote, so that the member does not vote twice.
+package struct EtcdExport {
+    package var directory = ""
+    package var walDirectory: String?
+    package var target = ""
+
+    package init() {}
+
+    package func run(
+        _ storage: some FileStorage, _ output: Output, _ progress: Progress
+    ) throws(DumpError) -> Bool {
+        let source = try StateSource.load(directory, wal: walDirectory, storage, progress)
+        let image = source.state.image()
+        guard image.index > 0 else {
+            throw DumpError(
+                "\(directory): nothing is committed yet, so there is nothing to export.")
+        }
+        let snapshot = EtcdSnapshot.encode(
+            image, wallOffset: source.state.clock.wallOffset, crc32c: { CRC32C.of($0) })
+        let name = SnapshotName(term: image.term, index: image.index, format: .etcd)
+        try makeDirectories(storage)
+        // The log comes last, because etcd takes a dir without a log for empty.
+        try write(snapshot, to: "\(target)/member/snap", "\(name)", storage)
+        try write(
+            Self.log(source, image), to: "\(target)/member/wal", "\(EtcdLog.segment)", storage)
+        progress.end()
+        output.line(
+            "\(target): member \(source.metadata.memberID) of cluster "
+                + "\(source.metadata.clusterID), snapshot of index \(image.index) (term "
+                + "\(image.term)), \(source.tail.count) entries behind it, \(image.nodeCount) nodes"
+        )
+        return true
+    }
+
+    private static func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {
+        var log = EtcdLog(source.metadata)
+        log.append(WALSnapshotRecord(index: image.index, term: image.term))
+        for entry in source.tail { log.append(shifted(entry, by: source.state.clock.wallOffset)) }
+        var state = source.hardState
+        state.term = max(state.term, image.term)
+        state.commit = image.index
+        log.append(state)
+        return log.bytes
+    }
+
+    /// Moves a command's times to the wall clock, like those in the snapshot.
+    private static func shifted(_ entry: Entry, by offset: Int64) -> Entry {
+        guard offset != 0, entry.kind == .normal, var request = try? Request.decode(entry.data),
+            request.method != .unknown
+        else { return entry }
+        request.time = TimeToLive.shifted(request.time, by: offset)
+        request.expiration =
+            request.method == .sync ? 0 : TimeToLive.shifted(request.expiration, by: offset)
+        var entry = entry
+        entry.data = request.encoded()
+        return entry
+    }
+
+    private func makeDirectories(_ storage: some FileStorage) throws(DumpError) {
+        do throws(StorageError) {
+            if try storage.kind(of: target) == nil {
+                try storage.createDirectory(target)
+            } else if try !storage.list(target).isEmpty {
+                throw StorageError(.createDirectory, target, code: 39)  // ENOTEMPTY
+            }
+            for name in ["member", "member/snap", "member/wal"] {
+                try storage.createDirectory("\(target)/\(name)")
+            }
+            try storage.syncDirectory("\(target)/member")
+            try storage.syncDirectory(target)
+            try storage.syncDirectory(parentPath(of: target))
+        } catch {
+            throw DumpError("\(error)")
+        }
+    }
+
+    private func write(
+        _ bytes: [UInt8], to directory: String, _ name: String, _ storage: some FileStorage
+    ) throws(DumpError) {
+        do throws(StorageError) {
+            let (temporary, path) = ("\(directory)/\(name).tmp", "\(directory)/\(name)")
+            let file = try storage.open(temporary, for: .replacing)
+            // Keeps a server from starting here.
+            try file.lockExclusively()
+            defer { withExtendedLifetime(file) {} }
+            try file.write(bytes, at: 0)
+            try file.sync()
+            // A server may have started here before the lock was taken.
+            guard try storage.kind(of: path) == nil else {
+                throw StorageError(.rename, temporary, code: 17)  // EEXIST
+            }
+            try storage.rename(temporary, to: path)
+            try storage.syncDirectory(directory)
+        } catch {
+            throw DumpError("\(error)")
+        }
+    }
+}

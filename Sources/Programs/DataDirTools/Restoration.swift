@@ -1,0 +1,194 @@
+import Cluster
+import V2Store
+import Platform
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+package import StorageIO
+
+/// `restore`: makes the data dir of a new cluster's member from a backup or a member's log. To be
+/// run once for each member, with the same `initialCluster`.
+///
+///     source ─▶ store ─▶ members replaced ─▶ <term>-<index>.ksnap, durable
+///                                            log: ids, snapshot record, hard state
+///
+/// Index and term continue from the source. The ids are those of a first start with these flags, so
+/// members of the old cluster cannot join the new one. The snapshot is written first: an incomplete
+/// dir has no log, and kvd refuses to start from it.
+package struct Restoration {
+    /// A snapshot file or a member's dir.
+    package var source = ""
+    package var walDirectory: String?
+    /// The directory of compressed closed segments, or nil.
+    package var archive: String?
+    package var restorePoint = RestorePoint.end
+    package var target = ""
+    package var name = ""
+    package var initialCluster = ""
+    package var token = Cluster.defaultToken
+    /// Unix nanoseconds. Times to live go on from here if the source does not tell its wall time.
+    package var now = WallClock.unixNanoseconds
+
+    package init() {}
+
+    package func run(
+        _ storage: some FileStorage, _ output: Output, _ progress: Progress
+    ) throws(DumpError) -> Bool {
+        let members = try newMembers()
+        try checkTarget(storage)
+        guard let own = members.first(where: { $0.name == name }) else {
+            throw .usage(
+                "--name \(name) is not in --initial-cluster, which has "
+                    + "\(members.map(\.name).joined(separator: ", ")).")
+        }
+        let (state, notes) = try load(storage, progress)
+        guard state.appliedIndex > 0 else {
+            throw DumpError(
+                "\(source): nothing is committed by then, so there is nothing to restore.")
+        }
+        let image = try Self.image(of: state, with: members)
+        let cluster = ClusterID(members: members.map(\.id))
+        let header = SnapshotHeader(
+            image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
+        try write(image, header, storage, progress)
+        progress.end()
+        for note in notes { output.line("\(source): \(note)") }
+        output.line(
+            "\(target): member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
+                + "(term \(image.term)), \(image.nodeCount) nodes, hash "
+                + ByteText.hex(image.contentHash, digits: 16))
+        return true
+    }
+
+    private func newMembers() throws(DumpError) -> [Member] {
+        let cluster: InitialCluster
+        do throws(EndpointURLError) { cluster = try InitialCluster(initialCluster) } catch {
+            throw .usage("--initial-cluster: \(error)")
+        }
+        guard !cluster.isEmpty else {
+            throw .usage("--initial-cluster names no member. Give it as NAME=PEERURL,….")
+        }
+        if let url = cluster.duplicateURLs.first {
+            throw .usage("--initial-cluster has \(url) more than once. Give each member its own.")
+        }
+        return cluster.makeMembers(token: token)
+    }
+
+    private func checkTarget(_ storage: some FileStorage) throws(DumpError) {
+        let names = try DumpError.catching { () throws(StorageError) in
+            try storage.kind(of: target) == nil ? [] : try storage.list(target)
+        }
+        guard names.isEmpty else {
+            throw DumpError(
+                "\(target) is not empty (\(names.prefix(3).joined(separator: ", "))). Give --to a "
+                    + "directory that is not there yet.")
+        }
+    }
+
+    // MARK: The store
+
+    /// Returns the state, and sentences for the operator.
+    private func load(
+        _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> (MemberState, notes: [String]) {
+        let kind = try DumpError.catching { () throws(StorageError) in
+            try storage.kind(of: source)
+        }
+        if kind != .file, restorePoint == .end {
+            let saved = try SavedState.load(
+                source, wal: walDirectory, archive: archive, storage, progress)
+            return (saved.state, saved.notes)
+        }
+        guard kind == .file else {
+            let earlier = try StateSource.load(
+                source, wal: walDirectory, archive: archive, until: restorePoint, storage, progress)
+            return (earlier.state, [])
+        }
+        guard restorePoint == .end, archive == nil else {
+            throw .usage(
+                "\(source) is one snapshot, of one moment. For --at-index, --at-time and --archive "
+                    + "give --from the data dir.")
+        }
+        let snapshot = try progress.readSnapshot(source, storage)
+        let state = MemberState()
+        state.acceptsAnyVersion = true
+        state.restore(snapshot.image, monotonic: 0)
+        if let header = snapshot.header { state.clock.snapshotWasWritten(atWall: header.createdAt) }
+        return (state, [])
+    }
+
+    /// Returns the state with exactly these members, none of which has started yet. All members
+    /// must compute the same state, because they compare hashes of their stores.
+    static func image(
+        of state: MemberState, with members: [Member]
+    ) throws(DumpError) -> StateImage {
+        for path in [
+            StorePath.members, StorePath.removedMembers, StorePath.learners, StorePath.version,
+        ] {
+            var request = Request(method: .delete, path: Array(path.utf8))
+            (request.isDirectory, request.recursive) = (true, true)
+            apply(request, to: state.store)
+        }
+        for member in members {
+            var request = Request(
+                method: .put, path: Array(StorePath.raftAttributes(member.id).utf8),
+                value: MemberJSON.raftAttributes(peerURLs: member.peerURLs))
+            request.previousExists = false
+            apply(request, to: state.store)
+        }
+        let image = state.image(confState: ConfState(members: members.map(\.id)))
+        let check = MemberState()
+        check.restore(image, monotonic: 0)
+        guard check.membership.ids == members.map(\.id), check.membership.removed.isEmpty,
+            check.clusterVersion == nil
+        else {
+            throw DumpError(
+                "the members of the source cannot be replaced: its store has something under "
+                    + "\(StorePath.cluster) that no kvd or etcd writes there.")
+        }
+        return image
+    }
+
+    private static func apply(_ request: Request, to store: Store) {
+        request.withView { view in
+            guard let command = Command(view) else { preconditionFailure("put and delete only") }
+            // Deletions of missing paths fail. `image` checks the result.
+            _ = try? store.apply(command, now: 0)
+        }
+    }
+
+    // MARK: The data dir
+
+    private func write(
+        _ image: StateImage, _ header: SnapshotHeader, _ storage: some FileStorage,
+        _ progress: Progress
+    ) throws(DumpError) {
+        let directory = try DumpError.catching { () throws(DataDirectoryError) in
+            try DataDirectory.open(target, storage: storage)
+        }
+        // A server may have started there while the source was read.
+        let isTaken = try DumpError.catching { () throws(DataDirectoryError) in
+            try directory.hasWAL()
+        }
+        guard !isTaken else {
+            throw DumpError(
+                "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
+                    + "directory that is not there yet.")
+        }
+        _ = try SnapshotFileWriter.write(
+            image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)
+        let metadata = WALMetadata(memberID: header.member, clusterID: header.cluster)
+        do throws(WALError) {
+            let log = try WAL.create(
+                in: directory.walPath, storage: storage, metadata: metadata)
+            try log.append(WALSnapshotRecord(index: image.index, term: image.term))
+            try log.append(
+                hardState: HardState(term: image.term, vote: .none, commit: image.index),
+                entries: [])
+            try log.close()
+        } catch {
+            throw DumpError("\(error)")
+        }
+    }
+}

@@ -1,0 +1,124 @@
+import Cluster
+import V2Store
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+package import StorageIO
+import TextFormats
+
+/// `snap`: a snapshot's header, figures and keys.
+package enum SnapshotDump {
+    /// Returns false if a snapshot is damaged.
+    ///
+    /// - Parameter path: a snapshot or backup file, or a member's dir for all its snapshots.
+    package static func run(
+        _ path: String, keys: Bool, isJSON: Bool, _ storage: some FileStorage, _ output: Output,
+        _ progress: Progress
+    ) throws(DumpError) -> Bool {
+        var isWhole = true
+        for file in try self.files(path, storage) {
+            do throws(DumpError) {
+                let snapshot = try progress.readSnapshot(file, storage)
+                progress.end()
+                if isJSON {
+                    output.line(json(file, snapshot))
+                } else {
+                    write(file, snapshot, to: output)
+                }
+                guard keys else { continue }
+                var listing = NodeListing()
+                listing.isJSON = isJSON
+                listing.write(snapshot.image.store, to: output)
+            } catch {
+                progress.end()
+                isWhole = false
+                if isJSON { output.line(damaged(file, error)) } else { output.line("\(error)") }
+            }
+        }
+        return isWhole
+    }
+
+    private static func files(
+        _ path: String, _ storage: some FileStorage
+    ) throws(DumpError) -> [String] {
+        let kind = try DumpError.catching { () throws(StorageError) in
+            try storage.kind(of: path)
+        }
+        if kind == .file { return [path] }
+        guard kind != nil else { throw DumpError("\(path) does not exist. Check the path.") }
+        let own = SnapshotDirectory(path, storage: storage)
+        let ownNames = try DumpError.catching { () throws(StorageError) in try own.list() }
+        if !ownNames.isEmpty { return ownNames.map { own.path(of: $0) } }
+        let files = try MemberFiles.find(path, storage: storage)
+        guard let snapPath = files.snapPath else {
+            throw DumpError("\(path) is a log's dir, without snapshots. Name the data dir.")
+        }
+        let (directory, names) = try files.snapshots(storage)
+        guard !names.isEmpty else { throw DumpError("\(snapPath) has no snapshot yet.") }
+        return names.map { directory.path(of: $0) }
+    }
+
+    private static func damaged(_ file: String, _ error: DumpError) -> JSONObject {
+        var line = JSONObject()
+        line.string("file", file)
+        line.string("damage", "\(error)")
+        return line
+    }
+
+    private static func write(_ file: String, _ snapshot: LoadedSnapshot, to output: Output) {
+        let image = snapshot.image
+        output.line(file)
+        if let header = snapshot.header {
+            output.line("  format:       kvd 1")
+            output.line("  written by:   member \(header.member) of cluster \(header.cluster)")
+            output.line("  written at:   \(RestorePoint.text(header.createdAt))")
+        } else {
+            output.line("  format:       etcd 2 JSON")
+        }
+        output.line("  index:        \(image.index) (term \(image.term))")
+        let voters = image.confState.members.map { "\($0)" }.joined(separator: ", ")
+        output.line("  members:      \(voters)")
+        if image.clusterTime > 0 {
+            output.line("  cluster time: \(RestorePoint.text(image.clusterTime))")
+        }
+        output.line("  store index:  \(image.store.currentIndex)")
+        output.line("  hash:         \(ByteText.hex(image.contentHash, digits: 16))")
+        output.line("  nodes:        \(image.nodeCount)")
+        output.line("  events:       \(image.eventCount)")
+        output.line(
+            "  bytes:        \(snapshot.fileBytes), of \(snapshot.stateBytes) uncompressed"
+                + (snapshot.header == nil ? "" : " (\(ratio(snapshot)) : 1)"))
+    }
+
+    /// The compression ratio with one decimal.
+    private static func ratio(_ snapshot: LoadedSnapshot) -> String {
+        let tenths = snapshot.stateBytes * 10 / max(1, snapshot.fileBytes)
+        return "\(tenths / 10).\(tenths % 10)"
+    }
+
+    private static func json(_ file: String, _ snapshot: LoadedSnapshot) -> JSONObject {
+        let image = snapshot.image
+        var line = JSONObject()
+        line.string("file", file)
+        line.string("format", snapshot.header == nil ? "etcd2" : "kvd1")
+        if let header = snapshot.header {
+            line.string("member", "\(header.member)")
+            line.string("cluster", "\(header.cluster)")
+            line.string("createdAt", RestorePoint.text(header.createdAt))
+        }
+        line.number("index", image.index)
+        line.number("term", image.term)
+        line.strings("members", image.confState.members.map { "\($0)" })
+        if image.clusterTime > 0 {
+            line.string("clusterTime", RestorePoint.text(image.clusterTime))
+        }
+        line.number("storeIndex", image.store.currentIndex)
+        line.string("hash", ByteText.hex(image.contentHash, digits: 16))
+        line.number("nodes", image.nodeCount)
+        line.number("events", image.eventCount)
+        line.number("fileBytes", snapshot.fileBytes)
+        line.number("stateBytes", snapshot.stateBytes)
+        return line
+    }
+}

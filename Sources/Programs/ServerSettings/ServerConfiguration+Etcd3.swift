@@ -1,0 +1,69 @@
+internal import Cluster
+
+/// etcd 3 keeps out callers that etcd 2.3 lets in with the same flags. With a sign that kvd
+/// replaces an etcd 3, its rules apply:
+///
+///     --trusted-ca-file, --peer-trusted-ca-file    demand a certificate from every caller
+///     the peer port, the client port of a proxy    compare a caller's address with its certificate
+///     --client-cert-auth                           limits a guest to the user of its common name
+extension ServerConfiguration {
+    /// Applies the rules of etcd 3. The first sign counts.
+    ///
+    /// - Parameter sign: the flag or file that only an etcd 3 has.
+    package mutating func followEtcd3(sign: String) {
+        guard etcd3Sign == nil else { return }
+        etcd3Sign = sign
+        clientTLS.isCertificateDemandedByCA = true
+        peerTLS.isCertificateDemandedByCA = true
+    }
+
+    /// Whether the certificate of a caller on the peer port must be for its address.
+    package var checksPeerAddresses: Bool { etcd3Sign != nil && !skipsPeerAddressCheck }
+
+    /// As `checksPeerAddresses`, for the client port.
+    package var checksClientAddresses: Bool { etcd3Sign != nil && proxy.mode != .off }
+
+    /// The first flag that is set and that etcd 2.3 does not have, but etcd 3 has.
+    var flagOfEtcd3: String? {
+        FlagTable.all.first { $0.isOfEtcd3 && setFlags.contains($0.name) }.map { spelling($0.name) }
+    }
+
+    /// Returns a fault for each flag that switches the v2 API off.
+    func v2SwitchFaults(_ arguments: ServerArguments) -> [ConfigurationError] {
+        let stage = arguments.v2Deprecation
+        return [
+            ("enable-v2", "false", "true", !arguments.enableV2),
+            ("v2-deprecation", stage, "not-yet", !stage.isEmpty && stage != "not-yet"),
+        ].filter(\.3).map { flag, value, wanted, _ in
+            ConfigurationError(
+                .check,
+                "\(spelling(flag))=\(value) switches the v2 API off, and kvd serves no other",
+                advice: "Keep etcd for programs that use the v3 API. If the v2 API is wanted, set "
+                    + "\(spelling(flag))=\(wanted): users of the v3 API do not protect it.")
+        }
+    }
+
+    /// Returns a line for each port with a trusted CA alone, as its meaning depends on the sign.
+    var trustedCANotes: [ConfigurationNote] {
+        let peerURLs = proxy.mode == .off ? listenPeerURLs : []
+        return [("", clientTLS, listenClientURLs), ("peer-", peerTLS, peerURLs)].compactMap {
+            prefix, tls, urls in
+            guard urls.contains(where: { $0.scheme == .https }), tls.certificateFile != nil,
+                !tls.trustedCAFiles.isEmpty
+            else { return nil }
+            let authority = spelling("\(prefix)trusted-ca-file")
+            let demand = spelling("\(prefix)client-cert-auth")
+            guard tls.requiresClientCertificate else {
+                return ConfigurationNote(
+                    .warning,
+                    "\(authority) without \(demand) lets callers in without a certificate, as in "
+                        + "etcd 2.3. etcd 3.4 and later demand one: set \(demand) for that")
+            }
+            guard let etcd3Sign, !tls.isCertificateDemandedByFlag else { return nil }
+            return ConfigurationNote(
+                .notice,
+                "\(authority) demands a certificate from every caller, as in etcd 3.4 and later, "
+                    + "because \(etcd3Sign) is of etcd 3")
+        }
+    }
+}

@@ -1,0 +1,80 @@
+/// The server's command line and environment: etcd 2.3's flags and kvd's additions.
+///
+///     arguments ──▶ CommandLineScanner ──▶ FlagValues ◀── EnvironmentReader ◀── environment
+///                   Go's rules for words    each flag's text   ETCD_*, KVD_*
+///                                           and its source
+///                        │
+///                        ▼
+///     ConflictChecks (etcd's, in its order) ──▶ ServerArguments ──▶ ServerConfiguration
+///                                               swift-argument-parser    typed, complete
+///                                                                        │
+///     HostEnvironment: addresses, /etc/environment,                      ▼
+///     whether the data dir holds a member ─────────▶ ConfigurationProblems: faults, warnings
+///
+/// `FlagTable` defines each flag's name, kind, default and meaning. Parsing, help and environment
+/// follow from it. A new flag needs a line there, a property of `ServerArguments` and one of
+/// `ServerConfiguration`. A test compares the three.
+///
+/// All faults are collected, so that an operator sees them in one run. The first one is the fault
+/// at which etcd stops, and it determines the exit code. Source: `reference/cli.md` §1 to §4.
+package enum Configuration {
+    /// Reads the command line, without the program's name, and the environment.
+    package static func read(
+        arguments: [String], environment: [String: String], machine: HostEnvironment
+    ) -> CommandLineResult {
+        let role = ServerRole(arguments)
+        let words = Array(arguments.dropFirst(role.words.count))
+        let addresses = AddressPlaceholders(
+            environment: environment, machine: machine,
+            interface: interface(words, environment, machine))
+        var values = FlagValues(role: role)
+        var faults: [ConfigurationError] = []
+        switch CommandLineScanner.scan(words, addresses, into: &values, faults: &faults) {
+        case .help:
+            return .exit(ExitReport(code: 0, standardOutput: UsageText.help))
+        case .complete:
+            break
+        }
+        if faults.isEmpty, values.text("version") == "true" {
+            return .exit(ExitReport(code: 0, standardOutput: ProductVersion.report))
+        }
+        EnvironmentReader.read(environment, addresses, into: &values, faults: &faults)
+        DiscoveryFlags.addDefaults(to: &values)
+        faults += ConflictChecks.faults(in: &values, doubtful: doubtful(faults))
+        let configuration = ServerConfiguration.make(from: values, addresses, faults: &faults)
+        if let configuration, faults.isEmpty { return .run(configuration) }
+        // Also report faults of the configuration as a whole, as far as it is known.
+        faults += configuration?.findings(machine, doubtful: doubtful(faults)).faults ?? []
+        return .exit(ExitReport(faults, notes: values.notes))
+    }
+
+    /// Returns the flags without a reliable value because of `faults`. Further checks skip them, so
+    /// that one mistake causes one message.
+    private static func doubtful(_ faults: [ConfigurationError]) -> Set<String> {
+        var flags = Set(faults.compactMap(\.flag))
+        for name in flags {
+            if case .oldAddress(let urls)? = FlagTable.flag(name)?.kind { flags.insert(urls) }
+        }
+        return flags
+    }
+
+    /// Returns the value of `--interface`, which is needed to parse other flags.
+    private static func interface(
+        _ arguments: [String], _ environment: [String: String], _ machine: HostEnvironment
+    ) -> String {
+        let none = AddressPlaceholders(environment: [:], machine: machine, interface: "")
+        var values = FlagValues()
+        var faults: [ConfigurationError] = []
+        _ = CommandLineScanner.scan(arguments, none, into: &values, faults: &faults)
+        EnvironmentReader.read(environment, none, into: &values, faults: &faults)
+        return values.text("interface")
+    }
+}
+
+/// The result of reading the command line.
+package enum CommandLineResult: Sendable {
+    /// Start a server with this configuration.
+    case run(ServerConfiguration)
+    /// Print, log and exit, for help, version or faults.
+    case exit(ExitReport)
+}

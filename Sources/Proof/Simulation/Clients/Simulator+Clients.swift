@@ -1,0 +1,340 @@
+import Cluster
+import MemberEngine
+import V2Store
+import Linearizability
+import Platform
+import RaftModel
+import StateMachine
+
+/// Simulates how clients send requests and how members handle and answer them.
+extension Simulator {
+    // MARK: On the client
+
+    func sendRequest(client i: Int) throws(Violation) {
+        guard clients[i].current == nil else { return }
+        guard !faultsAreOver || clients[i].mustWriteOnce else { return }
+        // Clients also ask hosts that are not members yet, or not any more. At the end of a run
+        // they ask members only.
+        let up = hosts.filter {
+            $0.isRunning && (!faultsAreOver || checker.reference.membership[$0.id] != nil)
+        }
+        guard !up.isEmpty else { return thinkAgain(client: i) }
+        let host = clientRandom.pick(up)
+        let key = clientRandom.below(keys.count)
+        let expires = clientRandom.chance(percent: conditions.ttlPercent)
+        if !expires {
+            try keys.replaceIfFull(key, &coverage)
+            if keys.isFull(key) { return thinkAgain(client: i) }
+        }
+        var request = Client.Request(
+            host: host.slot, key: key, input: .read, isPlain: false,
+            floor: checker.acknowledgedIndex)
+        if expires {
+            drawExpiringKey(&request)
+        } else {
+            drawOperation(&request, client: i)
+        }
+        clients[i].request += 1
+        clients[i].current = request
+        let number = clients[i].request
+        schedule(.request(i, number), after: clientRandom.around(100_000))
+        schedule(
+            .timeout(i, number),
+            after: Int64(conditions.timeoutMilliseconds) * Simulation.millisecond)
+    }
+
+    private func drawExpiringKey(_ request: inout Client.Request) {
+        request.seconds = clientRandom.between(1, 3)
+        if clientRandom.coin(), let name = checker.expiry.takeRefreshable() {
+            (request.input, request.isRefresh) = (.set(name), true)
+        } else {
+            request.input = .set(keys.newValue())
+        }
+    }
+
+    private func drawOperation(_ request: inout Client.Request, client i: Int) {
+        let mustWrite = clients[i].mustWriteOnce
+        if !mustWrite, clientRandom.chance(percent: conditions.readPercent) {
+            request.isPlain = clientRandom.chance(percent: 30)
+            if request.isPlain, clientRandom.coin() {
+                request.storeIndexMin = checker.acknowledgedStoreIndex
+            }
+        } else {
+            request.input = drawWrite(request.key, mustSucceed: mustWrite)
+        }
+        guard !request.isPlain else { return }
+        request.place = keys.call(request.key, request.input, client: i, at: step)
+    }
+
+    private func drawWrite(_ key: Int, mustSucceed: Bool) -> KeyOperation.Input {
+        let value = keys.newValue()
+        guard !mustSucceed else { return .set(value) }
+        switch clientRandom.below(12) {
+        case 0...4: return .set(value)
+        case 5: return .create(value)
+        case 6: return .update(value)
+        case 7...9: return .swap(from: keys.guess(key), to: value)
+        case 10: return .delete
+        default: return .deleteIf(keys.guess(key))
+        }
+    }
+
+    /// Schedules the client's next request.
+    private func thinkAgain(client i: Int) {
+        schedule(
+            .client(i), after: clientRandom.around(Int64(conditions.thinkMicroseconds) * 1000))
+    }
+
+    // MARK: On the member
+
+    /// The client's request reaches the member.
+    func receive(client i: Int, _ number: UInt32) throws(Violation) {
+        guard let request = clients[i].current, clients[i].request == number else { return }
+        let host = hosts[request.host]
+        guard host.takesClients, let process = host.process else {
+            // The connection is refused.
+            return try answer(client: i, number, .refused)
+        }
+        if request.arrivedAt == nil { clients[i].current?.arrivedAt = now }
+        guard host.pausedUntil <= now else {
+            return schedule(.request(i, number), at: host.pausedUntil)
+        }
+        host.advance()
+        let ticket = Ticket(connection: UInt32(i), request: number)
+        switch request.input {
+        case .read: read(request, ticket, host, process)
+        default:
+            process.requests[ticket] = .write
+            if request.seconds > 0 {
+                proposeExpiring(clients[i].current ?? request, ticket, process)
+            } else {
+                propose(request, ticket, process)
+            }
+        }
+        host.needsTurn()
+    }
+
+    private func read(
+        _ request: Client.Request, _ ticket: Ticket, _ host: Host, _ process: MemberProcess
+    ) {
+        let storeIndex = request.storeIndexMin
+        if !request.isPlain {
+            process.requests[ticket] = .linearizableRead(key: request.key, floor: request.floor)
+            process.engine.readLinearizably(ticket: ticket)
+        } else if process.engine.isReadable(at: storeIndex) {
+            showPlain(ticket, host, process, storeIndexMin: storeIndex)
+        } else {
+            coverage.count(.readGated)
+            process.requests[ticket] = .plainRead(storeIndex: storeIndex)
+            process.engine.whenReadable(at: storeIndex, ticket: ticket)
+        }
+    }
+
+    private func propose(
+        _ request: Client.Request, _ ticket: Ticket, _ process: MemberProcess
+    ) {
+        var command = Request(method: .put, path: keys.path(request.key))
+        switch request.input {
+        case .read: preconditionFailure("reads are not proposed")
+        case .set(let value):
+            command.value = KeySpace.bytes(value)
+        case .create(let value):
+            (command.value, command.previousExists) = (KeySpace.bytes(value), false)
+        case .update(let value):
+            (command.value, command.previousExists) = (KeySpace.bytes(value), true)
+        case .swap(let expected, let value):
+            (command.value, command.previousValue) = (
+                KeySpace.bytes(value), KeySpace.bytes(expected)
+            )
+        case .delete: command.method = .delete
+        case .deleteIf(let expected):
+            (command.method, command.previousValue) = (.delete, KeySpace.bytes(expected))
+        }
+        command.withView { process.engine.propose($0, ticket: ticket) }
+    }
+
+    /// Proposes a key with a time to live. Its name is its value.
+    private func proposeExpiring(
+        _ request: Client.Request, _ ticket: Ticket, _ process: MemberProcess
+    ) {
+        guard case .set(let name) = request.input else { return }
+        checker.expiry.requested(request, name, term: process.engine.term, now: now)
+        var command = Request(method: .put, path: ExpiryChecker.path(name))
+        if request.isRefresh {
+            (command.previousExists, command.refresh) = (true, true)
+        } else {
+            command.value = KeySpace.bytes(name)
+        }
+        command.withView {
+            process.engine.propose(
+                $0, timeToLive: request.seconds * Simulation.second, ticket: ticket)
+        }
+    }
+
+    private func value(of key: Int, _ process: MemberProcess) -> KeyOperation.Value {
+        keys.path(key).withUnsafeBytes { path in
+            do throws(StoreError) {
+                return try process.engine.store.get(path).withValue { KeySpace.value($0) }
+            } catch {
+                return KeyOperation.absent
+            }
+        }
+    }
+
+    /// Answers a plain read, and checks that the member's state is not too old for it.
+    private func showPlain(
+        _ ticket: Ticket, _ host: Host, _ process: MemberProcess, storeIndexMin: UInt64
+    ) {
+        coverage.count(.readPlain)
+        let index = process.engine.appliedIndex
+        if index >= host.readIndexMin {
+            host.readIndexMin = index
+        } else if host.isAlone(forTimeouts: 1.5) {
+            // Without a leader, a member answers from the state it has.
+            coverage.count(.readWithoutLeader)
+        } else {
+            violation = Violation(
+                "reads of a member never go back",
+                "\(host.id) has shown entry \(host.readIndexMin), and reads at \(index)")
+        }
+        if process.engine.store.currentIndex < storeIndexMin {
+            violation = Violation(
+                "reads include what the client has seen",
+                "\(host.id) reads at store index \(process.engine.store.currentIndex), and the "
+                    + "client asked for \(storeIndexMin)")
+        }
+        reply(ticket, .done)
+    }
+
+    /// Takes a member's answer to a ticket, and checks it.
+    func take(
+        _ outcome: Outcome, _ ticket: Ticket, from host: Host, _ process: MemberProcess
+    ) throws(Violation) {
+        guard let request = process.requests.removeValue(forKey: ticket) else { return }
+        switch (request, outcome) {
+        case (.memberChange(let change), .memberChange(_, let result)): answered(change, result)
+        case (.write, .applied(let event, let at)):
+            try checker.acknowledges(
+                at.raftIndex, at.raftTerm, storeIndex: event.index, by: host.id)
+            coverage.count(.writeAcknowledged)
+            let previous =
+                event.previousNode == nil
+                ? KeyOperation.absent : event.withPreviousValue { KeySpace.value($0) }
+            reply(ticket, .output(.done(previous: previous)))
+        case (.pipelinedWrite, .applied): try acknowledgePipelined(ticket)
+        case (.pipelinedWrite, .refused): break
+        case (.write, .failed(let error)):
+            coverage.count(.writeRefusedByStore)
+            reply(ticket, try Self.output(of: error).map { .output($0) } ?? .done)
+        case (.linearizableRead(let key, let floor), .readable):
+            coverage.count(.readLinearizable)
+            let index = process.engine.appliedIndex
+            guard index >= floor else {
+                throw Violation(
+                    "reads see what was acknowledged",
+                    "\(host.id) reads at \(index), but \(floor) was acknowledged before")
+            }
+            reply(ticket, .output(.value(value(of: key, process))))
+        case (.plainRead(let storeIndex), .readable):
+            showPlain(ticket, host, process, storeIndexMin: storeIndex)
+        case (_, .refused(let refusal)):
+            if mustAnswer(request, refusal, host, process) {
+                throw Violation(
+                    "a member without a leader answers reads", "\(host.id) says \(refusal)")
+            }
+            refused(refusal, request, ticket)
+        default:
+            throw Violation("answers fit their requests", "\(outcome) for \(request)")
+        }
+    }
+
+    private static func output(
+        of error: StoreError
+    ) throws(Violation) -> KeyOperation.Output? {
+        switch error.code {
+        case .keyNotFound: .keyMissing
+        case .nodeExists: .keyExists
+        case .compareFailed: .compareFailed
+        default: throw Violation("answers fit their requests", "the store says \(error)")
+        }
+    }
+
+    private func refused(
+        _ refusal: Refusal, _ request: MemberProcess.Request, _ ticket: Ticket
+    ) {
+        switch request {
+        case .write:
+            switch refusal {
+            case .diskFull, .diskStalled, .tooManyRequests, .stateIsVoid:
+                coverage.count(.writeRefused)
+                reply(ticket, .refused)
+            case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:
+                reply(ticket, .unknown)
+            }
+        default:
+            coverage.count(.readFailed)
+            reply(ticket, .refused)
+        }
+    }
+
+    /// Whether a plain read was refused although the member has been without a leader for so long
+    /// that it has to answer.
+    private func mustAnswer(
+        _ request: MemberProcess.Request, _ refusal: Refusal, _ host: Host,
+        _ process: MemberProcess
+    ) -> Bool {
+        guard case .plainRead = request, refusal == .timedOut || refusal == .timedOutLeaderLost
+        else { return false }
+        return host.isAlone(forTimeouts: 3) && process.engine.isMember && !host.hasBitRot
+    }
+
+    // MARK: Answers
+
+    /// Sends an answer. Some are lost.
+    private func reply(_ ticket: Ticket, _ reply: Reply) {
+        guard !clientRandom.chance(perMille: conditions.answerLossPerMille) else { return }
+        schedule(
+            .answer(Int(ticket.connection), ticket.request, reply),
+            after: clientRandom.around(100_000))
+    }
+
+    /// The client gets its answer.
+    func answer(client i: Int, _ number: UInt32, _ reply: Reply) throws(Violation) {
+        guard let request = clients[i].current, clients[i].request == number else { return }
+        clients[i].current = nil
+        thinkAgain(client: i)
+        switch reply {
+        case .output(.done) where request.seconds > 0:
+            guard !request.isRefresh, case .set(let name) = request.input else { break }
+            checker.expiry.acknowledged(name)
+        case .output(let output):
+            if let place = request.place {
+                keys.answer(request.key, place, output, at: step)
+            }
+            if case .done = output, request.place != nil { clients[i].mustWriteOnce = false }
+        case .done: break
+        case .refused:
+            if let place = request.place { keys.takeBack(request.key, place) }
+        case .unknown: abandon(request)
+        }
+    }
+
+    /// The client has waited too long.
+    func giveUp(client i: Int, _ number: UInt32) {
+        guard let request = clients[i].current, clients[i].request == number else { return }
+        clients[i].current = nil
+        thinkAgain(client: i)
+        abandon(request)
+    }
+
+    private func abandon(_ request: Client.Request) {
+        guard let place = request.place else { return }
+        if request.input != .read { coverage.count(.writeAmbiguous) }
+        keys.giveUp(request.key, place)
+    }
+
+    /// Restarts the watchers of an ended process on other hosts.
+    func lostHost(_ slot: Int) {
+        for i in watchers.indices where watchers[i].host == slot { restart(watcher: i) }
+    }
+}

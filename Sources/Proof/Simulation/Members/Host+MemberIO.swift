@@ -1,0 +1,244 @@
+import Cluster
+import MemberEngine
+import V2Store
+import MemberDriver
+import Platform
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// What a member's `MemberDriver` asks of its owner. Everything takes virtual time, and everything
+/// that leaves the member is checked.
+extension Host: MemberIO {
+    // MARK: Time
+
+    var clocks: Clocks { Clocks(monotonic: monotonic, wall: wall) }
+
+    func scheduleTurn() {
+        let delay = simulator.diskRandom.between(
+            1, Int64(simulator.conditions.turnMicroseconds))
+        simulator.schedule(.turn(slot, incarnation), after: 1000 * delay)
+    }
+
+    func wait(_ duration: Duration, then: @escaping () -> Void) {
+        simulator.schedule(.timer(slot, incarnation, then), after: duration.inNanoseconds)
+    }
+
+    // MARK: Disk
+
+    func write(_ batch: LogBatch) {
+        guard let process else { return }
+        // A snapshot that replaces a damaged store can cover entries that are written after it.
+        let entries = batch.entries.filter { $0.index > written.baseIndex }
+        if let first = entries.first {
+            if isLongStalled, !process.isOutOfSpace {
+                simulator.violation = Violation(
+                    "a stalled member takes no entries", "\(id) takes entry \(first.index)")
+            }
+            let previousTerm = written.term(at: first.index - 1) ?? 0
+            simulator.checking { () throws(Violation) in
+                try simulator.checker.writes(entries, previousTerm: previousTerm, by: id)
+            }
+        }
+        let isReplacing = written.write(
+            snapshot: nil, entries: entries, hardState: batch.hardState)
+        if isReplacing { simulator.coverage.count(.logTruncated) }
+        submitted.append(
+            SubmittedBatch(
+                sequence: batch.sequence, entries: entries, hardState: batch.hardState))
+        submit(batch, process)
+    }
+
+    func releaseLog(through index: UInt64) {
+        process?.wal.release(through: index)
+        startJobs()
+    }
+
+    func run<Result: Sendable>(
+        _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void
+    ) {
+        guard let process else { return }
+        let work: MemberProcess.Job = {
+            let result = job()
+            return { then(result) }
+        }
+        // The server runs this job on another thread, because a snapshot may take a minute.
+        if kind == .noteAppliedIndex {
+            let delay = simulator.diskRandom.around(Simulation.millisecond) * diskSlowFactor
+            return simulator.schedule(.indexJob(slot, incarnation, work), after: delay)
+        }
+        process.jobs.append((kind, work))
+        if process.jobs.count == 1 { beginFileJob(kind) }
+    }
+
+    private func beginFileJob(_ kind: FileJob) {
+        let delay =
+            switch kind {
+            case .saveSnapshot: simulator.diskRandom.around(20 * Simulation.millisecond)
+            case .writeNote, .noteAppliedIndex:
+                simulator.diskRandom.around(Simulation.millisecond)
+            case .findSnapshot: 20_000 as Int64
+            case .takeSnapshot: snapshotDelay
+            }
+        // A job that began on a slow disk must end before the cluster has to be at rest.
+        let slowed = min(delay * diskSlowFactor, 60 * Simulation.second)
+        simulator.schedule(.fileJob(slot, incarnation), after: slowed)
+    }
+
+    /// Draws the time in which a leader's snapshot arrives or is made a file. It may be longer than
+    /// an election timeout.
+    var snapshotDelay: Int64 {
+        let ticks = 3 * Int64(simulator.conditions.electionTicks)
+        let ticksMax = simulator.diskRandom.chance(percent: 30) ? ticks : 0
+        return simulator.diskRandom.between(0, 1 + ticksMax * 100) * Simulation.millisecond
+    }
+
+    /// Runs the first of the process's file jobs.
+    func runFileJob() throws(Violation) {
+        guard let process, let job = process.jobs.first else { return }
+        let finish = job.run()
+        guard !storage.isPoweredOff else { return try failed(nil, "power failed") }
+        // Before the job is removed, so that a job that this adds waits for its turn.
+        finish()
+        process.jobs.removeFirst()
+        if let next = process.jobs.first { beginFileJob(next.kind) }
+    }
+
+    func run(_ job: MemberProcess.Job) throws(Violation) {
+        let finish = job()
+        guard !storage.isPoweredOff else { return try failed(nil, "power failed") }
+        finish()
+    }
+
+    // MARK: Peers
+
+    func send(_ messages: [Message]) {
+        guard let process else { return }
+        for message in messages {
+            guard maySend(message, process) else { continue }
+            simulator.checking { () throws(Violation) in
+                try simulator.checker.sends(message, durable: durable)
+            }
+            simulator.send(message, from: slot)
+        }
+    }
+
+    func membersChanged(_ others: [Member]) {
+        guard let process else { return }
+        process.hasMetAll = false
+        simulator.checking { () throws(Violation) in
+            try simulator.checker.hasMembers(process.engine)
+        }
+    }
+
+    func askVersions(
+        of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
+    ) {
+        var versions: [MemberID: MemberVersions?] = [:]
+        for member in members {
+            versions.updateValue(
+                MemberVersions(server: .served, cluster: nil), forKey: member.id)
+        }
+        simulator.schedule(
+            .timer(slot, incarnation) { then(versions) },
+            after: simulator.network.delay(simulator.conditions))
+    }
+
+    // MARK: Clients
+
+    func deliver(answers: [(Ticket, Outcome)], notifications: [Notification]) {
+        guard let process else { return }
+        simulator.checking { () throws(Violation) in
+            for (ticket, outcome) in answers {
+                try simulator.take(outcome, ticket, from: self, process)
+            }
+            for notification in notifications { try simulator.take(notification, from: process) }
+        }
+    }
+
+    func endWatches(_ watchers: [WatcherID]) {
+        guard let process else { return }
+        for watcher in watchers { simulator.endWatch(watcher.rawValue, process) }
+    }
+
+    func refuseClients() {
+        guard let process else { return }
+        process.refusesClients = true
+        for watch in process.watches.keys.sorted() { simulator.endWatch(watch, process) }
+    }
+
+    func discard(_ content: [RemovedContent]) {}
+
+    // MARK: Ends and events
+
+    func stop(for reason: StopReason) {
+        if reason == .removedFromCluster {
+            simulator.schedule(.end(slot, incarnation), after: 0)
+        } else {
+            simulator.violation = Violation(
+                "nothing unknown is committed", "\(id) stops: \(reason)")
+        }
+    }
+
+    func note(_ event: MemberEvent) {
+        guard let process else { return }
+        switch event {
+        case .logHandedOver:
+            simulator.checking { () throws(Violation) in try check(process) }
+        case .snapshotInstalled(let metadata, let sequence):
+            written.write(snapshot: metadata, entries: [], hardState: nil)
+            // The snapshot's record carries the number of the batch before it, whose sync does not
+            // make the record durable. So it counts from its own batch on.
+            submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
+            simulator.coverage.count(.snapshotInstalled)
+            if simulator.crashes, simulator.diskRandom.chance(percent: 5) { crashWhileInstalling() }
+        case .snapshotSaved(let saved):
+            simulator.coverage.count(.snapshotSaved)
+            simulator.trace.note(simulator.now) {
+                "\(id) has saved a snapshot at \(saved.metadata.index)"
+            }
+        case .snapshotFailed(let error) where error.isFailedReadBack:
+            simulator.violation = Violation(
+                "snapshots read back as they were written", "\(id): \(error)")
+        case .snapshotFailed: simulator.coverage.count(.snapshotFailed)
+        case .stateIsVoid:
+            simulator.violation = Violation(
+                "equal stores", "\(id) finds that its store differs from the others'")
+        case .rejoined: hasBitRot = false
+        }
+    }
+
+    /// Checks the member after it has handed its turn's batches to the log.
+    private func check(_ process: MemberProcess) throws(Violation) {
+        let engine = process.engine
+        let term = engine.term
+        if engine.leader != .none { leaderSeenAt = simulator.now }
+        if engine.isLeader, lastTermLed < term {
+            lastTermLed = term
+            simulator.checker.expiry.leads(term: term, startedAt: startedAt)
+            simulator.trace.note(simulator.now) { "\(id) leads term \(term)" }
+            try simulator.checker.leads(id, term: term, log: written)
+        }
+        if engine.firstLogIndex != process.firstLogIndex {
+            if process.firstLogIndex > 0 { simulator.coverage.count(.logCompacted) }
+            process.firstLogIndex = engine.firstLogIndex
+        }
+        let commit = engine.commitIndex
+        let applied = engine.appliedIndex
+        if commit > knownCommit {
+            let before = simulator.checker.reference.membership(at: knownApplied)
+            let simulator = simulator
+            try simulator.checker.commits(commit, known: knownCommit, by: engine, log: written) {
+                simulator.isDurable($0, $1, before: before, after: $2)
+            }
+            knownCommit = commit
+        }
+        guard applied != knownApplied else { return }
+        try simulator.checker.hasState(engine)
+        knownApplied = applied
+        simulator.coverage.count(.storesCompared)
+        simulator.addToFingerprint(applied ^ engine.state.contentHash)
+    }
+}

@@ -1,0 +1,69 @@
+import MemberEngine
+import MemberDriver
+import RaftModel
+import Storage
+import StorageIO
+
+/// What a member has while its process runs, and loses when it ends.
+final class MemberProcess {
+    let driver: MemberDriver<Host>
+    let files: DriverFiles<SimulatedStorage>
+    let group: GroupCommit<SimulatedStorage>
+
+    // MARK: The log's writer
+
+    /// Batches that wait for the disk, and those that it is writing.
+    var queue: [LogBatch] = []
+    var writing: [LogBatch] = []
+    var isOutOfSpace = false
+    var hasWaitedForSpace = false
+
+    // MARK: File jobs, which run one after the other
+
+    /// Does the part of a job that blocks. Returns the part that belongs on the event loop.
+    typealias Job = () -> () -> Void
+    var jobs: [(kind: FileJob, run: Job)] = []
+
+    // MARK: Peers and clients
+
+    /// The members that it has been connected with.
+    var metPeers: Set<MemberID> = []
+    var hasMetAll = false
+    var isRetiring = false
+    var refusesClients = false
+    var firstLogIndex: UInt64 = 0
+    var requests: [Ticket: Request] = [:]
+    /// The number of each watch, and who watches.
+    var watches: [UInt64: Int] = [:]
+    /// One-shot watches that have had their event.
+    var answeredWatches: Set<UInt64> = []
+
+    /// What a ticket was taken for.
+    enum Request {
+        case write
+        case pipelinedWrite
+        /// `floor` is the entry that the answer must include.
+        case linearizableRead(key: Int, floor: UInt64)
+        /// `storeIndex` is what the client had seen already; 0 if any state will do.
+        case plainRead(storeIndex: UInt64)
+        case memberChange(MembershipRequest)
+    }
+
+    init(
+        _ driver: MemberDriver<Host>, _ files: DriverFiles<SimulatedStorage>,
+        _ group: GroupCommit<SimulatedStorage>
+    ) {
+        (self.driver, self.files, self.group) = (driver, files, group)
+    }
+
+    var engine: Engine { driver.engine }
+    var wal: WAL<SimulatedStorage> { group.wal }
+}
+
+/// A batch that was handed to the log.
+struct SubmittedBatch {
+    var sequence: UInt64
+    var snapshot: SnapshotMetadata?
+    var entries: [Entry] = []
+    var hardState: HardState?
+}

@@ -1,0 +1,268 @@
+import Cluster
+import MemberEngine
+import MemberDriver
+import Platform
+import Raft
+import RaftModel
+import StorageIO
+
+/// A cluster and its environment: time, network, power, clients and an operator.
+///
+/// `run` takes one event after the other from the queue, and checks what each one leads to before
+/// it takes the next.
+package final class Simulator {
+    package let scenario: Scenario
+    var conditions: RunConditions
+    private var queue = EventQueue<SimulatorEvent>()
+    /// Virtual nanoseconds since the start of the run.
+    package private(set) var now: Int64 = 0
+    /// The number of events so far.
+    package private(set) var step: UInt64 = 0
+    private var digest = Digest()
+    package var coverage = Coverage()
+    var checker: InvariantChecker
+    var hosts: [Host] = []
+    var network: Network
+    var clients: [Client] = []
+    var watchers: [Watcher] = []
+    var longRead: LongRead?
+    var pipeline = Pipeline()
+    var keys: KeySpace
+    var removals = PendingRemovals()
+    package var trace: Trace
+    /// At the end of a run nothing fails any more, and the cluster must come to rest.
+    private(set) var faultsAreOver = false
+    var diskRandom: SplitMix64
+    var clientRandom: SplitMix64
+    /// The number of the last watch, and of the operator's last request.
+    var lastWatch: UInt64 = 1
+    var lastOperatorTicket: UInt32 = 0
+
+    // MARK: Active faults, by their index in the plan
+
+    /// The pairs of hosts that a fault disconnects.
+    var cutPairs: [Int: [Int]] = [:]
+    /// The host whose disk a fault affects.
+    var diskFaults: [Int: Int] = [:]
+    /// How often a flapping connection will still be cut.
+    var flapsLeft: [Int: Int] = [:]
+
+    /// Set by callbacks that cannot throw. `run` throws it after the event.
+    var violation: Violation?
+
+    init(_ scenario: Scenario, trace: Trace) {
+        self.scenario = scenario
+        conditions = scenario.conditions
+        checker = InvariantChecker(
+            historyEventsMax: scenario.conditions.historyEventsMax,
+            expiry: ExpiryChecker(scenario))
+        network = Network(SplitMix64(seed: scenario.seed, purpose: 2))
+        diskRandom = SplitMix64(seed: scenario.seed, purpose: 3)
+        clientRandom = SplitMix64(seed: scenario.seed, purpose: 4)
+        keys = KeySpace(count: scenario.conditions.keys)
+        self.trace = trace
+        begin()
+    }
+
+    /// Differs between any two runs that are not the same to the last bit.
+    package var fingerprint: UInt64 { digest.value }
+
+    private func begin() {
+        for slot in 0..<conditions.members { addHost(isFounder: true, slot: slot) }
+        checker.begins(with: Bootstrap.entries(founders))
+        for host in hosts { schedule(.start(host.slot), after: Int64(host.slot) * 1000) }
+        for (i, fault) in scenario.faults.enumerated() { schedule(.fault(i), at: fault.at) }
+        for i in 0..<conditions.clients {
+            clients.append(Client())
+            schedule(.client(i), after: clientRandom.around(20 * Simulation.millisecond))
+        }
+        for i in 0..<conditions.watchers {
+            // The first watches all keys, the others any directory.
+            let directories = i == 0 ? 1 : ReferenceState.watchedPaths.count
+            watchers.append(Watcher(directory: clientRandom.below(directories)))
+            schedule(.watcher(i), after: clientRandom.around(100 * Simulation.millisecond))
+        }
+        schedule(.operate, after: Simulation.second)
+        schedule(.longRead, after: Simulation.second)
+    }
+
+    func addHost(isFounder: Bool, slot: Int) {
+        precondition(slot == hosts.count)
+        hosts.append(Host(slot: slot, isFounder: isFounder, seed: scenario.seed, self))
+    }
+
+    var founders: [Member] { (0..<conditions.members).map(Host.member(inSlot:)) }
+
+    func slot(of id: MemberID) -> Int? {
+        let slot = Int(truncatingIfNeeded: id.rawValue) - 1
+        return hosts.indices.contains(slot) ? slot : nil
+    }
+
+    func schedule(_ event: SimulatorEvent, at time: Int64) { queue.add(event, at: max(time, now)) }
+
+    func schedule(_ event: SimulatorEvent, after delay: Int64) {
+        queue.add(event, at: now + max(0, delay))
+    }
+
+    // MARK: Running
+
+    /// Runs the scenario to its end, ends all faults, and waits for the cluster to come to rest.
+    package func run() throws(Violation) {
+        while step < scenario.steps { try next() }
+        endAllFaults()
+        let limit = step + UInt64(Self.restingStepsMax)
+        let until = now + Self.restingTimeMax
+        while !isAtRest {
+            guard step < limit, now < until else { throw notAtRest }
+            try next()
+        }
+        try checkEnd()
+    }
+
+    private static let restingStepsMax = 400_000
+    private static let restingTimeMax = 300 * Simulation.second
+
+    private func next() throws(Violation) {
+        guard let (event, time) = queue.popFirst() else {
+            preconditionFailure("members tick for ever")
+        }
+        if let slot = event.host, hosts[slot].pausedUntil > time, hosts[slot].isRunning {
+            queue.add(event, at: hosts[slot].pausedUntil)
+            now = time
+            return
+        }
+        (now, checker.now) = (time, time)
+        step += 1
+        digest.add(UInt64(bitPattern: time) << 5 | event.kind)
+        try handle(event)
+        if let violation { throw violation }
+    }
+
+    private func handle(_ event: SimulatorEvent) throws(Violation) {
+        switch event {
+        case .tick(let slot, let incarnation):
+            if let host = runningHost(slot, incarnation) { host.tick() }
+        case .turn(let slot, let incarnation):
+            runningHost(slot, incarnation)?.process?.driver.turn()
+        case .deliver(let message, let slot): try deliver(message, to: slot)
+        case .committed(let slot, let incarnation):
+            if let host = runningHost(slot, incarnation) { try host.commitGroup() }
+        case .reported(let slot, let incarnation, let sequence):
+            if let host = runningHost(slot, incarnation) { try host.report(through: sequence) }
+        case .idle(let slot, let incarnation):
+            if let host = runningHost(slot, incarnation) { try host.idle() }
+        case .segmentJob(let slot, let incarnation, let job):
+            if let host = runningHost(slot, incarnation) { try host.run(job) }
+        case .fileJob(let slot, let incarnation):
+            if let host = runningHost(slot, incarnation) { try host.runFileJob() }
+        case .indexJob(let slot, let incarnation, let job):
+            if let host = runningHost(slot, incarnation) { try host.run(job) }
+        case .timer(let slot, let incarnation, let action):
+            if runningHost(slot, incarnation) != nil { action() }
+        case .transfer(let transfer): try begin(transfer)
+        case .transferEnds(let transfer): try end(transfer)
+        case .transferred(let slot, let incarnation, let member, let succeeded):
+            runningHost(slot, incarnation)?.process?.driver.snapshotFinished(
+                member, succeeded: succeeded)
+        case .stop(let slot, let incarnation, let delay):
+            if let host = runningHost(slot, incarnation) { try host.stop(startingAfter: delay) }
+        case .end(let slot, let incarnation):
+            if let host = runningHost(slot, incarnation) { host.leave() }
+        case .start(let slot): try hosts[slot].start()
+        case .fault(let i): begin(scenario.faults[i], number: i)
+        case .faultEnds(let i): end(scenario.faults[i], number: i)
+        case .client(let i): try sendRequest(client: i)
+        case .request(let i, let number): try receive(client: i, number)
+        case .answer(let i, let number, let reply): try answer(client: i, number, reply)
+        case .timeout(let i, let number): giveUp(client: i, number)
+        case .watcher(let i): try watch(watcher: i)
+        case .watchPast(let slot, let incarnation, let watch, let next):
+            if let host = runningHost(slot, incarnation) {
+                try continueWatch(watch, on: host, from: next)
+            }
+        case .operate: operate()
+        case .longRead: try readOn()
+        case .pipeline: continuePipeline()
+        }
+    }
+
+    /// The host in `slot`, or nil if its process is not the one that the event was meant for.
+    func runningHost(_ slot: Int, _ incarnation: UInt32) -> Host? {
+        let host = hosts[slot]
+        return host.incarnation == incarnation && host.isRunning ? host : nil
+    }
+
+    /// Runs a check inside a call that cannot throw. Only the first violation is kept.
+    func checking(_ check: () throws(Violation) -> Void) {
+        guard violation == nil else { return }
+        do throws(Violation) { try check() } catch { violation = error }
+    }
+
+    func addToFingerprint(_ word: UInt64) { digest.add(word) }
+
+    // MARK: The end
+
+    private func endAllFaults() {
+        faultsAreOver = true
+        trace.note(now) { "all faults end" }
+        for i in scenario.faults.indices where scenario.faults[i].at <= now {
+            end(scenario.faults[i], number: i)
+        }
+        for host in hosts {
+            host.endFaults()
+            if !host.isRunning, host.isStartable { schedule(.start(host.slot), after: 0) }
+        }
+        for i in clients.indices { clients[i].mustWriteOnce = true }
+        conditions.speaksEtcd = false
+        conditions.lossPerMille = 0
+        conditions.duplicatePerMille = 0
+        conditions.answerLossPerMille = 0
+        conditions.delayMax = min(conditions.delayMax, 1000)
+    }
+
+    /// Whether every member has every committed entry, and every client has its answer.
+    private var isAtRest: Bool {
+        guard step % 32 == 0, removals.isDone(checker.reference.membership) else { return false }
+        guard clients.allSatisfy({ !$0.isWaiting && !$0.mustWriteOnce }) else { return false }
+        guard watchers.allSatisfy({ !isBehind($0) }) else { return false }
+        // Learners must have become voters, if their host still exists.
+        guard
+            checker.reference.membership.learners.allSatisfy({ learner in
+                slot(of: learner.id).map { hosts[$0].isGone } ?? true
+            })
+        else { return false }
+        let ids = checker.reference.membership.ids
+        guard let first = slot(of: ids[0]), let leader = hosts[first].engine?.leader,
+            leader != .none
+        else { return false }
+        return ids.allSatisfy { id in
+            guard let slot = slot(of: id), let engine = hosts[slot].engine else { return false }
+            return engine.leader == leader && engine.appliedIndex == checker.committedCount
+                && engine.lastLogIndex == checker.committedCount
+        }
+    }
+
+    private func isBehind(_ watcher: Watcher) -> Bool {
+        checker.reference.firstEvent(in: watcher.directory, from: watcher.next) != nil
+    }
+
+    private var notAtRest: Violation {
+        let lines = hosts.filter { !$0.isGone }.map(\.status)
+        let waiting = clients.count { $0.isWaiting || $0.mustWriteOnce }
+        return Violation(
+            "comes to rest when nothing fails",
+            """
+            after \(now / Simulation.second) s: \(checker.committedCount) committed, members \
+            \(checker.reference.membership.ids), \(waiting) clients wait, \
+            \(watchers.count(where: isBehind)) watchers are behind; \
+            \(lines.joined(separator: "; "))
+            """)
+    }
+
+    private func checkEnd() throws(Violation) {
+        try keys.checkAll(&coverage)
+        coverage.count(.keyExpired, checker.reference.expiredCount)
+        coverage.count(.endedInAgreement)
+        trace.note(now) { "at rest" }
+    }
+}

@@ -1,0 +1,173 @@
+internal import ArgumentParser
+internal import LoadGenerator
+internal import FoundationEssentials
+
+/// Numbers separated by commas.
+struct NumberList: ExpressibleByArgument {
+    var numbers: [Int]
+
+    init(_ numbers: [Int]) { self.numbers = numbers }
+
+    init?(argument: String) {
+        numbers = []
+        for part in argument.split(separator: ",") {
+            guard let number = Int(part), number > 0 else { return nil }
+            numbers.append(number)
+        }
+        if numbers.isEmpty { return nil }
+    }
+
+    var defaultValueDescription: String { numbers.map(String.init).joined(separator: ",") }
+}
+
+struct KindList: ExpressibleByArgument {
+    var kinds: [BenchPlan.Kind]
+
+    init(_ kinds: [BenchPlan.Kind]) { self.kinds = kinds }
+
+    init?(argument: String) {
+        kinds = argument.split(separator: ",").compactMap { BenchPlan.Kind(rawValue: String($0)) }
+        if kinds.isEmpty || kinds.count != argument.split(separator: ",").count { return nil }
+    }
+
+    var defaultValueDescription: String { kinds.map(\.rawValue).joined(separator: ",") }
+}
+
+struct Compare: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Compare the throughput of kvd and etcd on this machine, in turns.")
+    @Option(help: "Measured seconds of each load.")
+    var seconds = 5.0
+    @Option(help: "Seconds of load before each.")
+    var warmup = 1.0
+    @Option(help: "How often everything is measured. The medians count.")
+    var rounds = 3
+    @Option(help: "Cluster size: 1, 3 or all.")
+    var members = "all"
+    @Option(help: "Numbers of connections.")
+    var connections = NumberList([1, 64, 256])
+    @Option(help: "Loads, of put, get, qget and mixed.")
+    var ops = KindList([.put, .get, .qget])
+    @Option(help: "Bytes of a value.")
+    var valueSize = 128
+    @Option(help: "Number of keys.")
+    var keys = 10_000
+    @Flag(help: "Load all members instead of only the leader.")
+    var spread = false
+    @Option(help: "A file for everything as JSON.")
+    var out = ".build/bench-compare.json"
+
+    func validate() throws {
+        guard ["1", "3", "all"].contains(members) else {
+            throw ValidationError("--members takes 1, 3 or all.")
+        }
+        guard rounds > 0 else { throw ValidationError("--rounds takes 1 or more.") }
+    }
+
+    func run() throws {
+        var comparison = ServerComparison()
+        comparison.load = .seconds(seconds)
+        comparison.warmup = .seconds(warmup)
+        comparison.roundCount = rounds
+        comparison.memberCounts = Int(members).map { [$0] } ?? [1, 3]
+        comparison.connectionCounts = connections.numbers
+        comparison.kinds = ops.kinds
+        comparison.valueSizeBytes = valueSize
+        comparison.keyCount = keys
+        comparison.loadsAllMembers = spread
+        try explained { () throws(BenchError) in
+            let testbed = try Testbed()
+            let machine = MachineFacts(folder: testbed.folder).text
+            let servers = try ServerProgram.chosen()
+            let result = try comparison.run(servers, on: testbed, report: Console.note)
+            print("\(machine); medians of \(rounds), \(seconds) s each")
+            print(result.table)
+            try result.write(to: out, machine: machine)
+            Console.note("everything is in \(out)")
+        }
+    }
+}
+
+struct TestGenerator: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "self",
+        abstract: "Measure the load generator against a server that does nothing.")
+    @Option(help: "Measured seconds of each load.")
+    var seconds = 5.0
+    @Option(help: "How often everything is measured.")
+    var rounds = 3
+    @Option(help: "Numbers of connections.")
+    var connections = NumberList([64])
+    @Option(help: "Numbers of requests in flight on a connection.")
+    var pipelines = NumberList([1, 16])
+
+    func run() throws {
+        var test = GeneratorTest()
+        test.load = .seconds(seconds)
+        test.roundCount = rounds
+        test.connectionCounts = connections.numbers
+        test.pipelineDepths = pipelines.numbers
+        try explained { () throws(BenchError) in
+            // The generator is what is measured here, so it is busy.
+            try test.run(on: Testbed()) { report in
+                let lines = report.text.split(separator: "\n")
+                print(lines.filter { !$0.hasPrefix("note: the gen") }.joined(separator: "\n"))
+            }
+        }
+    }
+}
+
+struct Snapshot: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Compare the p99 of puts while kvd writes a snapshot with that without.")
+    @Option(help: "Number of keys.")
+    var keys = 1_000_000
+    @Option(help: "Puts a second.")
+    var rate = 20_000
+    @Option(help: "Seconds of each load.")
+    var seconds = 2.0
+    @Option(help: "Number of snapshots to see.")
+    var rounds = 7
+
+    func run() throws {
+        var comparison = SnapshotComparison()
+        comparison.keyCount = keys
+        comparison.ratePerSecond = rate
+        comparison.load = .seconds(seconds)
+        comparison.snapshotCount = rounds
+        try explained { () throws(BenchError) in
+            let outcome = try comparison.run(
+                .kvd, on: Testbed(), report: Console.note)
+            print(outcome.text)
+        }
+    }
+}
+
+struct TLS: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "tls",
+        abstract: "Compare plain HTTP with TLS, of kvd and etcd in turns, by wrk.",
+        discussion: """
+            The loads are put and get on connections that stay, and new: a connection for each get.
+            """)
+    @Option(help: "Seconds of each load.")
+    var seconds = 4.0
+    @Option(help: "How often everything is measured. The medians count.")
+    var rounds = 3
+    @Option(help: "Number of connections.")
+    var connections = 64
+    @OptionGroup var results: ResultOptions
+
+    func run() throws {
+        var comparison = TLSComparison()
+        comparison.load = .seconds(seconds)
+        comparison.roundCount = rounds
+        comparison.connectionCount = connections
+        try explained { () throws(BenchError) in
+            let table = try comparison.run(
+                ServerProgram.chosen(), on: Testbed(), report: Console.note)
+            print(table)
+            try results.fillPage("tls", with: table)
+        }
+    }
+}

@@ -1,0 +1,42 @@
+package import Cluster
+package import V2Store
+package import RaftModel
+
+/// The result of one committed entry.
+package enum Applied {
+    /// The first entry of a new leader.
+    case nothing
+    case command(Outcome)
+    /// The change for Raft, or nil if it was refused.
+    case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
+    /// The entry is not of the v2 API. The member must stop, because its state would differ from
+    /// that of other members.
+    case unknown(problem: String)
+
+    package struct Outcome {
+        /// The request id, which leads to the waiting client.
+        package var id: UInt64
+        package var result: CommandResult
+        package var note: ClusterNote?
+    }
+
+    package enum CommandResult {
+        case event(Event)
+        case failed(StoreError)
+        /// A read that went through the log, or a SYNC.
+        case done
+    }
+
+    /// A change or a report about the cluster.
+    package enum ClusterNote {
+        case versionSet(SemanticVersion, old: SemanticVersion?)
+        /// This program does not support the cluster's version.
+        case versionTooHigh(String, fault: String)
+        case versionUnreadable(String)
+        case attributesUnreadable(MemberID)
+        case hashReported(HashReport)
+        /// The leader's time when it proposed the command.
+        case synced(Int64)
+        case learner(MemberID, Result<Membership.Effect, MembershipError>)
+    }
+}

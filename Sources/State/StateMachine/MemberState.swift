@@ -1,0 +1,228 @@
+package import Cluster
+package import V2Store
+import ProtoWire
+package import RaftModel
+
+/// The state machine of a member. To be used by one thread. See `StateMachine`.
+package final class MemberState {
+    package let store: Store
+    /// Agrees with `/0` of the store.
+    package private(set) var membership = Membership()
+    package private(set) var clusterVersion: SemanticVersion?
+    package private(set) var appliedIndex: UInt64 = 0
+    package private(set) var appliedTerm: UInt64 = 0
+    package var clock = ClusterClock()
+    package var logOrigin: LogOrigin?
+    /// Changes with each change outside clients' keys. Users and roles are below `/2`.
+    package private(set) var authRevision: UInt64 = 0
+    /// For tools that only read: allows any cluster version, and ignores unknown entries.
+    package var acceptsAnyVersion = false
+
+    package init(options: Store.Options = Store.Options()) { store = Store(options: options) }
+
+    /// The hash of the store's content and index.
+    package var contentHash: UInt64 { store.contentHash }
+
+    /// The cluster's time in Unix nanoseconds, given this machine's clocks.
+    package func clusterTime(monotonic: Int64, wall: Int64) -> Int64 {
+        clock.now(monotonic: monotonic, wall: wall)
+    }
+
+    /// Applies the next committed entry.
+    ///
+    /// - Parameters:
+    ///   - monotonic: this machine's monotonic clock in nanoseconds. Only the TTLs in answers
+    /// depend on
+    ///     the clocks, not the state.
+    ///   - wall: its wall clock.
+    package func apply(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
+        precondition(entry.index == appliedIndex + 1, "entries are applied without a gap")
+        let applied: Applied
+        switch entry.kind {
+        case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
+        case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
+        }
+        if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
+        (appliedIndex, appliedTerm) = (entry.index, entry.term)
+        if case .unknown = applied { return .nothing }
+        return applied
+    }
+
+    /// Whether an unknown entry is a request of the v3 API that etcd 3 wrote. It leaves the v2
+    /// store as it is. The log alone decides this, so that members agree that join later.
+    private func isOfEtcd3(_ entry: Entry) -> Bool {
+        guard entry.kind == .normal else { return false }
+        if let clusterVersion { return ClusterVersion.isOfEtcd3(clusterVersion) }
+        // etcd 3 serves clients before it has set the version. Field 100 is its requests' header.
+        return entry.data.withUnsafeBytes { bytes in
+            var reader = WireReader(bytes)
+            while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {
+                if field.number == 100 { return true }
+            }
+            return false
+        }
+    }
+
+    // MARK: Commands
+
+    private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
+        guard !entry.data.isEmpty else { return .nothing }
+        return entry.data.withUnsafeBytes { bytes in
+            let view: RequestView
+            do throws(WireError) { view = try RequestView.decode(bytes) } catch {
+                return .unknown(problem: "\(error)")
+            }
+            guard let command = Command(view) else {
+                return .unknown(problem: "its method is none of the v2 API's")
+            }
+            return .command(
+                apply(command, view, term: entry.term, monotonic: monotonic, wall: wall))
+        }
+    }
+
+    private func apply(
+        _ command: Command, _ view: RequestView, term: UInt64, monotonic: Int64, wall: Int64
+    ) -> Applied.Outcome {
+        if command.method == .sync, let report = HashReport(view) {
+            return Applied.Outcome(id: view.id, result: .done, note: .hashReported(report))
+        }
+        var outcome = Applied.Outcome(id: view.id, result: .done)
+        do throws(StoreError) {
+            let now = clusterTime(monotonic: monotonic, wall: wall)
+            if case .event(let event) = try store.apply(command, now: now) {
+                outcome.result = .event(event)
+            }
+        } catch {
+            outcome.result = .failed(error)
+        }
+        if command.method == .sync {
+            let stamp =
+                WallStamp(view) ?? logOrigin?.stamp(ofSync: view.time, at: appliedIndex + 1)
+            clock.applied(syncTime: view.time, stamp: stamp, term: term, monotonic: monotonic)
+            outcome.note = .synced(view.time)
+        } else if view.path.isOutsideClientNamespace, case .event = outcome.result {
+            if view.path.isBelowClusterNamespace { outcome.note = clusterKeyChanged(view) }
+            authRevision += 1
+        }
+        return outcome
+    }
+
+    /// Applies a change below `/0`: a member's attributes, a learner or the cluster version.
+    private func clusterKeyChanged(_ view: RequestView) -> Applied.ClusterNote? {
+        let path = String(decoding: view.path, as: UTF8.self)
+        if path == StorePath.version {
+            return versionChanged(String(decoding: view.value, as: UTF8.self))
+        }
+        if let id = StorePath.learner(at: path) { return learnerChanged(id, view) }
+        guard let id = StorePath.memberPublished(at: path) else { return nil }
+        guard let attributes = try? MemberJSON.attributes(from: Array(view.value)) else {
+            return .attributesUnreadable(id)
+        }
+        membership.publish(attributes, of: id)
+        return nil
+    }
+
+    private func learnerChanged(_ id: MemberID, _ view: RequestView) -> Applied.ClusterNote? {
+        guard view.method == .put, let learner = Learner(id, value: Array(view.value)) else {
+            return nil
+        }
+        do throws(MembershipError) {
+            return .learner(id, .success(try membership.settle(id, learner)))
+        } catch {
+            return .learner(id, .failure(error))
+        }
+    }
+
+    private func versionChanged(_ text: String) -> Applied.ClusterNote {
+        guard let version = SemanticVersion(text) else { return .versionUnreadable(text) }
+        if !acceptsAnyVersion, !ClusterVersion.isOfEtcd3(version),
+            let fault = ClusterVersion.downgradeFault(local: .served, cluster: version)
+        {
+            return .versionTooHigh(text, fault: fault)
+        }
+        let old = clusterVersion
+        clusterVersion = version
+        return .versionSet(version, old: old)
+    }
+
+    // MARK: Membership
+
+    private func applyConfChange(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
+        let change: ConfChange
+        do throws(WireError) { change = try ConfChange.decode(entry.data) } catch {
+            return .unknown(problem: "\(error)")
+        }
+        let now = clusterTime(monotonic: monotonic, wall: wall)
+        do throws(MembershipError) {
+            let effect = try membership.apply(change)
+            writeDown(effect, now: now)
+            // A forced cluster of one has only its own clock to go by.
+            if membership.members.count > 1 { clock.membersChanged() }
+            return .confChange(change, .success(effect))
+        } catch {
+            return .confChange(nil, .failure(error))
+        }
+    }
+
+    /// Writes the change into the store. Each write raises the store's index by one, as in etcd.
+    private func writeDown(_ effect: Membership.Effect, now: Int64) {
+        switch effect {
+        case .added(let member):
+            write(StorePath.raftAttributes(member.id), attributes(member), exists: false, now: now)
+        case .updated(let member):
+            write(StorePath.raftAttributes(member.id), attributes(member), exists: true, now: now)
+        case .removed(let id):
+            var request = Request(method: .delete, path: Array(StorePath.member(id).utf8))
+            (request.isDirectory, request.recursive) = (true, true)
+            applyLocally(request, now: now)
+            write(StorePath.removedMember(id), [], exists: false, now: now)
+        }
+    }
+
+    private func attributes(_ member: Member) -> [UInt8] {
+        MemberJSON.raftAttributes(peerURLs: member.peerURLs, isLearner: member.isEtcdLearner)
+    }
+
+    private func write(_ path: String, _ value: [UInt8], exists: Bool, now: Int64) {
+        var request = Request(method: .put, path: Array(path.utf8), value: value)
+        request.previousExists = exists
+        applyLocally(request, now: now)
+    }
+
+    private func applyLocally(_ request: Request, now: Int64) {
+        request.withView { view in
+            guard let command = Command(view) else { preconditionFailure("put and delete only") }
+            // Fails only if a manipulated log has written below /0, and then on every member.
+            _ = try? store.apply(command, now: now)
+        }
+    }
+
+    // MARK: Snapshots
+
+    /// Returns an immutable copy of the state in O(1).
+    package func image(confState: ConfState? = nil) -> StateImage {
+        StateImage(
+            store: store.image, term: appliedTerm, index: appliedIndex,
+            confState: confState ?? ConfState(members: membership.ids),
+            clusterTime: clock.synced ?? 0)
+    }
+
+    /// Replaces the whole state. Returns the watchers that can no longer be served.
+    ///
+    /// - Parameters:
+    ///   - monotonic: this machine's clock, from which the cluster's clock continues.
+    ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
+    @discardableResult
+    package func restore(
+        _ image: StateImage, monotonic: Int64, isContinuation: Bool = true
+    ) -> [WatcherID] {
+        let cancelled = store.restore(image.store, isContinuation: isContinuation)
+        (appliedIndex, appliedTerm) = (image.index, image.term)
+        let facts = ClusterFacts(store.tree)
+        membership = facts.membership
+        clusterVersion = facts.version
+        authRevision += 1
+        clock.restored(syncTime: image.clusterTime, monotonic: monotonic)
+        return cancelled
+    }
+}

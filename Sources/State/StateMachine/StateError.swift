@@ -1,0 +1,41 @@
+package import V2Store
+
+/// Why bytes cannot be decoded into a state.
+package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
+    package enum Code: Equatable, Sendable {
+        case notAState
+        case unknownPart(UInt8)
+        case badNumber
+        case outOfOrder
+        case cutShort
+        case trailingBytes
+        /// The counts at the end differ from the decoded parts.
+        case counts
+        case store(StoreImageError)
+    }
+
+    package let code: Code
+    /// The offset in the uncompressed stream.
+    package let offsetBytes: UInt64
+
+    package var description: String {
+        "\(finding). Restore this member from another snapshot, a backup, or from its peers with "
+            + "--rejoin"
+    }
+
+    /// The description without advice.
+    package var finding: String { "the state is wrong at byte \(offsetBytes): \(problem)" }
+
+    private var problem: String {
+        switch code {
+        case .notAState: "it does not begin like one"
+        case .unknownPart(let part): "part \(part) is unknown; a later kvd may have written it"
+        case .badNumber: "a number or a size that cannot be"
+        case .outOfOrder: "a part where it cannot be"
+        case .cutShort: "it ends too early"
+        case .trailingBytes: "something follows its end"
+        case .counts: "it has not the nodes and events that it says"
+        case .store(let error): error.finding
+        }
+    }
+}

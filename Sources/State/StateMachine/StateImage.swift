@@ -1,0 +1,30 @@
+package import V2Store
+package import RaftModel
+
+/// An immutable copy of the state at one index. Any thread can write a snapshot from it while the
+/// member continues.
+package struct StateImage: Sendable {
+    package var store: StoreImage
+    /// The term of the last applied entry.
+    package var term: UInt64
+    package var index: UInt64
+    package var confState: ConfState
+    /// The time of the last applied SYNC in Unix nanoseconds, or 0 if there was none.
+    package var clusterTime: Int64
+
+    package init(
+        store: StoreImage, term: UInt64, index: UInt64, confState: ConfState, clusterTime: Int64
+    ) {
+        self.store = store
+        (self.term, self.index) = (term, index)
+        (self.confState, self.clusterTime) = (confState, clusterTime)
+    }
+
+    package var contentHash: UInt64 { store.contentHash }
+    package var nodeCount: Int { store.nodeCount }
+    package var eventCount: Int { store.eventCount }
+
+    package var metadata: SnapshotMetadata {
+        SnapshotMetadata(confState: confState, index: index, term: term)
+    }
+}

@@ -1,0 +1,15 @@
+/// Applies committed entries to a member's state, and encodes that state for snapshots.
+///
+///     committed entry ─▶ MemberState.apply ─▶ Applied      the result, for the waiting client
+///                          ├─ Store          the keys
+///                          ├─ Membership     the members, which are also in the store, below /0
+///                          └─ ClusterClock   the time by which keys expire
+///
+///     MemberState.image ─▶ StateImage ─▶ StateEncoder ─▶ bytes of a snapshot      any thread
+///     bytes ─▶ StateDecoder ─▶ StateImage ─▶ MemberState.restore
+///     etcd's .snap, or the store's JSON in its messages ─▶ EtcdSnapshot ─▶ StateImage
+///
+/// Deterministic: the same entries give the same state on every member and in every tool. No I/O,
+/// logging or Raft. `MemberEngine` applies what Raft commits, `kvd-dump` the committed part of a
+/// log.
+package enum StateMachine {}

@@ -1,0 +1,155 @@
+import MemberEngine
+import V2Store
+import RaftModel
+import StateMachine
+import Testing
+
+/// Expirations follow the wall clock over outages and jumps, and no key loses time by it.
+@Suite struct OutageTests {
+    private static let second: Int64 = 1_000_000_000
+
+    private func startedWithLock(
+        size: Int, ttlSeconds: Int64, wallErrors: [Int: Int64] = [:]
+    ) throws -> (EngineCluster, leader: Int) {
+        let (cluster, leader) = try EngineCluster.started(size: size)
+        cluster.wallErrors = wallErrors
+        for _ in 0..<10 { cluster.tick() }
+        _ = cluster.put("/lock", "v", on: leader, ttlSeconds: ttlSeconds)
+        for _ in 0..<10 { cluster.tick() }
+        try #require(cluster.value(of: "/lock", on: leader) == "v")
+        return (cluster, leader)
+    }
+
+    /// Returns the first leader afterwards.
+    private func outage(
+        of cluster: EngineCluster, seconds: Int, meanwhile: () -> Void = {}
+    ) throws -> Int {
+        for i in cluster.members.indices { cluster.crash(i) }
+        for _ in 0..<10 * seconds { cluster.tick() }
+        meanwhile()
+        for i in cluster.members.indices { cluster.restart(i) }
+        try #require(cluster.tick(until: { cluster.leader != nil }))
+        return try #require(cluster.leader)
+    }
+
+    /// Returns the seconds from `start` until the lock is gone on a member.
+    private func life(from start: Int64, on i: Int, _ cluster: EngineCluster) throws -> Int64 {
+        try #require(cluster.tick(until: { cluster.value(of: "/lock", on: i) == nil }, limit: 900))
+        return (cluster.monotonic - start) / Self.second
+    }
+
+    /// Expects that every member tells a new key's expiration by the true time.
+    private func expectTrueExpirations(
+        _ cluster: EngineCluster, _ location: SourceLocation = #_sourceLocation
+    ) throws {
+        for i in cluster.members.indices {
+            let (ticket, wanted) = (
+                cluster.put("/new", "v", on: i, ttlSeconds: 10), cluster.wall + 10 * Self.second
+            )
+            try #require(cluster.tick(until: { cluster.answer(ticket, on: i) != nil }))
+            guard case .applied(let event, _)? = cluster.answer(ticket, on: i) else {
+                Issue.record("member \(i) refuses the key", sourceLocation: location)
+                continue
+            }
+            let error = event.node.expiration + cluster[i].wallOffset - wanted
+            #expect(error.magnitude < Self.second, "on \(i)", sourceLocation: location)
+        }
+    }
+
+    @Test(arguments: [1, 3]) func aKeyThatRanOutMeanwhileGoesAtOnce(size: Int) throws {
+        let (cluster, _) = try startedWithLock(size: size, ttlSeconds: 10)
+        let leader = try outage(of: cluster, seconds: 20)
+        for _ in 0..<2 { cluster.tick() }
+        #expect(cluster.value(of: "/lock", on: leader) == nil)
+        try expectTrueExpirations(cluster)
+        #expect(cluster[leader].wallOffset == 0)
+    }
+
+    @Test(arguments: [1, 3]) func aKeyThatOutlastsTheOutageKeepsItsEnd(size: Int) throws {
+        let (cluster, _) = try startedWithLock(size: size, ttlSeconds: 40)
+        let start = cluster.monotonic - Self.second
+        let leader = try outage(of: cluster, seconds: 20)
+        #expect(try life(from: start, on: leader, cluster) == 40)
+    }
+
+    /// The log does not say how far an older kvd's time was behind when it promised the lock.
+    @Test(arguments: [1, 3]) func aClusterThatIsBehindHealsAndShortensNothing(size: Int) throws {
+        let (cluster, _) = try startedWithLock(size: size, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        let leader = try outage(of: cluster, seconds: 0) {
+            cluster.wall += 3600 * Self.second
+            for member in cluster.members { member.removeWallStamps() }
+        }
+        try expectTrueExpirations(cluster)
+        #expect((30...33).contains(try life(from: start, on: leader, cluster)))
+    }
+
+    @Test(arguments: [0, 3600]) func anOlderKvdsOutageCountsFromItsFiles(behind: Int64) throws {
+        let (cluster, _) = try startedWithLock(size: 1, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        cluster.crash(0)
+        cluster.members[0].removeWallStamps()
+        cluster.wall += behind * Self.second
+        let stoppedAt = cluster.wall
+        for _ in 0..<100 { cluster.tick() }
+        cluster.members[0].restart(logWrittenAt: stoppedAt)
+        try expectTrueExpirations(cluster)
+        #expect(cluster[0].wallOffset / Self.second == behind)
+        #expect((30...31).contains(try life(from: start, on: 0, cluster)))
+    }
+
+    @Test(arguments: [-3600, 3600], [1, 3])
+    func expirationsFollowAJumpOfAllClocks(seconds: Int64, size: Int) throws {
+        let (cluster, leader) = try startedWithLock(size: size, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        cluster.wall += seconds * Self.second
+        for _ in 0..<10 { cluster.tick() }
+        #expect(cluster[leader].wallClockJump?.size == seconds * Self.second)
+        try expectTrueExpirations(cluster)
+        // The jump is no outage for a later start.
+        let next = try outage(of: cluster, seconds: 2)
+        #expect(try life(from: start, on: next, cluster) == 30)
+    }
+
+    /// The last SYNC's stamp does not cover the quorums of the new members.
+    @Test func aChangeOfMembersVoidsTheLastStamp() throws {
+        let (cluster, leader) = try startedWithLock(size: 3, ttlSeconds: 30)
+        #expect(cluster[leader].state.clock.syncedAtWall != nil)
+        let removal = ConfChange(kind: .remove, member: cluster.ids[(leader + 1) % 3])
+        cluster[leader].propose(removal, ticket: cluster.nextTicket())
+        cluster.settle()
+        #expect(cluster[leader].state.clock.syncedAtWall == nil)
+        #expect(cluster.tick(until: { cluster[leader].state.clock.syncedAtWall != nil }, limit: 6))
+    }
+
+    @Test func aNewLeaderTakesNoJumpForAnOutage() throws {
+        let (cluster, old) = try startedWithLock(size: 3, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        cluster.crash(old)
+        cluster.wall += 3600 * Self.second
+        #expect(try life(from: start, on: (old + 1) % 3, cluster) == 30)
+    }
+
+    @Test(arguments: 0..<3) func oneClockThatJumpsDuringAnOutageEndsNoLock(wrong: Int) throws {
+        let (cluster, _) = try startedWithLock(size: 3, ttlSeconds: 30)
+        let start = cluster.monotonic - Self.second
+        let leader = try outage(of: cluster, seconds: 5) {
+            cluster.wallErrors[wrong] = 3600 * Self.second
+        }
+        #expect(try life(from: start, on: leader, cluster) == 30)
+    }
+
+    @Test(arguments: 0..<3, [-3600, 3600])
+    func oneWrongClockMovesNoExpirationAndIsNamed(wrong: Int, seconds: Int64) throws {
+        let (cluster, _) = try startedWithLock(
+            size: 3, ttlSeconds: 30, wallErrors: [wrong: seconds * Self.second])
+        let start = cluster.monotonic - Self.second
+        try expectTrueExpirations(cluster)
+        for i in 0..<3 {
+            let lead = try #require(cluster[i].wallClockLead) / Self.second
+            #expect((lead - (i == wrong ? seconds : 0)).magnitude <= 1)
+        }
+        let leader = try outage(of: cluster, seconds: 5)
+        #expect(try life(from: start, on: leader, cluster) >= 30)
+    }
+}
