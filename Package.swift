@@ -84,8 +84,12 @@ let swiftTargets: [Target] = [
 
     module("Sources/State/Cluster", ["COpenSSL", "RaftModel", "TextFormats"]),
     module(
-        "Sources/State/StateMachine",
-        ["Cluster", "ProtoWire", "RaftModel", "TextFormats", "V2Store"]),
+        "Sources/State/EtcdFiles",
+        [
+            "Cluster", "ProtoWire", "RaftModel", "StateMachine", "Storage", "StorageIO",
+            "TextFormats", "V2Store",
+        ]),
+    module("Sources/State/StateMachine", ["Cluster", "ProtoWire", "RaftModel", "V2Store"]),
     module(
         "Sources/State/V2Auth",
         ["CCrypt", "COpenSSL", "Cluster", "RaftModel", "TextFormats", "V2Store"]),
@@ -94,7 +98,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Member/MemberDriver",
         [
-            "Cluster", "MemberEngine", "Platform", "Raft", "RaftModel", "StateMachine",
+            "Cluster", "EtcdFiles", "MemberEngine", "Platform", "Raft", "RaftModel", "StateMachine",
             "StateRecovery", "Storage", "StorageIO", "V2Store", log,
         ]),
     module(
@@ -103,8 +107,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Member/StateRecovery",
         [
-            "Cluster", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO", "V2Store",
-            log,
+            "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO",
+            "V2Store", log,
         ]),
 
     module("Sources/Network/HTTPServer", ["Cluster", "Platform", "TextFormats", nioCore, nioHTTP]),
@@ -148,16 +152,16 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/Daemon",
         [
-            "Cluster", "DataDirTools", "Discovery", "HTTPServer", "LogOutput", "MemberDriver",
-            "MemberEngine", "Metrics", "PeerTransport", "Platform", "Proxy", "RaftModel",
-            "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "HTTPServer", "LogOutput",
+            "MemberDriver", "MemberEngine", "Metrics", "PeerTransport", "Platform", "Proxy",
+            "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
+            "TLS", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
         [
-            "Cluster", "Platform", "ProtoWire", "RaftModel", "StateMachine", "StateRecovery",
-            "Storage", "StorageIO", "TextFormats", "V2Store",
+            "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
         ]),
     module(
         "Sources/Programs/KVCommands",
@@ -180,9 +184,10 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/Fuzzing",
         [
-            "Cluster", "DataDirTools", "Discovery", "PeerTransport", "Platform", "ProtoWire",
-            "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage",
-            "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
+            "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "PeerTransport", "Platform",
+            "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery",
+            "Storage", "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store", nioCore,
+            nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["CEpoll", "Platform", histogram]),
@@ -235,6 +240,12 @@ let swiftTargets: [Target] = [
             nioSSL,
         ]),
     tests(
+        "EtcdFilesTests",
+        [
+            "Cluster", "EtcdFiles", "FixtureSupport", "RaftModel", "StateMachine", "Storage",
+            "StorageIO", "V2Store",
+        ]),
+    tests(
         "FuzzingTests", ["FixtureSupport", "Fuzzing", "ProcessSupport", "StorageIO", "kvd-fuzz"]),
     tests(
         "KVClientTests", ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
@@ -246,8 +257,8 @@ let swiftTargets: [Target] = [
     tests(
         "MemberEngineTests",
         [
-            "Cluster", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft", "RaftModel",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
+            "Cluster", "EtcdFiles", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft",
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
         ]),
     tests("MetricsTests", ["Metrics"]),
     tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TextFormats"]),
@@ -277,8 +288,8 @@ let swiftTargets: [Target] = [
     tests(
         "StateMachineTests",
         [
-            "Cluster", "FixtureSupport", "Platform", "RaftModel", "StateMachine", "Storage",
-            "StorageIO", "TextFormats", "V2Store",
+            "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
+            "Storage", "StorageIO", "TextFormats", "V2Store",
         ]),
     tests(
         "StateRecoveryTests",

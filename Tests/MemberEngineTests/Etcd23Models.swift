@@ -1,4 +1,5 @@
 import Cluster
+import EtcdFiles
 import MemberEngine
 import V2Store
 import ProtoWire

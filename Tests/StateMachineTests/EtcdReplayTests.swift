@@ -1,4 +1,5 @@
 import Cluster
+import EtcdFiles
 import FixtureSupport
 import Foundation
 import V2Store
@@ -39,7 +40,7 @@ import TextFormats
         let facts: [String: Any]
 
         init(_ dir: Dir) throws {
-            let file = Fixture.folder.appending(path: "\(dir.name).expected.json")
+            let file = Fixture.root.appending(path: "etcd/\(dir.name).expected.json")
             let json = try JSONSerialization.jsonObject(with: Data(contentsOf: file))
             all = try #require(json as? [String: Any])
             let dirs = try #require(all["dirs"] as? [String: [String: Any]])
@@ -102,9 +103,7 @@ import TextFormats
         let directory = SnapshotDirectory("\(path)/snap", storage: PosixStorage())
         return try directory.list().map { name in
             let file = try PosixStorage().open(directory.path(of: name), for: .reading)
-            return try file.readAll().withUnsafeBytes {
-                try EtcdSnapshot.decode($0, crc32c: { CRC32C.of($0) })
-            }
+            return try EtcdSnapshot.decode(file.readAll())
         }
     }
 

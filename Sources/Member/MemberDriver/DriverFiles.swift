@@ -1,3 +1,4 @@
+import EtcdFiles
 import MemberEngine
 import Platform
 package import RaftModel

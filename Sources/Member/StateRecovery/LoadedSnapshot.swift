@@ -1,3 +1,4 @@
+import EtcdFiles
 import V2Store
 package import StateMachine
 package import Storage
@@ -135,14 +136,5 @@ extension StateImage {
     private static func hex(_ hash: UInt64) -> String {
         let digits = String(hash, radix: 16)
         return String(repeating: "0", count: 16 - digits.utf8.count) + digits
-    }
-}
-
-extension EtcdSnapshot {
-    /// Reads a whole `.snap` file.
-    package static func decode(_ file: [UInt8]) throws(EtcdSnapshotError) -> StateImage {
-        try file.withUnsafeBufferPointer { bytes throws(EtcdSnapshotError) in
-            try decode(UnsafeRawBufferPointer(bytes), crc32c: { CRC32C.of($0) })
-        }
     }
 }

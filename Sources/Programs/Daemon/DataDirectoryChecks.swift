@@ -1,4 +1,5 @@
 import DataDirTools
+import EtcdFiles
 import Glibc
 import MemberDriver
 import ServerSettings
@@ -107,8 +108,8 @@ struct DataDirectoryChecks {
 
     private var lostLog: ConfigurationProblems {
         var findings = ConfigurationProblems()
-        let database = V3Store.path(in: path)
-        let hasMembers = (try? V3Store(database, walPath: nil, storage: storage))?.hasMembers
+        let database = EtcdDatabase.path(in: path)
+        let hasMembers = (try? EtcdDatabase(database, walPath: nil, storage: storage))?.hasMembers
         do throws(RecoveryError) {
             try MemberStart.checkNoMemberLived(
                 in: path, walPath: configuration.walPath, storage: storage,

@@ -1,4 +1,5 @@
 import DataDirTools
+import EtcdFiles
 import ServerSettings
 import Storage
 import StorageIO
@@ -18,7 +19,7 @@ struct Etcd3DataDirectory {
 
     /// Returns nil unless the data dir has the database of an etcd 3.
     init?(_ configuration: ServerConfiguration) {
-        databasePath = V3Store.path(in: configuration.dataDirectory)
+        databasePath = EtcdDatabase.path(in: configuration.dataDirectory)
         self.configuration = configuration
         guard (try? storage.kind(of: databasePath)) == .file else { return nil }
     }
@@ -26,9 +27,9 @@ struct Etcd3DataDirectory {
     /// Reads the database, and without `--enable-v2` possibly the log. Blocks.
     var findings: ConfigurationProblems {
         var findings = ConfigurationProblems()
-        var store: V3Store?
-        do throws(DumpError) {
-            store = try V3Store(databasePath, walPath: configuration.walPath, storage: storage)
+        var store: EtcdDatabase?
+        do throws(EtcdDatabaseError) {
+            store = try EtcdDatabase(databasePath, walPath: configuration.walPath, storage: storage)
         } catch {
             findings.warn("\(error). It may hold v3 keys, which kvd does not serve")
         }
@@ -54,8 +55,9 @@ struct Etcd3DataDirectory {
     }
 
     /// - Parameter store: nil if it is unreadable.
-    private func addFindingsWithoutFlag(_ store: V3Store?, to findings: inout ConfigurationProblems)
-    {
+    private func addFindingsWithoutFlag(
+        _ store: EtcdDatabase?, to findings: inout ConfigurationProblems
+    ) {
         let situation =
             "\(configuration.dataDirectory) is of an etcd 3, which from 3.4 on serves no v2 API "
             + "without --enable-v2"

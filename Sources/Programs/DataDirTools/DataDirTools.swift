@@ -9,8 +9,7 @@
 ///     Restoration      `restore`: the data dir of a new cluster's member, from a backup or a log
 ///     EtcdExport       `export`: a data dir that etcd 2.3 opens
 ///
-/// The server's checks before a start use `LogSearch`, `StartPreview`, and
-/// `V3Store` with its `BoltFile`.
+/// The server's checks before a start use `LogSearch` and `StartPreview`.
 ///
 /// Data flow: `MemberFiles` finds the files. `LogScan` visits the log's records, `DecodedRecord`
 /// decodes them, and `LogDump` writes them to an `Output`. `LogCheck` tells whether a start would

@@ -1,3 +1,4 @@
+import EtcdFiles
 import V2Store
 import RaftModel
 import StateMachine
@@ -27,8 +28,7 @@ package struct EtcdExport {
             throw DumpError(
                 "\(directory): nothing is committed yet, so there is nothing to export.")
         }
-        let snapshot = EtcdSnapshot.encode(
-            image, wallOffset: source.state.clock.wallOffset, crc32c: { CRC32C.of($0) })
+        let snapshot = EtcdSnapshot.encode(image, wallOffset: source.state.clock.wallOffset)
         let name = SnapshotName(term: image.term, index: image.index, format: .etcd)
         try makeDirectories(storage)
         // The log comes last, because etcd takes a dir without a log for empty.

@@ -23,4 +23,11 @@ package enum Fixture {
         process.waitUntilExit()
         precondition(process.terminationStatus == 0, "tar failed on \(name)")
     }
+
+    /// Calls `body` with the unpacked data dir of a real etcd server.
+    package static func unpacked(_ name: String, _ body: (URL) throws -> Void) throws {
+        let target = try TemporaryDirectory()
+        try unpack(name, into: target)
+        try body(URL(filePath: target.path).appending(path: name))
+    }
 }

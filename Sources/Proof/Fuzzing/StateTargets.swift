@@ -1,3 +1,4 @@
+import EtcdFiles
 import V2Store
 import ProtoWire
 import RaftModel
@@ -164,12 +165,12 @@ extension FuzzTarget {
 
     private static func requireSettled(_ image: StateImage) throws(FuzzFinding) {
         try requireUsable(image)
-        let written = EtcdSnapshot.encode(image) { CRC32C.of($0) }
+        let written = EtcdSnapshot.encode(image)
         guard let again = try? EtcdSnapshot.decode(written) else {
             throw FuzzFinding("unreadable when written again")
         }
         try require(again.contentHash == image.contentHash, "another hash when written again")
-        let second = EtcdSnapshot.encode(again) { CRC32C.of($0) }
+        let second = EtcdSnapshot.encode(again)
         try require(second == written, "another state when written again")
     }
 

@@ -7,7 +7,6 @@
 ///
 ///     MemberState.image ─▶ StateImage ─▶ StateEncoder ─▶ bytes of a snapshot      any thread
 ///     bytes ─▶ StateDecoder ─▶ StateImage ─▶ MemberState.restore
-///     etcd's .snap, or the store's JSON in its messages ─▶ EtcdSnapshot ─▶ StateImage
 ///
 /// Deterministic: the same entries give the same state on every member and in every tool. No I/O,
 /// logging or Raft. `MemberEngine` applies what Raft commits, `kvd-dump` the committed part of a

@@ -1,23 +1,25 @@
-import DataDirTools
+import EtcdFiles
 import FixtureSupport
 import Foundation
 import StorageIO
 import Testing
 
 /// Reads the databases of real etcd servers.
-@Suite struct V3StoreTests {
+@Suite struct EtcdDatabaseTests {
     private let directory: TemporaryDirectory
 
     init() throws { directory = try TemporaryDirectory() }
 
     /// - Parameter change: changes the database's bytes first.
-    private func read(_ name: String, _ change: (inout Data) -> Void = { _ in }) throws -> V3Store {
+    private func read(_ name: String, _ change: (inout Data) -> Void = { _ in }) throws
+        -> EtcdDatabase
+    {
         try Fixture.unpack(name, into: directory)
-        let path = V3Store.path(in: "\(directory.path)/\(name)")
+        let path = EtcdDatabase.path(in: "\(directory.path)/\(name)")
         var bytes = try Data(contentsOf: URL(filePath: path))
         change(&bytes)
         try bytes.write(to: URL(filePath: path))
-        return try V3Store(
+        return try EtcdDatabase(
             path, walPath: "\(directory.path)/\(name)/member/wal", storage: PosixStorage())
     }
 
@@ -43,6 +45,8 @@ import Testing
     }
 
     @Test(arguments: [50, 8192]) func aCutFileIsAnError(_ size: Int) throws {
-        #expect(throws: DumpError.self) { try read("v3.4.23-v3-auth") { $0 = $0.prefix(size) } }
+        #expect(throws: EtcdDatabaseError.self) {
+            try read("v3.4.23-v3-auth") { $0 = $0.prefix(size) }
+        }
     }
 }

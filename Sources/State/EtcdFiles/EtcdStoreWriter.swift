@@ -1,42 +1,11 @@
-import Cluster
+import StateMachine
 import V2Store
-import ProtoWire
-import RaftModel
 import TextFormats
 
-/// Writes snapshots for etcd 2.3, with its order of fields and its escapes.
-extension EtcdSnapshot {
+/// Writes the JSON of a store for etcd 2.3, with its order of fields and its escapes.
+struct EtcdStoreWriter {
     /// The size of etcd's event history.
-    private static let eventsMax = 1000
-
-    /// Returns the bytes of a `.snap` file.
-    ///
-    /// - Parameter wallOffset: is added to all expirations, because etcd goes by the wall clock.
-    package static func encode(
-        _ image: StateImage, wallOffset: Int64 = 0, crc32c: (UnsafeRawBufferPointer) -> UInt32
-    ) -> [UInt8] {
-        let snapshot = Snapshot(
-            data: encodeStore(image, wallOffset: wallOffset), metadata: image.metadata)
-        let data = snapshot.encoded()
-        let crc = UInt64(data.withUnsafeBytes { crc32c($0) })
-        let size = WireSize.varintField(1, crc) + WireSize.bytesField(2, count: data.count)
-        return [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            writer.varintField(1, crc)
-            data.withUnsafeBytes { writer.bytesField(2, $0) }
-            precondition(writer.count == size)
-            count = size
-        }
-    }
-
-    /// Returns only the store's JSON.
-    package static func encodeStore(_ image: StateImage, wallOffset: Int64 = 0) -> [UInt8] {
-        var writer = EtcdStoreWriter(image, wallOffset: wallOffset)
-        return writer.write(eventsMax: eventsMax)
-    }
-}
-
-private struct EtcdStoreWriter {
+    private let eventsMax = 1000
     private let image: StateImage
     private let wallOffset: Int64
     private var json = JSONText()
@@ -51,11 +20,11 @@ private struct EtcdStoreWriter {
         CivilTime(unixNanoseconds: TimeToLive.shifted(expiration, by: wallOffset)).rfc3339
     }
 
-    mutating func write(eventsMax: Int) -> [UInt8] {
+    mutating func write() -> [UInt8] {
         json.raw("{\"Root\":")
         writeTree()
         json.raw(",\"WatcherHub\":{\"EventHistory\":")
-        writeHistory(eventsMax)
+        writeHistory()
         json.raw("},\"CurrentIndex\":\(image.store.currentIndex),\"Stats\":{")
         for (name, value) in zip(
             StoreStatistics.counterNames, image.store.statistics.counters)
@@ -117,14 +86,14 @@ private struct EtcdStoreWriter {
         json.raw(",\"Children\":")
     }
 
-    private mutating func writeHistory(_ eventsMax: Int) {
+    private mutating func writeHistory() {
         let history = image.store.history
         let count = min(history.count, eventsMax)
         let first = history.lastIndex - UInt64(count) + 1
         json.raw("{\"Queue\":{\"Events\":[")
-        for place in 0..<eventsMax {
-            if place > 0 { json.raw(",") }
-            if place < count, let event = history[first + UInt64(place)] {
+        for position in 0..<eventsMax {
+            if position > 0 { json.raw(",") }
+            if position < count, let event = history[first + UInt64(position)] {
                 write(event)
             } else {
                 json.raw("null")

@@ -11,7 +11,7 @@ import StorageIO
 ///     bucket   a value in the root's tree: root page u64 | u64 | with root page 0, a leaf page
 struct BoltFile<File: StorageFile> {
     typealias Bytes = ArraySlice<UInt8>
-    /// Returns whether to go on.
+    /// Returns whether to continue.
     typealias Visit = (_ key: Bytes, _ value: Bytes) -> Bool
 
     private let file: File
@@ -21,23 +21,23 @@ struct BoltFile<File: StorageFile> {
     private static var depthMax: Int { 32 }
     private static var pageBytesMax: Int { 256 << 20 }
 
-    init(_ file: File) throws(DumpError) {
+    init(_ file: File) throws(EtcdDatabaseError) {
         self.file = file
-        sizeBytes = try DumpError.catching { () throws(StorageError) in try file.sizeBytes() }
-        // The first meta page may be torn, and with it the place of the second.
+        sizeBytes = try EtcdDatabaseError.disk { () throws(StorageError) in try file.sizeBytes() }
+        // The first meta page may be torn, and with it the offset of the second.
         var metas: [BoltMeta] = []
         for offset in [0] + (9...16).map({ 1 << $0 }) {
             let meta = BoltMeta(try Self.read(file, count: 80, at: offset))
             if let meta, offset == 0 || offset == meta.pageBytes { metas.append(meta) }
         }
         guard let newest = metas.max(by: { $0.transaction < $1.transaction }) else {
-            throw DumpError("\(file.path) has no intact meta page")
+            throw .noMetaPage(file: file.path)
         }
         meta = newest
     }
 
     /// Visits a bucket's records from the last key to the first. A missing bucket has none.
-    func forEachFromLast(in bucket: String, _ visit: Visit) throws(DumpError) {
+    func forEachFromLast(in bucket: String, _ visit: Visit) throws(EtcdDatabaseError) {
         // A tree has no page twice, which bounds the walk through a damaged one.
         var budget = sizeBytes
         var found: Bytes?
@@ -54,7 +54,7 @@ struct BoltFile<File: StorageFile> {
     /// Returns false if `visit` ended the walk.
     private func walk(
         _ page: Bytes, depth: Int, _ budget: inout Int, _ visit: Visit
-    ) throws(DumpError) -> Bool {
+    ) throws(EtcdDatabaseError) -> Bool {
         guard depth < Self.depthMax, let flags = page.number(UInt16.self, at: 8),
             let count = page.number(UInt16.self, at: 10), flags == 1 || flags == 2
         else { throw malformed }
@@ -72,7 +72,7 @@ struct BoltFile<File: StorageFile> {
         return true
     }
 
-    private func record(_ element: Bytes) throws(DumpError) -> (key: Bytes, value: Bytes) {
+    private func record(_ element: Bytes) throws(EtcdDatabaseError) -> (key: Bytes, value: Bytes) {
         let numbers = [4, 8, 12].compactMap { element.number(UInt32.self, at: $0) }.map { Int($0) }
         guard numbers.count == 3, numbers.reduce(0, +) <= element.count else { throw malformed }
         let rest = element.dropFirst(numbers[0])
@@ -80,7 +80,7 @@ struct BoltFile<File: StorageFile> {
     }
 
     /// Reads a page with its overflow pages.
-    private func page(_ id: UInt64, _ budget: inout Int) throws(DumpError) -> Bytes {
+    private func page(_ id: UInt64, _ budget: inout Int) throws(EtcdDatabaseError) -> Bytes {
         guard id < UInt64(sizeBytes / meta.pageBytes) else { throw malformed }
         let offset = Int(id) * meta.pageBytes
         let header = try Self.read(file, count: 16, at: offset)
@@ -93,13 +93,15 @@ struct BoltFile<File: StorageFile> {
         return try Self.read(file, count: count, at: offset)
     }
 
-    private static func read(_ file: File, count: Int, at offset: Int) throws(DumpError) -> Bytes {
-        try DumpError.catching { () throws(StorageError) in
+    private static func read(_ file: File, count: Int, at offset: Int) throws(EtcdDatabaseError)
+        -> Bytes
+    {
+        try EtcdDatabaseError.disk { () throws(StorageError) in
             try file.read(count: count, at: offset)[...]
         }
     }
 
-    private var malformed: DumpError { DumpError("\(file.path) has a malformed page") }
+    private var malformed: EtcdDatabaseError { .malformedPage(file: file.path) }
 }
 
 private struct BoltMeta {

@@ -3,8 +3,8 @@ import RaftModel
 import Storage
 package import StorageIO
 
-/// The facts about an etcd 3's v3 store that a start needs. kvd neither serves nor changes it.
-package struct V3Store: Equatable, Sendable {
+/// The facts about an etcd 3's database that a start needs. kvd neither serves nor changes it.
+package struct EtcdDatabase: Equatable, Sendable {
     /// The key that was written last and is not deleted, or nil if there are no keys.
     package private(set) var newestKey: [UInt8]?
     package private(set) var isAuthEnabled = false
@@ -24,8 +24,10 @@ package struct V3Store: Equatable, Sendable {
     /// Reads the database, and the end of the log, which it lacks after a crash.
     ///
     /// - Parameter walPath: nil to read only the database.
-    package init(_ path: String, walPath: String?, storage: some FileStorage) throws(DumpError) {
-        let (file, sizeBytes) = try DumpError.catching { () throws(StorageError) in
+    package init(_ path: String, walPath: String?, storage: some FileStorage)
+        throws(EtcdDatabaseError)
+    {
+        let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in
             let file = try storage.open(path, for: .reading)
             return (file, try file.sizeBytes())
         }
@@ -33,7 +35,7 @@ package struct V3Store: Equatable, Sendable {
         if newestKey == nil, let walPath { newestKey = newestKey(inLog: walPath, storage) }
     }
 
-    private mutating func read(_ database: BoltFile<some StorageFile>) throws(DumpError) {
+    private mutating func read(_ database: BoltFile<some StorageFile>) throws(EtcdDatabaseError) {
         try database.forEachFromLast(in: "auth") { key, value in
             if key.elementsEqual("authEnabled".utf8) { isAuthEnabled = value.first == 1 }
             return true
@@ -53,7 +55,7 @@ package struct V3Store: Equatable, Sendable {
     /// The bucket has a record for each change, by revision. A deletion's revision ends in `t`.
     private static func newestKey(
         in database: BoltFile<some StorageFile>
-    ) throws(DumpError) -> [UInt8]? {
+    ) throws(EtcdDatabaseError) -> [UInt8]? {
         var deleted: Set<[UInt8]> = []
         var newest: [UInt8]?
         try database.forEachFromLast(in: "key") { revision, record in
@@ -106,5 +108,26 @@ package struct V3Store: Equatable, Sendable {
             if let found = field(path.dropFirst(), of: inner) { return found }
         }
         return nil
+    }
+}
+
+/// Why the database of an etcd 3 cannot be read.
+package enum EtcdDatabaseError: Error, CustomStringConvertible {
+    case storage(StorageError)
+    case noMetaPage(file: String)
+    case malformedPage(file: String)
+
+    package var description: String {
+        switch self {
+        case .storage(let error): "\(error)"
+        case .noMetaPage(let file): "\(file) has no intact meta page"
+        case .malformedPage(let file): "\(file) has a malformed page"
+        }
+    }
+
+    static func disk<Result: ~Copyable>(
+        _ body: () throws(StorageError) -> Result
+    ) throws(EtcdDatabaseError) -> Result {
+        do throws(StorageError) { return try body() } catch { throw .storage(error) }
     }
 }

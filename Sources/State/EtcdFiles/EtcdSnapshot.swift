@@ -1,3 +1,5 @@
+package import StateMachine
+import StorageIO
 package import V2Store
 import ProtoWire
 package import RaftModel
@@ -12,14 +14,18 @@ package import RaftModel
 ///
 /// Source: `reference/disk-format.md` §3.
 package enum EtcdSnapshot {
-    /// Reads a `.snap` file.
-    ///
-    /// - Parameter crc32c: returns the CRC-32C of the bytes.
-    package static func decode(
-        _ file: UnsafeRawBufferPointer, crc32c: (UnsafeRawBufferPointer) -> UInt32
+    /// Reads a whole `.snap` file.
+    package static func decode(_ file: [UInt8]) throws(EtcdSnapshotError) -> StateImage {
+        try file.withUnsafeBufferPointer { bytes throws(EtcdSnapshotError) in
+            try decode(UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    private static func decode(
+        _ file: UnsafeRawBufferPointer
     ) throws(EtcdSnapshotError) -> StateImage {
         let (crc, data) = try parts(file)
-        let found = crc32c(data)
+        let found = CRC32C.of(data)
         guard UInt64(found) == crc else {
             throw EtcdSnapshotError(.checksum(expected: crc, found: found))
         }
@@ -67,9 +73,33 @@ package enum EtcdSnapshot {
             store: store, term: metadata.term, index: metadata.index,
             confState: metadata.confState, clusterTime: 0)
     }
+
+    /// Returns the bytes of a `.snap` file.
+    ///
+    /// - Parameter wallOffset: is added to all expirations, because etcd goes by the wall clock.
+    package static func encode(_ image: StateImage, wallOffset: Int64 = 0) -> [UInt8] {
+        let snapshot = Snapshot(
+            data: encodeStore(image, wallOffset: wallOffset), metadata: image.metadata)
+        let data = snapshot.encoded()
+        let crc = UInt64(CRC32C.of(data))
+        let size = WireSize.varintField(1, crc) + WireSize.bytesField(2, count: data.count)
+        return [UInt8](unsafeUninitializedCapacity: size) { memory, count in
+            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
+            writer.varintField(1, crc)
+            data.withUnsafeBytes { writer.bytesField(2, $0) }
+            precondition(writer.count == size)
+            count = size
+        }
+    }
+
+    /// Returns only the store's JSON.
+    package static func encodeStore(_ image: StateImage, wallOffset: Int64 = 0) -> [UInt8] {
+        var writer = EtcdStoreWriter(image, wallOffset: wallOffset)
+        return writer.write()
+    }
 }
 
-/// Why bytes are no snapshot of etcd.
+/// Why bytes are not a snapshot of etcd.
 package struct EtcdSnapshotError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
         case notASnapshot

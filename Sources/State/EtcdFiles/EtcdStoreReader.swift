@@ -241,7 +241,7 @@ struct EtcdStoreReader: ~Copyable {
             counters: StoreStatistics.counterNames.map { numbers[$0] ?? 0 })
     }
 
-    // MARK: The end
+    // MARK: Building the image
 
     private mutating func finish() throws(EtcdSnapshotError) -> StoreImage {
         guard var builder = builder.take() else { preconditionFailure("made at the start") }

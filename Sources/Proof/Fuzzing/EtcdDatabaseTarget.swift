@@ -1,4 +1,4 @@
-import DataDirTools
+import EtcdFiles
 import StorageIO
 
 extension FuzzTarget {
@@ -9,7 +9,7 @@ extension FuzzTarget {
         ) { input in
             let storage = SimulatedStorage(seed: 1)
             storage.replaceContents(of: "/db", with: Array(input))
-            guard let store = try? V3Store("/db", walPath: nil, storage: storage) else {
+            guard let store = try? EtcdDatabase("/db", walPath: nil, storage: storage) else {
                 return false
             }
             try require((store.newestKey?.count ?? 0) <= input.count, "a key beyond the file")
