@@ -69,6 +69,7 @@ let otherTargets: [Target] = [
 ]
 
 let swiftTargets: [Target] = [
+    module("Sources/Base/Addresses", ["TextFormats"]),
     module("Sources/Base/LogOutput", [log]),
     module("Sources/Base/Metrics"),
     module("Sources/Base/Platform", ["CKvd"]),
@@ -82,7 +83,7 @@ let swiftTargets: [Target] = [
         ["CKvd", "CLZ4", "Metrics", "Platform", "ProtoWire", "RaftModel", "StorageIO"]),
     module("Sources/Core/StorageIO", ["CKvd", "Platform"]),
 
-    module("Sources/State/Cluster", ["COpenSSL", "RaftModel", "TextFormats"]),
+    module("Sources/State/Cluster", ["Addresses", "COpenSSL", "RaftModel", "TextFormats"]),
     module(
         "Sources/State/EtcdFiles",
         [
@@ -90,9 +91,7 @@ let swiftTargets: [Target] = [
             "TextFormats", "V2Store",
         ]),
     module("Sources/State/StateMachine", ["Cluster", "ProtoWire", "RaftModel", "V2Store"]),
-    module(
-        "Sources/State/V2Auth",
-        ["CCrypt", "COpenSSL", "Cluster", "RaftModel", "TextFormats", "V2Store"]),
+    module("Sources/State/V2Auth", ["CCrypt", "COpenSSL", "RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
 
     module(
@@ -111,39 +110,40 @@ let swiftTargets: [Target] = [
             "V2Store", log,
         ]),
 
-    module("Sources/Network/HTTPServer", ["Cluster", "Platform", "TextFormats", nioCore, nioHTTP]),
+    module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
         "Sources/Network/PeerTransport",
         [
-            "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform", "ProtoWire", "RaftModel",
-            "TextFormats", log, nioCore, nioHTTP, nioPosix,
+            "Addresses", "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform", "ProtoWire",
+            "RaftModel", "Sockets", "TextFormats", log, nioCore, nioHTTP, nioPosix,
         ]),
+    module("Sources/Network/Sockets", ["Addresses", "HTTPServer", nioCore, nioHTTP, nioPosix]),
     module(
         "Sources/Network/TLS",
         [
-            "COpenSSL", "CRevocationList", "Cluster", "HTTPServer", "LogOutput", "StorageIO",
-            "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
+            "COpenSSL", "CRevocationList", "HTTPServer", "LogOutput", "StorageIO", "TextFormats",
+            log, nioCore, nioPosix, nioSSL, nioTLS,
         ]),
 
     module(
         "Sources/API/Discovery",
         [
-            "Cluster", "LogOutput", "MemberEngine", "PeerTransport", "Platform", "RaftModel",
+            "Addresses", "Cluster", "LogOutput", "MemberEngine", "Platform", "RaftModel", "Sockets",
             "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/Proxy",
         [
-            "Cluster", "HTTPServer", "LogOutput", "Metrics", "PeerTransport", "Platform",
-            "RaftModel", "Storage", "StorageIO", "TextFormats", "V2API", log, nioCore, nioHTTP,
-            nioPosix,
+            "Addresses", "Cluster", "HTTPServer", "LogOutput", "Metrics", "PeerTransport",
+            "Platform", "RaftModel", "Sockets", "Storage", "StorageIO", "TextFormats", "V2API", log,
+            nioCore, nioHTTP, nioPosix,
         ]),
     module(
         "Sources/API/V2API",
         [
-            "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics", "Platform", "Raft",
-            "RaftModel", "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP,
-            nioPosix,
+            "Addresses", "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics",
+            "Platform", "Raft", "RaftModel", "TextFormats", "V2Auth", "V2Store", "WebPage", log,
+            nioCore, nioHTTP, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -152,26 +152,27 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/Daemon",
         [
-            "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "HTTPServer", "LogOutput",
-            "MemberDriver", "MemberEngine", "Metrics", "PeerTransport", "Platform", "Proxy",
-            "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TLS", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "HTTPServer",
+            "LogOutput", "MemberDriver", "MemberEngine", "Metrics", "PeerTransport", "Platform",
+            "Proxy", "RaftModel", "ServerSettings", "Sockets", "StateMachine", "StateRecovery",
+            "Storage", "StorageIO", "TLS", "TextFormats", "V2API", "V2Store", log, nioCore,
+            nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
         [
-            "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel", "StateMachine",
-            "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
+            "Addresses", "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
         ]),
     module(
         "Sources/Programs/KVCommands",
         [
-            "Cluster", "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings",
-            "Storage", "StorageIO", "TextFormats", arguments,
+            "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings", "Storage",
+            "StorageIO", "TextFormats", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",
-        ["Cluster", "Platform", "TextFormats", "WebPage", arguments]),
+        ["Addresses", "Cluster", "Platform", "TextFormats", "WebPage", arguments]),
     program("Sources/Programs/kvctl", ["KVCommands"]),
     program("Sources/Programs/kvd", ["Daemon"]),
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
@@ -184,10 +185,10 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/Fuzzing",
         [
-            "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "PeerTransport", "Platform",
-            "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery",
-            "Storage", "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store", nioCore,
-            nioEmbedded,
+            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "PeerTransport",
+            "Platform", "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store",
+            nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["CEpoll", "Platform", histogram]),
@@ -211,13 +212,14 @@ let swiftTargets: [Target] = [
     module("Tests/GoldenSupport", ["Cluster", "TextFormats"]),
     module("Tests/SchemaSupport", [protobuf]),
     tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
+    tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),
     tests(
         "ChaosTests",
         [
             "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO", "kvd",
             "kvd-chaos",
         ]),
-    tests("ClusterTests", ["Cluster", "Platform", "RaftModel", "TextFormats"]),
+    tests("ClusterTests", ["Addresses", "Cluster", "RaftModel", "TextFormats"]),
     tests(
         "DataDirToolsTests",
         [
@@ -228,7 +230,10 @@ let swiftTargets: [Target] = [
         "DifferentialTests", ["GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
     tests(
         "DiscoveryTests",
-        ["Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP, nioPosix]),
+        [
+            "Addresses", "Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP,
+            nioPosix,
+        ]),
     tests(
         "DocsTests", ["ProcessSupport", "ServerSettings", "kvd", "kvd-dump"],
         exclude: ["session.sh"]),
@@ -265,19 +270,20 @@ let swiftTargets: [Target] = [
     tests(
         "PeerTransportTests",
         [
-            "CertificateSupport", "Cluster", "FixtureSupport", "PeerTransport", "Platform",
-            "ProcessSupport", "ProtoWire", "RaftModel", "TLS", log, nioCore, nioHTTP, nioPosix,
+            "Addresses", "CertificateSupport", "Cluster", "FixtureSupport", "PeerTransport",
+            "Platform", "ProcessSupport", "ProtoWire", "RaftModel", "Sockets", "TLS", log, nioCore,
+            nioHTTP, nioPosix,
         ]),
     tests("ProtoWireTests", ["ProtoWire"]),
     tests(
         "ProxyTests",
         [
-            "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage", "StorageIO",
-            nioCore, nioHTTP, nioPosix,
+            "Addresses", "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage",
+            "StorageIO", nioCore, nioHTTP, nioPosix,
         ]),
     tests("RaftModelTests", ["Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
     tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
-    tests("ServerSettingsTests", ["Cluster", "ServerSettings"]),
+    tests("ServerSettingsTests", ["Addresses", "Cluster", "ServerSettings"]),
     tests(
         "SimulationTests",
         [
@@ -307,8 +313,8 @@ let swiftTargets: [Target] = [
     tests(
         "TLSTests",
         [
-            "CertificateSupport", "Cluster", "FixtureSupport", "LogOutput", "PeerTransport",
-            "ProcessSupport", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
+            "Addresses", "CertificateSupport", "FixtureSupport", "LogOutput", "ProcessSupport",
+            "Sockets", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
     tests("TextFormatsTests", ["Platform", "TextFormats"]),
     tests(

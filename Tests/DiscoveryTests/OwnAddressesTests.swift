@@ -1,4 +1,4 @@
-import Cluster
+import Addresses
 import Testing
 
 @testable import Discovery

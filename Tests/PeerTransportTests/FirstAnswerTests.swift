@@ -1,8 +1,9 @@
-import Cluster
+import Addresses
 import Foundation
 import NIOCore
 import NIOPosix
 import RaftModel
+import Sockets
 import Synchronization
 import ProcessSupport
 import Testing
@@ -68,10 +69,10 @@ import Testing
         let urls = try await [EndpointURL](repeating: dead, count: 200) + [server().url]
         let found = try await client.fetchMembers(from: urls, timeout: Self.timeout).get()
         #expect(found.cluster == PeerFixture.cluster)
-        await #expect(throws: PeerClientError.self) {
+        await #expect(throws: HTTPCallError.self) {
             try await client.fetchMembers(from: [dead, dead], timeout: Self.timeout).get()
         }
-        await #expect(throws: PeerClientError.self) {
+        await #expect(throws: HTTPCallError.self) {
             try await client.fetchMembers(from: [], timeout: Self.timeout).get()
         }
     }

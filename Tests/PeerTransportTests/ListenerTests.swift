@@ -1,3 +1,4 @@
+import Addresses
 import Cluster
 import NIOCore
 import NIOPosix
@@ -7,6 +8,7 @@ import ProcessSupport
 import Testing
 
 @testable import PeerTransport
+@testable import Sockets
 
 final class Counter: Sendable {
     private let value = Mutex(0)
@@ -198,7 +200,7 @@ private final class ActiveCounter: ChannelInboundHandler {
             .get()
             #expect(found.cluster == TestMember.cluster && found.members == members)
         }
-        await #expect(throws: PeerClientError.self) {
+        await #expect(throws: HTTPCallError.self) {
             try await client.fetchMembers(from: [dead]).get()
         }
         do {
@@ -246,7 +248,7 @@ private final class ActiveCounter: ChannelInboundHandler {
             $0.close(promise: nil)
         }.get()
         for _ in 0..<200 {
-            await #expect(throws: PeerClientError.self) {
+            await #expect(throws: HTTPCallError.self) {
                 try await client.get("/version", from: listener.url, timeout: .seconds(60)).get()
             }
         }
@@ -255,7 +257,7 @@ private final class ActiveCounter: ChannelInboundHandler {
 
     @Test func doesNotWaitForEver() async throws {
         let silent = try await RawServer.start { _ in [] }
-        await #expect(throws: PeerClientError.self) {
+        await #expect(throws: HTTPCallError.self) {
             try await client.get("/version", from: silent.url, timeout: .milliseconds(100)).get()
         }
         let endless = try await RawServer.start { _ in

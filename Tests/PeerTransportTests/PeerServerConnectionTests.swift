@@ -1,3 +1,4 @@
+import Addresses
 import Cluster
 import NIOCore
 import NIOHTTP1

@@ -1,4 +1,4 @@
-import Cluster
+import Addresses
 import Foundation
 import NIOCore
 import NIOPosix

@@ -1,13 +1,14 @@
+import Addresses
 import CertificateSupport
 import Cluster
 import FixtureSupport
 import NIOCore
+import PeerTransport
 import RaftModel
+import Sockets
 import TLS
 import ProcessSupport
 import Testing
-
-@testable import PeerTransport
 
 /// Members with TLS and a certificate each: all kinds of connections.
 @Suite(.serialized, .timeLimit(.minutes(3 * Patience.factor))) struct SecureTransportTests {

@@ -1,9 +1,11 @@
+import Addresses
 import Cluster
 import Logging
 import NIOCore
 import NIOPosix
 import ProcessSupport
 import RaftModel
+import Sockets
 import Synchronization
 import Testing
 

@@ -1,4 +1,4 @@
-import Cluster
+import Addresses
 import HTTPServer
 import NIOCore
 import ProcessSupport

@@ -1,4 +1,4 @@
-import Cluster
+import Addresses
 import NIOCore
 import ProcessSupport
 import Testing

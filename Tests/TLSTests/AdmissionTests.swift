@@ -1,5 +1,4 @@
 import CertificateSupport
-import Cluster
 import FixtureSupport
 import Foundation
 import ProcessSupport

@@ -1,5 +1,5 @@
+import Addresses
 import CertificateSupport
-import Cluster
 import FixtureSupport
 import Foundation
 import NIOCore
@@ -8,7 +8,7 @@ import ProcessSupport
 import Testing
 
 @testable import TLS
-@testable import PeerTransport
+@testable import Sockets
 
 /// TLS connections on loopback: which are refused, and how both sides explain it.
 @Suite(.timeLimit(.minutes(3 * Patience.factor))) struct HandshakeTests {

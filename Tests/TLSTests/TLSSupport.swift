@@ -1,5 +1,5 @@
+import Addresses
 import CertificateSupport
-import Cluster
 import FixtureSupport
 import Foundation
 import Logging
@@ -10,7 +10,7 @@ import NIOPosix
 import Testing
 
 @testable import TLS
-@testable import PeerTransport
+@testable import Sockets
 
 /// Log output in a temporary file.
 ///
@@ -86,7 +86,7 @@ func call(
     through proxy: HTTPProxy? = nil
 ) async throws -> String {
     let security = try PortSecurity(files, logger: LogFile().logger)
-    let client = PeerClient(
+    let client = HTTPCaller(
         eventLoop: MultiThreadedEventLoopGroup.singleton.next(),
         security: TransportSecurity(prepareClient: { channel, url in
             try security.call(channel, host: name ?? url.host, timeout: .seconds(60))

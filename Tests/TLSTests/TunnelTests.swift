@@ -1,5 +1,5 @@
+import Addresses
 import CertificateSupport
-import Cluster
 import FixtureSupport
 import NIOCore
 import NIOPosix
@@ -8,7 +8,7 @@ import ProcessSupport
 import Testing
 
 @testable import TLS
-@testable import PeerTransport
+@testable import Sockets
 
 /// TLS through an HTTP proxy's `CONNECT`.
 @Suite(.timeLimit(.minutes(3 * Patience.factor))) struct TunnelTests {

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// A host or service name: labels of letters, digits, `-` and `_`. Comparison ignores letter case.

@@ -1,9 +1,9 @@
-package import Cluster
+package import Addresses
 package import Logging
 internal import LogOutput
 package import NIOCore
+package import Sockets
 internal import TextFormats
-package import PeerTransport
 
 /// Runs a `DiscoveryJoin`: sends its requests, waits for its pauses and writes its log lines.
 ///
@@ -13,7 +13,7 @@ package struct DiscoveryClient: Sendable {
     private let url: ServiceURL
     private let proxy: HTTPProxy?
     private let eventLoop: any EventLoop
-    private let http: PeerClient
+    private let http: HTTPCaller
     private let log = Logger(label: Discovery.logLabel)
     /// Limits the wait for each answer, except for those of watches.
     var requestTimeout = Duration.seconds(5)
@@ -27,7 +27,7 @@ package struct DiscoveryClient: Sendable {
         security: TransportSecurity = TransportSecurity()
     ) {
         (self.url, self.proxy, self.eventLoop) = (url, proxy, eventLoop)
-        http = PeerClient(eventLoop: eventLoop, security: security)
+        http = HTTPCaller(eventLoop: eventLoop, security: security)
     }
 
     /// Registers and waits until the cluster is complete. Without a registrant it only waits. Do
@@ -62,7 +62,7 @@ package struct DiscoveryClient: Sendable {
     }
 
     /// Follows redirections, as etcd's client does.
-    private func send(_ request: DiscoveryJoin.Request) throws -> PeerClient.Answer {
+    private func send(_ request: DiscoveryJoin.Request) throws -> HTTPCall.Response {
         var (endpoint, call) = (url.endpoint, call(for: request))
         for _ in 0...Self.redirectionsMax {
             let answer = try http.send(call, to: endpoint, through: proxy).wait()

@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 import TextFormats
 
 /// Why discovery found no cluster.

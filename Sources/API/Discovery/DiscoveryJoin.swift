@@ -1,3 +1,4 @@
+package import Addresses
 package import Cluster
 package import RaftModel
 import TextFormats

@@ -1,10 +1,9 @@
+package import Addresses
 package import V2API
-package import Cluster
 package import MemberEngine
 package import V2Store
 internal import Platform
 internal import TextFormats
-internal import PeerTransport
 
 /// The server side of `--discovery`: creates tokens and serves them until they expire.
 ///

@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 
 /// This member's addresses, used to detect a discovery URL that points to the member itself.
 ///

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// A key below a token, as the server returned it.

@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 package import NIOCore
 
 #if canImport(Glibc)

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// The meaning of a request to the discovery service.

@@ -1,5 +1,4 @@
 internal import TextFormats
-internal import PeerTransport
 
 /// The plain text pages at `/`.
 enum UsagePage {

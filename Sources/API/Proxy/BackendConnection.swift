@@ -1,7 +1,7 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 internal import NIOHTTP1
-internal import PeerTransport
+internal import Sockets
 
 /// A connection to a member, used by one client connection at a time or idle in the pool.
 ///

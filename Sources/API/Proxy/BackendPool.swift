@@ -1,8 +1,8 @@
-internal import Cluster
+internal import Addresses
 internal import HTTPServer
 internal import NIOCore
 internal import Platform
-internal import PeerTransport
+internal import Sockets
 
 /// The connections to members, in use or idle. Idle ones are reused.
 final class BackendPool {

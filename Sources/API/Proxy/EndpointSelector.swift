@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// The members' client URLs, in the order in which a request tries them.
 ///

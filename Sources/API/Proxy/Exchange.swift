@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 
 /// The state of one request: which endpoint it is sent to, and whether it may be sent again.

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import NIOHTTP1
 
 /// Filters the headers of requests and answers for the other side.

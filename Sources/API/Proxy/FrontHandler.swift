@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1

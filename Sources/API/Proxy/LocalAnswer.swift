@@ -1,5 +1,5 @@
+internal import Addresses
 internal import V2API
-internal import Cluster
 internal import HTTPServer
 internal import Metrics
 internal import NIOCore

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 
 /// The URLs that this proxy listens on, to keep it from forwarding requests to itself.

@@ -1,6 +1,6 @@
-package import Cluster
+package import Addresses
 package import HTTPServer
-package import PeerTransport
+package import Sockets
 
 package struct ProxyConfiguration: Sendable {
     /// Whether only GET is allowed.

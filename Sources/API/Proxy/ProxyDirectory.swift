@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 package import Storage
 package import StorageIO
 import TextFormats

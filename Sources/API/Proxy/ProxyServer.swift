@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 internal import HTTPServer
 internal import Logging
 internal import LogOutput
@@ -8,7 +8,6 @@ internal import NIOHTTP1
 internal import Platform
 package import StorageIO
 internal import TextFormats
-internal import PeerTransport
 
 /// A proxy: accepts client connections and owns the connection pool and the endpoints.
 ///

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import NIOHTTP1
 
 /// Why a request gets no answer from a member.

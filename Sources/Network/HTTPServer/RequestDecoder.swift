@@ -1,4 +1,3 @@
-internal import Cluster
 package import NIOCore
 package import NIOHTTP1
 internal import TextFormats

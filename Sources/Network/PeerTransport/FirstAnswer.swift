@@ -1,5 +1,6 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
+internal import Sockets
 
 /// Sends the same request to several servers in order, until one succeeds.
 ///
@@ -32,7 +33,7 @@ final class FirstAnswer<Value: Sendable> {
 
     func start() {
         guard !rest.isEmpty else {
-            return promise.fail(PeerClientError(url: nil, problem: "there is no URL to ask"))
+            return promise.fail(HTTPCallError(url: nil, problem: "there is no URL to ask"))
         }
         askNext()
     }

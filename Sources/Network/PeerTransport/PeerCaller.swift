@@ -1,3 +1,4 @@
+internal import Addresses
 internal import Cluster
 internal import NIOHTTP1
 internal import RaftModel

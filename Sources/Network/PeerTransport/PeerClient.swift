@@ -1,108 +1,40 @@
+package import Addresses
 package import Cluster
 package import NIOCore
-internal import NIOHTTP1
 package import RaftModel
+package import Sockets
 
-/// Asks members for their versions and member lists, and sends any `HTTPCall` to other servers.
+/// Asks members for their versions and member lists.
 ///
-/// Each request has a connection of its own. Can be used on any thread; the futures belong to the
+/// Each request has a connection of its own. Can be used on any thread. The futures belong to the
 /// given event loop.
 package struct PeerClient: Sendable {
     private let eventLoop: any EventLoop
-    private let security: TransportSecurity
-    private let answerBytesMax: Int
+    private let http: HTTPCaller
 
     package init(
         eventLoop: any EventLoop, security: TransportSecurity = TransportSecurity(),
-        answerBytesMax: Int = TransportConfiguration.Bounds().answerBytesMax
+        answerBytesMax: Int = HTTPCaller.defaultResponseBytesMax
     ) {
         self.eventLoop = eventLoop
-        self.security = security
-        self.answerBytesMax = answerBytesMax
+        http = HTTPCaller(
+            eventLoop: eventLoop, security: security, responseBytesMax: answerBytesMax)
     }
 
-    package struct Answer: Sendable {
-        package var status: Int
-        package var clusterID: ClusterID?
-        package var body: [UInt8]
-        /// From the request's last byte to the answer's.
-        package var roundTrip: Duration
-        var headers = HTTPHeaders()
-
-        /// The first header of this name, in any case.
-        package func header(_ name: String) -> String? { headers.first(name: name) }
-    }
-
-    /// Succeeds with any answer, whatever its status. Fails with a `PeerClientError`.
+    /// Succeeds with any response, whatever its status. Fails with an `HTTPCallError`.
     ///
-    /// - Parameter timeout: for the connection, and again for the answer.
+    /// - Parameter timeout: for the connection, and again for the response.
     package func get(
         _ path: String, from url: EndpointURL, timeout: TimeAmount
-    ) -> EventLoopFuture<Answer> {
+    ) -> EventLoopFuture<HTTPCall.Response> {
         let limit = Duration.nanoseconds(timeout.nanoseconds)
-        return send(
-            HTTPCall(.get, path, connectTimeout: limit, answerTimeout: limit), to: url)
-    }
-
-    /// How long a connection can be silent while a call without a time limit waits.
-    private static let silenceMax: TimeAmount = .seconds(30)
-
-    /// Succeeds with any answer, whatever its status. Fails with a `PeerClientError`.
-    ///
-    /// - Parameter proxy: an HTTP proxy that forwards the request, or opens a tunnel for an `https`
-    ///   URL.
-    package func send(
-        _ call: HTTPCall, to url: EndpointURL, through proxy: HTTPProxy? = nil
-    ) -> EventLoopFuture<Answer> {
-        let promise = eventLoop.makePromise(of: Answer.self)
-        let timeout = call.answerTimeout.map { TimeAmount($0) }
-        let dialer = Dialer(
-            eventLoop: eventLoop, security: security, silenceMax: timeout ?? Self.silenceMax)
-        let bytesMax = answerBytesMax
-        let head = Self.head(of: call, to: url, through: url.scheme == .http ? proxy : nil)
-        dialer.connect(
-            to: url, through: proxy, timeout: TimeAmount(call.connectTimeout)
-        ).whenComplete { result in
-            switch result {
-            case .success(let channel):
-                do {
-                    let operations = channel.pipeline.syncOperations
-                    try operations.addHTTPClientHandlers()
-                    try operations.addHandler(
-                        HTTPCallHandler(
-                            url, head, form: call.form, bytesMax: bytesMax, timeout: timeout,
-                            promise: promise))
-                } catch {
-                    promise.fail(PeerClientError(url: url, problem: "\(error)"))
-                    channel.close(promise: nil)
-                }
-            case .failure(let error):
-                promise.fail(PeerClientError(url: url, problem: DialError.text(of: error)))
-            }
-        }
-        return promise.futureResult
-    }
-
-    private static func head(
-        of call: HTTPCall, to url: EndpointURL, through proxy: HTTPProxy?
-    ) -> HTTPRequestHead {
-        var headers: HTTPHeaders = ["Connection": "close"]
-        if let form = call.form {
-            headers.add(name: "Content-Type", value: "application/x-www-form-urlencoded")
-            headers.add(name: "Content-Length", value: "\(form.utf8.count)")
-        }
-        if let authorization = proxy?.authorization {
-            headers.add(name: "Proxy-Authorization", value: authorization)
-        }
-        let target = proxy == nil ? call.target : "\(url)\(call.target)"
-        return .toPeer(
-            HTTPMethod(rawValue: call.method.rawValue), target, at: url, headers: headers)
+        return http.send(HTTPCall(.get, path, connectTimeout: limit, answerTimeout: limit), to: url)
     }
 
     /// Asks `urls` until `accept` returns a value for an answer: see `FirstAnswer`.
     private func getFirst<Value: Sendable>(
         _ path: String, from urls: [EndpointURL], timeout: TimeAmount,
-        accept: @escaping @Sendable (Answer) throws -> Value
+        accept: @escaping @Sendable (HTTPCall.Response) throws -> Value
     ) -> EventLoopFuture<Value> {
         let promise = eventLoop.makePromise(of: Value.self)
         eventLoop.execute { [self] in
@@ -138,7 +70,7 @@ package struct PeerClient: Sendable {
 
     /// A running cluster's id and members, from the first of `urls` that answers.
     ///
-    /// Fails with a `PeerClientError` if none does. The first words of its text are etcd's.
+    /// Fails with an `HTTPCallError` if none does. The first words of its text are etcd's.
     package func fetchMembers(
         from urls: [EndpointURL], timeout: TimeAmount = .seconds(10)
     ) -> EventLoopFuture<(cluster: ClusterID, members: [Member])> {
@@ -149,7 +81,7 @@ package struct PeerClient: Sendable {
             return (cluster, try MemberJSON.members(fromPeerList: answer.body))
         }
         .flatMapErrorThrowing { error in
-            throw PeerClientError(
+            throw HTTPCallError(
                 url: nil,
                 problem: "could not retrieve cluster information from the given urls "
                     + "(\(urls.map(\.description).joined(separator: ", "))); the last answer: "
@@ -163,14 +95,7 @@ package struct PeerClient: Sendable {
     }
 }
 
-/// Why a request to a member failed.
-package struct PeerClientError: Error, Equatable, CustomStringConvertible {
-    /// nil if several URLs failed.
-    package let url: EndpointURL?
-    package let problem: String
-
-    package var description: String {
-        guard let url else { return problem }
-        return "\(url): \(problem)"
-    }
+extension HTTPCall.Response {
+    /// The id of the responding member's cluster, or nil if the header is missing or invalid.
+    var clusterID: ClusterID? { header(PeerHeader.cluster).flatMap { ClusterID(hex: $0) } }
 }

@@ -1,9 +1,11 @@
+internal import Addresses
 internal import Cluster
 internal import Logging
 internal import LogOutput
 internal import NIOCore
 internal import Platform
 internal import RaftModel
+internal import Sockets
 internal import TextFormats
 
 /// The state of a link's peer, from streams, POSTs and probes. Changes are logged.
@@ -135,7 +137,7 @@ extension PeerLink {
             }
     }
 
-    private func probed(_ answer: PeerClient.Answer, sentAt: Int64) {
+    private func probed(_ answer: HTTPCall.Response, sentAt: Int64) {
         guard answer.status == 200, let json = try? JSONValue(parsingFirstOf: answer.body),
             json["OK"] == .bool(true), let text = try? json.string("Now"),
             let now = CivilTime.unixNanoseconds(rfc3339: text)

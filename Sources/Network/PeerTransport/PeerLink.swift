@@ -1,8 +1,9 @@
-internal import Cluster
+internal import Addresses
 internal import Logging
 internal import LogOutput
 internal import NIOCore
 internal import RaftModel
+internal import Sockets
 
 /// The streams, POSTs and probes between this member and one other.
 ///

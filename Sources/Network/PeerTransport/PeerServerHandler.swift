@@ -3,6 +3,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 internal import RaftModel
+internal import Sockets
 internal import TextFormats
 
 /// Runs a `PeerServerConnection` on its channel.

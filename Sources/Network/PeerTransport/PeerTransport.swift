@@ -1,9 +1,11 @@
-package import Cluster
+package import Addresses
+internal import Cluster
 package import Logging
 internal import LogOutput
 package import NIOCore
 internal import NIOHTTP1
 package import RaftModel
+package import Sockets
 internal import TextFormats
 
 /// Carries messages between members, by HTTP/1.1 on the peer URLs as etcd 2.3 does.
@@ -97,7 +99,7 @@ package final class PeerTransport {
             try PeerServerHandler.install(on: channel, bound.value, isSecure: url.scheme == .https)
         }
         listener.assumeIsolated().whenSuccess { listener in
-            if self.isStopped { listener.channel.close(promise: nil) }
+            if self.isStopped { _ = listener.close() }
             self.listeners.append(listener)
         }
         return listener

@@ -1,6 +1,7 @@
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
+internal import Sockets
 
 /// Sends POSTs on a kept-alive connection, one after the other, and collects their answers.
 final class PostConnectionHandler: ChannelInboundHandler {

@@ -1,7 +1,8 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
+internal import Sockets
 
 /// Runs one peer's `PostPipeline`.
 final class PostSender {
@@ -106,7 +107,7 @@ final class PostSender {
         guard let connection = connections[slot] else {
             preconditionFailure("a slot that posts has its connection")
         }
-        let head = HTTPRequestHead.toPeer(
+        let head = HTTPRequestHead.outgoing(
             .POST, "/raft", at: connection.url, headers: link.transport.requestHeaders)
         connections[slot]?.postedAt = .now()
         connection.handler.post(message, head)

@@ -1,10 +1,11 @@
-internal import Cluster
+internal import Addresses
 internal import Logging
 internal import LogOutput
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 internal import RaftModel
+internal import Sockets
 
 /// Sends one snapshot to a peer: see `SnapshotTransfer`. Runs on the event loop, and reads the file
 /// on the threads of a pool.
@@ -92,7 +93,7 @@ final class SnapshotSender: ChannelInboundHandler {
         var front = channel.allocator.buffer(capacity: 8 + size)
         front.writeInteger(UInt64(size))
         front.write(bytesMax: size) { message.encode(into: &$0) }
-        var head = HTTPRequestHead.toPeer(
+        var head = HTTPRequestHead.outgoing(
             .POST, SnapshotTransfer.path, at: url, headers: transport.requestHeaders)
         head.headers.add(
             name: "Content-Length", value: "\(8 + size + source.sizeBytes - offset)")

@@ -1,7 +1,8 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
+internal import Sockets
 
 /// Runs the `StreamDial` of one of a peer's streams to this member.
 final class StreamDialer {
@@ -91,7 +92,7 @@ final class StreamDialer {
         let configuration = link.configuration
         var headers = link.transport.requestHeaders
         headers.add(name: PeerHeader.to, value: "\(link.id)")
-        let head = HTTPRequestHead.toPeer(
+        let head = HTTPRequestHead.outgoing(
             .GET, "\(kind.path)/\(configuration.member)", at: url, headers: headers)
         let bytesMax = configuration.bounds.streamMessageBytesMax
         switch kind {

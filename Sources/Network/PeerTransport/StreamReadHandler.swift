@@ -1,6 +1,7 @@
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
+internal import Sockets
 
 /// Requests a peer's stream on a dialled connection, and decodes it.
 ///

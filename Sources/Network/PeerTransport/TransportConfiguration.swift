@@ -1,6 +1,8 @@
+package import Addresses
 package import Cluster
 package import NIOCore
 package import RaftModel
+package import Sockets
 
 /// The settings of a `PeerTransport`, constant while it runs.
 package struct TransportConfiguration: Sendable {
@@ -77,30 +79,11 @@ package struct TransportConfiguration: Sendable {
         /// Limits a snapshot's transfer, so that disk and network have time for messages.
         package var snapshotBytesPerSecond = 64 << 20
         /// The answer to a request of `PeerClient`.
-        package var answerBytesMax = 16 << 20
+        package var answerBytesMax = HTTPCaller.defaultResponseBytesMax
         /// Unknown senders that are answered by POST.
         package var remotesMax = 16
 
         package init() {}
-    }
-}
-
-/// Adds TLS handlers between the socket and HTTP. nil in a field means that there is no TLS.
-package struct TransportSecurity: Sendable {
-    /// Prepares an accepted connection. Runs on its event loop, before other handlers are added.
-    package var prepareServer: (@Sendable (any Channel) throws -> Void)?
-    /// Prepares an open connection to an `https` URL. The future succeeds after the handshake.
-    package var prepareClient: PrepareClient?
-
-    package typealias PrepareClient =
-        @Sendable (any Channel, EndpointURL) throws -> EventLoopFuture<Void>
-
-    package init(
-        prepareServer: (@Sendable (any Channel) throws -> Void)? = nil,
-        prepareClient: PrepareClient? = nil
-    ) {
-        self.prepareServer = prepareServer
-        self.prepareClient = prepareClient
     }
 }
 

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// Chooses one of a peer's URLs, and the next one when it fails.
 ///

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import HTTPServer
 internal import Logging
 internal import LogOutput

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// A problem with a certificate file, and how to solve it.

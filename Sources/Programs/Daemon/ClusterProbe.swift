@@ -1,9 +1,11 @@
+import Addresses
 import Cluster
 import Dispatch
 import Logging
 import NIOCore
 import RaftModel
 import ServerSettings
+import Sockets
 import Storage
 import Synchronization
 import PeerTransport

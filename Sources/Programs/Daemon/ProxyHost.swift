@@ -1,5 +1,6 @@
+import Addresses
+import Sockets
 import V2API
-import Cluster
 import Logging
 import NIOCore
 import NIOPosix
@@ -7,7 +8,6 @@ import Proxy
 import ServerSettings
 import Storage
 import StorageIO
-import PeerTransport
 
 /// Starts and stops a proxy, which runs instead of a member.
 ///

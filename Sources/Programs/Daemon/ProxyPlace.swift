@@ -1,5 +1,5 @@
+import Addresses
 import V2API
-import Cluster
 import HTTPServer
 import Logging
 import Proxy

@@ -1,10 +1,10 @@
-import Cluster
+import Addresses
 import Glibc
 import Logging
 import NIOCore
 import ServerSettings
+import Sockets
 import StorageIO
-import PeerTransport
 
 /// This server's ports, bound before anything is written, and served after everything else has
 /// started.

@@ -1,3 +1,5 @@
+import Addresses
+import Sockets
 import V2API
 import Cluster
 import MemberEngine

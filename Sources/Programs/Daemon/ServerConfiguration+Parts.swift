@@ -1,5 +1,5 @@
+import Addresses
 import V2API
-import Cluster
 import Discovery
 import HTTPServer
 import MemberEngine

@@ -1,11 +1,12 @@
+import Addresses
 import Cluster
 import Discovery
 import Logging
 import NIOCore
 import NIOPosix
 import ServerSettings
+import Sockets
 import TLS
-import PeerTransport
 
 /// TLS of both ports.
 struct ServerSecurity: Sendable {

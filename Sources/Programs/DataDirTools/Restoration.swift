@@ -1,3 +1,4 @@
+internal import Addresses
 import Cluster
 import V2Store
 import Platform

@@ -1,5 +1,3 @@
-internal import Cluster
-
 /// `$private_ipv4` and `$public_ipv4`, which stand for this machine's addresses in cloud-config.
 ///
 /// On CoreOS a separate service replaces them. Here the first of these sources that has a value

@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// The origins of `--cors`, whose web pages may call this member.

@@ -1,4 +1,4 @@
-internal import Cluster
+import Cluster
 
 /// Problems of a configuration as a whole, whose single values are valid.
 package struct ConfigurationProblems: Equatable, Sendable {

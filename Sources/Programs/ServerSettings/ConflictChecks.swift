@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// etcd's checks after parsing, in its order. Source: `reference/cli.md` §3.
 enum ConflictChecks {

@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 
 /// Discovery: the checks of its flags, and the discovery service's defaults.
 enum DiscoveryFlags {

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 extension FlagDefinition {
     /// As `canonical(_:)`, after replacing address placeholders. Adds a note for each replacement.

@@ -3,7 +3,7 @@
 #elseif canImport(Musl)
     internal import Musl
 #endif
-internal import Cluster
+internal import Addresses
 
 extension HostEnvironment {
     /// Returns this machine's environment. The caller decides whether a data dir holds a member.

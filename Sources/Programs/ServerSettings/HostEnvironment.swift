@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 
 /// The parts of the host that the configuration depends on, besides the environment. The closures

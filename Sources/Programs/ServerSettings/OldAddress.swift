@@ -1,4 +1,3 @@
-internal import Cluster
 internal import TextFormats
 #if canImport(Glibc)
     internal import Glibc

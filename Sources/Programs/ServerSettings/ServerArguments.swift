@@ -1,5 +1,5 @@
+internal import Addresses
 internal import ArgumentParser
-internal import Cluster
 internal import WebPage
 
 /// Every setting, parsed into its type by swift-argument-parser.

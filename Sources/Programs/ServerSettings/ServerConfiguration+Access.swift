@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// Checks that each flag that restricts access can be honoured.
 extension ServerConfiguration {

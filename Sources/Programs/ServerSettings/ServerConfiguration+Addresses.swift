@@ -1,3 +1,4 @@
+internal import Addresses
 internal import Cluster
 
 /// Warns about advertised URLs that other machines cannot use to reach this member.

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// etcd 3 keeps out callers that etcd 2.3 lets in with the same flags. With a sign that kvd
 /// replaces an etcd 3, its rules apply:

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import Platform
 
 extension ServerConfiguration {

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 
 /// Checks the TLS flags against the URLs and each other. The target TLS checks the files' contents.
 extension ServerConfiguration {

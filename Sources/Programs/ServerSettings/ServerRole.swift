@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 
 /// The kind of server, selected by a word before the flags.
 package enum ServerRole: Equatable, Sendable {

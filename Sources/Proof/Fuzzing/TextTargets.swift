@@ -1,3 +1,4 @@
+import Addresses
 import V2API
 import Cluster
 import Discovery

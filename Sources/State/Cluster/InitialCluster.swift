@@ -1,3 +1,4 @@
+package import Addresses
 import TextFormats
 
 /// The members from `--initial-cluster`: `m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380`.

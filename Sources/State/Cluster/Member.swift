@@ -1,3 +1,4 @@
+package import Addresses
 package import RaftModel
 
 /// One member of a cluster, as replicated to all members.

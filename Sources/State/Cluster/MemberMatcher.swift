@@ -1,3 +1,4 @@
+package import Addresses
 internal import RaftModel
 
 /// Identifies the members of a running cluster for one that joins it. `--initial-cluster` has names

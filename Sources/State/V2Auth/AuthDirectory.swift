@@ -1,4 +1,3 @@
-internal import Cluster
 package import V2Store
 internal import TextFormats
 

@@ -1,4 +1,3 @@
-import Cluster
 package import V2Store
 package import TextFormats
 

@@ -1,4 +1,3 @@
-import Cluster
 import TextFormats
 
 /// Text as Go's `fmt` and `encoding/json` write it.

@@ -1,4 +1,4 @@
-internal import Cluster
+internal import Addresses
 internal import NIOCore
 
 /// Asks an HTTP proxy for a connection to another server, and removes itself when the tunnel
@@ -45,10 +45,10 @@ final class ConnectTunnel: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
-        let place = target.hostAndPort
+        let server = target.hostAndPort
         let user = authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? ""
         let request =
-            "CONNECT \(place) HTTP/1.1\r\nHost: \(place)\r\nUser-Agent: kvd\r\n\(user)\r\n"
+            "CONNECT \(server) HTTP/1.1\r\nHost: \(server)\r\nUser-Agent: kvd\r\n\(user)\r\n"
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: request)), promise: nil)
         let channel = context.channel
         timer = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in

@@ -1,7 +1,7 @@
 import Platform
 import Testing
 
-@testable import Cluster
+@testable import Addresses
 
 @Suite struct EndpointURLTests {
     @Test(arguments: [

@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 package import NIOCore
 internal import NIOPosix
 
@@ -17,9 +17,27 @@ package struct Listener: Sendable {
 
     /// The requested URL with the bound port: port 0 takes a free one.
     package let url: EndpointURL
-    let channel: any Channel
+    private let channel: any Channel
 
     package var localAddress: SocketAddress? { channel.localAddress }
+
+    /// Accepts the connections that wait in the system's queue, and all later ones. A port can so
+    /// be bound before the server can respond on it.
+    package func startAccepting() -> EventLoopFuture<Void> {
+        channel.setOption(ChannelOptions.autoRead, value: true)
+    }
+
+    /// Returns `setup`, after `secure` if the URL is `https`.
+    package func connectionSetup(
+        secure: Setup?, _ setup: @escaping Setup
+    ) throws(ListenerError) -> Setup {
+        guard url.scheme == .https else { return setup }
+        guard let secure else { throw ListenerError(.noTLS, url: url) }
+        return { channel in
+            try secure(channel)
+            try setup(channel)
+        }
+    }
 
     /// Stops accepting. Accepted connections stay open.
     package func close() -> EventLoopFuture<Void> {
@@ -82,7 +100,7 @@ package struct Listener: Sendable {
         bind: @escaping Bind
     ) -> EventLoopFuture<Listener> {
         guard let address = addresses.first else {
-            preconditionFailure("`addresses(of:)` returns at least one")
+            return loop.makeFailedFuture(ListenerError(.noSuchHost, url: url))
         }
         return bind(address).map { channel in
             let port = channel.localAddress?.port.flatMap(UInt16.init(exactly:)) ?? url.port

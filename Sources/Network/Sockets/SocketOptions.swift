@@ -1,4 +1,4 @@
-internal import NIOCore
+package import NIOCore
 
 #if canImport(Glibc)
     internal import Glibc
@@ -6,7 +6,8 @@ internal import NIOCore
     internal import Musl
 #endif
 
-enum SocketOptions {
+/// The TCP options of ports and connections.
+package enum SocketOptions {
     /// The interval of TCP keep-alives, as in etcd. They keep firewalls from dropping an idle
     /// watch, and detect a client that has lost power.
     static let keepAliveSeconds = 30
@@ -26,7 +27,7 @@ enum SocketOptions {
 
     /// Sets the options of a connection between members: no delay before sending, keep-alives, and
     /// an end after `silenceMax` if the peer's machine does not respond.
-    static func apply(to channel: any Channel, silenceMax: TimeAmount) throws {
+    package static func apply(to channel: any Channel, silenceMax: TimeAmount) throws {
         guard let options = channel.syncOptions else { return }
         try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
         try options.setOption(.socketOption(.so_keepalive), value: 1)

@@ -1,14 +1,13 @@
-package import Cluster
+package import Addresses
 package import NIOCore
-internal import NIOHTTP1
 internal import NIOPosix
 
-/// Opens TCP connections to members, all on one event loop.
+/// Opens TCP connections to servers, all on one event loop.
 package struct Dialer: Sendable {
-    let eventLoop: any EventLoop
-    let security: TransportSecurity
+    package let eventLoop: any EventLoop
+    private let security: TransportSecurity
     /// The kernel closes a connection when sent bytes stay unacknowledged for this time.
-    let silenceMax: TimeAmount
+    private let silenceMax: TimeAmount
 
     package init(
         eventLoop: any EventLoop, security: TransportSecurity, silenceMax: TimeAmount
@@ -34,15 +33,15 @@ package struct Dialer: Sendable {
                     try SocketOptions.apply(to: channel, silenceMax: silenceMax)
                 }
             }
-        let place = proxy?.endpoint ?? url
+        let server = proxy?.endpoint ?? url
         // As in Go, an empty host as in `http://:2380` is this machine.
-        let host = place.host.isEmpty ? "127.0.0.1" : place.host
+        let host = server.host.isEmpty ? "127.0.0.1" : server.host
         // Skips the resolver for an address, which saves two changes of threads.
         let connection =
-            if let address = try? SocketAddress(ipAddress: host, port: Int(place.port)) {
+            if let address = try? SocketAddress(ipAddress: host, port: Int(server.port)) {
                 bootstrap.connect(to: address)
             } else {
-                bootstrap.connect(host: host, port: Int(place.port))
+                bootstrap.connect(host: host, port: Int(server.port))
             }
         let reached = proxy.map { naming($0, connection) } ?? connection
         guard url.scheme == .https, let prepare = security.prepareClient else { return reached }
@@ -75,47 +74,5 @@ package struct Dialer: Sendable {
             channel.close(promise: nil)
             return channel.eventLoop.makeFailedFuture(error)
         }
-    }
-}
-
-/// Why a connection could not be made.
-package enum DialError: Error, Equatable, CustomStringConvertible {
-    case noTLS(EndpointURL)
-    /// The HTTP proxy failed, not the member.
-    case proxy(EndpointURL, problem: String)
-
-    /// The system's words alone, for a log line. NIO's texts add descriptors and functions.
-    package static func text(of error: any Error) -> String {
-        switch error {
-        case let error as IOError: ListenerError.text(of: error.errnoCode)
-        case let error as NIOConnectionError: text(of: error)
-        case ChannelError.connectTimeout(let time):
-            "no connection within \(time.nanoseconds / 1_000_000) ms"
-        default: "\(error)"
-        }
-    }
-
-    private static func text(of error: NIOConnectionError) -> String {
-        if let failure = error.connectionErrors.first { return text(of: failure.error) }
-        return "no address found for \(error.host)"
-    }
-
-    package var description: String {
-        switch self {
-        case .noTLS(let url):
-            "\(url) asks for TLS, which this member is not configured for: "
-                + "set --peer-trusted-ca-file, --peer-cert-file and --peer-key-file"
-        case .proxy(let url, let problem): "proxy \(url): \(problem)"
-        }
-    }
-}
-
-extension HTTPRequestHead {
-    static func toPeer(
-        _ method: HTTPMethod, _ path: String, at url: EndpointURL, headers: HTTPHeaders
-    ) -> HTTPRequestHead {
-        var all: HTTPHeaders = ["Host": url.hostAndPort, "User-Agent": "kvd"]
-        all.add(contentsOf: headers)
-        return HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: all)
     }
 }

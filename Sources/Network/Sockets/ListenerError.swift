@@ -1,4 +1,4 @@
-package import Cluster
+package import Addresses
 internal import NIOCore
 
 #if canImport(Glibc)

@@ -1,8 +1,21 @@
+internal import NIOHTTP1
+
 /// An HTTP/1.1 request on a connection of its own.
 package struct HTTPCall: Equatable, Sendable {
     package enum Method: String, Sendable {
         case get = "GET"
         case put = "PUT"
+    }
+
+    package struct Response: Sendable {
+        package var status: Int
+        package var body: [UInt8] = []
+        /// The time from the request's last byte to the response's.
+        package var roundTrip = Duration.zero
+        var headers: HTTPHeaders
+
+        /// Returns the first header of this name, ignoring case.
+        package func header(_ name: String) -> String? { headers.first(name: name) }
     }
 
     package var method: Method

@@ -1,8 +1,7 @@
-internal import Cluster
+internal import Addresses
 internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
-internal import RaftModel
 
 /// Sends one request, and closes the connection after the answer.
 final class HTTPCallHandler: ChannelInboundHandler {
@@ -14,13 +13,13 @@ final class HTTPCallHandler: ChannelInboundHandler {
     private let form: String?
     private let bytesMax: Int
     private let timeout: TimeAmount?
-    private var promise: EventLoopPromise<PeerClient.Answer>?
-    private var answer: PeerClient.Answer?
+    private var promise: EventLoopPromise<HTTPCall.Response>?
+    private var answer: HTTPCall.Response?
     private var sentAt = NIODeadline.now()
 
     init(
         _ url: EndpointURL, _ head: HTTPRequestHead, form: String?, bytesMax: Int,
-        timeout: TimeAmount?, promise: EventLoopPromise<PeerClient.Answer>
+        timeout: TimeAmount?, promise: EventLoopPromise<HTTPCall.Response>
     ) {
         self.url = url
         self.head = head
@@ -55,11 +54,7 @@ final class HTTPCallHandler: ChannelInboundHandler {
         switch unwrapInboundIn(data) {
         case .head(var head):
             head.headers.trimValues()
-            let cluster = head.headers.first(name: PeerHeader.cluster)
-                .flatMap { ClusterID(hex: $0) }
-            answer = PeerClient.Answer(
-                status: Int(head.status.code), clusterID: cluster, body: [], roundTrip: .zero,
-                headers: head.headers)
+            answer = HTTPCall.Response(status: Int(head.status.code), headers: head.headers)
         case .body(let bytes):
             guard let length = answer?.body.count, length + bytes.readableBytes <= bytesMax else {
                 fail("its answer is longer than \(bytesMax) bytes")
@@ -91,7 +86,7 @@ final class HTTPCallHandler: ChannelInboundHandler {
     }
 
     private func fail(_ problem: String) {
-        promise?.fail(PeerClientError(url: url, problem: problem))
+        promise?.fail(HTTPCallError(url: url, problem: problem))
         promise = nil
     }
 }

@@ -1,0 +1,7 @@
+/// Opens TCP ports and connections, for members, proxies and discovery.
+///
+/// `Listener` accepts connections and `Dialer` opens them, directly or through an HTTP proxy's
+/// `ConnectTunnel`. Both set `SocketOptions`, and take TLS as closures (`TransportSecurity`), so
+/// this module does not depend on a TLS library. `HTTPCaller` sends one `HTTPCall` on a connection
+/// of its own.
+package enum Sockets {}
