@@ -5,7 +5,7 @@ import ProcessSupport
 import StorageIO
 import Testing
 
-/// Every parser keeps its promises for the whole corpus, its prefixes and some mutations, with a
+/// Every parser keeps its invariants for the whole corpus, its prefixes and some mutations, with a
 /// fixed and a random seed. `Scripts/fuzz` runs more.
 @Suite struct FuzzingTests {
     private static let targets = FuzzTarget.all.map(\.name)
@@ -37,7 +37,7 @@ import Testing
         #expect(folders == Self.targets.sorted())
     }
 
-    /// Broken promises are detected and reported, and the input is saved for a replay.
+    /// Violated invariants are detected and reported, and the input is saved for a replay.
     @Test(arguments: [
         ("planted-trap", "ended by signal"), ("planted-overrun", "ended by signal"),
         ("planted-greed", "bytes of memory"), ("planted-lie", "planted"),

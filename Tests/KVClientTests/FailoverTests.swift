@@ -4,7 +4,7 @@ import KVClient
 import ProcessSupport
 import Testing
 
-/// Members that go and come back under a client.
+/// The client's behaviour while members stop and restart.
 @Suite(.serialized, .ownThreads) struct FailoverTests {
     private func client(_ cluster: KvdCluster, _ members: Int...) throws -> KVClient {
         try KVClient(endpoints: members.map { "http://127.0.0.1:\(cluster.clientPorts[$0])" })
@@ -14,7 +14,7 @@ import Testing
         let cluster = try KvdCluster(size: 3)
         try cluster.startAll()
         try cluster.waitReady()
-        // It is told of one, and learns of the others.
+        // The client is configured with one member, and discovers the others.
         let client = try client(cluster, 0)
         try await client.set("/a", to: "1")
         try await client.refreshEndpoints()
@@ -22,7 +22,7 @@ import Testing
         cluster.killNine(0)
         var value: String?
         for _ in 0..<100 where value == nil {
-            // A write that was on its way is not repeated by itself.
+            // The client does not repeat a write that was in flight.
             do throws(KVClientError) {
                 try await client.set("/a", to: "2")
                 value = try await client.value(of: "/a", quorum: true)
@@ -58,7 +58,7 @@ import Testing
             try await write("\(number)", writer)
         }
         try await write("end", writer)
-        // A write of which the answer was lost is there twice.
+        // A write whose response was lost appears twice.
         let values = try await reading.value.reduce(into: [String]()) {
             if $0.last != $1 { $0.append($1) }
         }
@@ -88,7 +88,7 @@ import Testing
             }
             return values
         }
-        // The watch begins with what comes after it.
+        // The watch reports only changes after its start, so the test waits for it.
         try waitUntil("a watch") {
             let stats = try cluster.client(0).request("GET", "/v2/stats/store").json
             return stats["watchers"] as? Int ?? 0 > 0

@@ -3,7 +3,7 @@ import KVClient
 import ProcessSupport
 import Testing
 
-/// The keys API of a real member, as a program in Swift sees it.
+/// Tests the keys API of a real member through the client.
 @Suite(.serialized, .ownThreads) struct KeyTests {
     private let cluster: KvdCluster
     private let client: KVClient
@@ -15,7 +15,7 @@ import Testing
         client = try KVClient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
     }
 
-    /// The code that `body` is refused with; nil if it is not.
+    /// Returns the error code with which `body` is refused, or nil if it succeeds.
     private func code(
         _ body: () async throws(KVClientError) -> Void
     ) async -> EtcdError.Code? {
@@ -124,7 +124,7 @@ import Testing
         for try await page in client.pages(of: "/many", size: 10) {
             sizes.append(page.count)
             keys += page.map(\.key)
-            // Written meanwhile, and on no page.
+            // This key is written during the listing, so it is on no page.
             try await client.set("/many/999", to: "x")
         }
         #expect(sizes == [10, 10, 5])

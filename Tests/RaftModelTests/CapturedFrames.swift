@@ -10,7 +10,7 @@ struct CapturedFrame {
     /// Encoded entries that are not inside a message.
     var entries: [[UInt8]] = []
 
-    /// Message stream: u64 length, message. `reference/peer-protocol.md` §5.1.
+    /// Message stream: u64 length, message. `docs/reference/peer-protocol.md` §5.1.
     static func messageStream(_ bytes: [UInt8]) -> [CapturedFrame] {
         cut(bytes) { cutter, frame in frame.messages = [cutter.sized()] }
     }

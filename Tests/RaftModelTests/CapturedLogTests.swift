@@ -5,7 +5,7 @@ import Testing
 
 /// Logs and snapshot files of real servers are decoded and encoded again without a difference.
 @Suite struct CapturedLogTests {
-    /// Returns a log's records, by type (`reference/disk-format.md` §2.1, §2.2).
+    /// Returns a log's records, by type (`docs/reference/disk-format.md` §2.1, §2.2).
     private struct Record {
         var type: UInt64 = 0
         var data: [UInt8] = []

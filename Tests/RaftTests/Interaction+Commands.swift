@@ -264,7 +264,7 @@ extension Interaction {
         return true
     }
 
-    /// Selects messages: `1->2` those on that link, `2` those to member 2, nothing all.
+    /// Selects messages: `1->2` those on that link, `2` those to member 2, and nil all of them.
     private func selection(_ text: String?) throws -> (Message) -> Bool {
         guard let text else { return { _ in true } }
         let ends = text.split(separator: "-").flatMap { $0.split(separator: ">") }

@@ -104,7 +104,7 @@ extension Interaction {
         entries.map(describe).joined(separator: " ")
     }
 
-    /// INDEX/TERM and the content.
+    /// Formats an entry as INDEX/TERM and its content.
     private func describe(_ entry: Entry) -> String {
         let place = entry.index == 0 ? "" : "\(entry.index)/\(entry.term)"
         guard entry.kind == .confChange else {

@@ -10,7 +10,7 @@ import Testing
         #expect(difference == nil)
     }
 
-    /// Long traces would be rewritten without being read.
+    /// A long trace would be regenerated without a review.
     @Test func filesAreShort() throws {
         let files = try DataDriven.files(in: "raft")
         #expect(files.count >= 40)

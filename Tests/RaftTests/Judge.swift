@@ -32,7 +32,8 @@ struct Judge {
 
     /// The member's commit index has moved from `known`.
     ///
-    /// `disks` are those of members 1, 2, …, and `lost` what they had before they lost some of it.
+    /// `disks` are those of members 1, 2, …, and `lost` has their contents before they lost
+    /// entries.
     mutating func commits(
         _ raft: Raft, known: UInt64, disks: [TestDisk], lost: [TestDisk?]
     ) throws(Violation) {

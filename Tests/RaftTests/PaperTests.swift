@@ -50,7 +50,7 @@ import Testing
         #expect(requests.map(\.kind) == [.vote, .vote] && requests.map(\.to) == [2, 3])
     }
 
-    /// An election among `voters`, with so many grants and refusals.
+    /// An election among `voters`, with the given numbers of grants and refusals.
     @Test(arguments: [
         (1, 0, 0, Raft.Role.leader), (3, 1, 0, .leader), (3, 0, 1, .candidate),
         (3, 0, 2, .follower), (3, 0, 0, .candidate), (5, 2, 0, .leader), (5, 4, 0, .leader),
@@ -93,7 +93,7 @@ import Testing
         #expect(ready.messages.allSatisfy { $0.entries == [entry] && $0.index == last })
     }
 
-    /// In a cluster of five, so many followers acknowledge an entry.
+    /// In a cluster of five, the given number of followers acknowledge an entry.
     @Test(arguments: [(0, false), (1, false), (2, true), (3, true), (4, true)])
     func aMajorityCommits(_ acknowledgements: UInt64, _ isCommitted: Bool) throws {
         var raft = Raft.of(5, as: .leader)

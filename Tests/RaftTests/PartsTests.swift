@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-/// Tests the types below `Raft`, and what the text files cannot express.
+/// Tests the types below `Raft`, and the cases that the scenario files cannot express.
 @Suite struct PartsTests {
     // MARK: Members
 

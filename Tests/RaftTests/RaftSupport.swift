@@ -15,7 +15,7 @@ struct Settled {
 }
 
 extension Raft {
-    /// Returns member 1 of so many voters, in a role of term 1, without pre-vote and leases.
+    /// Returns member 1 of `voters` voters, in a role of term 1, without pre-vote and leases.
     ///
     /// A leader's first entry is committed.
     static func of(
@@ -40,7 +40,7 @@ extension Raft {
         return raft
     }
 
-    /// Returns member 1 of so many voters, restarted with entries of these terms.
+    /// Returns member 1 of `voters` voters, restarted with entries of these terms.
     static func of(
         _ voters: Int, log: [UInt64], configure: (inout Configuration) -> Void = { _ in }
     ) -> Raft {

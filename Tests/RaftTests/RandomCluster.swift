@@ -87,10 +87,10 @@ struct RandomCluster {
         var knownCommit: UInt64 = 0
         var isDown = false
         var group = 0
-        /// The last term that it led, and when it is cut off for it.
+        /// The last term that the member led, and the step at which it is cut off.
         var ledTerm: UInt64 = 0
         var cutAt: Int?
-        /// Its disk before it lost entries, until they are restored.
+        /// The member's disk before it lost entries, until they are restored.
         var lost: TestDisk?
     }
 
@@ -164,7 +164,7 @@ struct RandomCluster {
         try deliverDue()
     }
 
-    /// Crashes, restarts, partitions.
+    /// Injects crashes, restarts and partitions.
     private mutating func stir() {
         for i in members.indices {
             if members[i].isDown {
@@ -211,7 +211,7 @@ struct RandomCluster {
         }
     }
 
-    /// Only one member may have lost entries, and etcd 2.x cannot help it.
+    /// Only one member may have lost entries, and an etcd 2.x leader cannot restore them.
     private func canRot(_ i: Int) -> Bool {
         features == .kvd && conditions.featuresPerMille == 0 && conditions.confChangePerMille == 0
             && members.count > 2 && members.allSatisfy { $0.lost == nil }
@@ -276,7 +276,7 @@ struct RandomCluster {
 
     // MARK: Owners
 
-    /// Requests of clients and operators.
+    /// Issues requests of clients and operators.
     private mutating func act(on i: Int) {
         let isLeader = members[i].raft.isLeader
         if random.chance(percent: isLeader ? conditions.proposalPercent : 1) {

@@ -117,7 +117,7 @@ import Testing
         withExtendedLifetime((reservation, directory)) {}
     }
 
-    /// A server that is stopping may still write. Its last writes are no torn tail.
+    /// A server that is stopping may still write. Its last writes are not a torn tail.
     @Test func locksTheLogBeforeReadingIt() throws {
         let fixture = try LogFixture()
         try fixture.create().close()

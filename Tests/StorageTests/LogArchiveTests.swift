@@ -150,7 +150,7 @@ import Testing
         #expect(fixture.storage.contents(of: path) == foreign)
     }
 
-    /// Segments that the archive does not take are kept up to a limit.
+    /// Segments that cannot be archived are kept up to a limit.
     @Test func unarchivedSegmentsAreKept() throws {
         let fixture = try fixture()
         let wal = try closedLog(fixture)
@@ -223,7 +223,7 @@ import Testing
         #expect(givenUp() == 4)
     }
 
-    /// A flipped bit in an archived segment is never taken for data.
+    /// A flipped bit in an archived segment is never read as data.
     @Test func damageIsDetected() throws {
         let fixture = try fixture()
         let wal = try closedLog(fixture)

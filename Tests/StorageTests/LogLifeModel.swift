@@ -4,8 +4,8 @@ import RaftModel
 import StorageIO
 import Testing
 
-/// Random work on a log: saves, cuts, snapshots, releases and recycling. It knows what a restart
-/// may find at any time.
+/// Random work on a log: saves, cuts, snapshots, releases and recycling. It tracks the states that
+/// a restart may find.
 ///
 /// `contents` has the log after each append since the last sync, from the oldest kept snapshot on.
 /// A restart may find any of these.
@@ -177,7 +177,7 @@ final class LogLifeModel: @unchecked Sendable {
         }
     }
 
-    /// Continues with what a restart from the newest snapshot found.
+    /// Continues from the log that a restart from the newest snapshot found.
     func restart(with log: RecoveredLog) {
         heldRelease = nil
         let kept = contents[contents.count - 1].entries.filter { $0.index <= newest.index }

@@ -19,7 +19,7 @@ import Testing
         var failures = 0
     }
 
-    /// Restarts from a copy of the disk. Returns what is wrong, or nil.
+    /// Restarts from a copy of the disk. Returns the problem, or nil.
     private static func judge(
         _ copy: SimulatedStorage, _ model: LogLifeModel, _ options: WALOptions, isKilled: Bool,
         looksIntoArchive: Bool

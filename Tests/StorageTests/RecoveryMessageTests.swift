@@ -6,7 +6,7 @@ import StorageIO
 import Synchronization
 import Testing
 
-/// Each problem with a data dir at the start has its own message, with the place and the advice.
+/// Each problem with a data dir at the start has its own message, with the location and the advice.
 @Suite struct RecoveryMessageTests {
     /// Five segments of three entries each.
     private func log() throws -> LogFixture {

@@ -44,8 +44,7 @@ import Testing
         #expect(try fixture.snapshots.list() == [name(6), name(5)])
     }
 
-    /// A snapshot from a leader must not displace older ones, because the log may never take it
-    /// over.
+    /// A snapshot from a leader must not displace older ones, because the log may never adopt it.
     @Test func purgeIgnoresNewerSnapshots() throws {
         let fixture = try SnapshotFixture()
         put((1...4).map { name($0) } + [name(9)], fixture)

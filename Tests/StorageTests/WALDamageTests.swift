@@ -109,8 +109,8 @@ import Testing
         }
     }
 
-    /// A batch that matches its marker is no torn write, whatever its records say. If it were cut,
-    /// later starts would find damage.
+    /// A batch that matches its marker is not a torn write, even if a record is invalid. If it were
+    /// cut, later starts would find damage.
     @Test func neverCutsAWholeBatch() throws {
         let sample = try sample(closing: false)
         let start = sample.ends[sample.ends.count - 2]

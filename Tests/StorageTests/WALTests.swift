@@ -121,7 +121,7 @@ import Testing
         #expect(try fixture.read().lastIndex == 1)
     }
 
-    /// A batch that is larger than a segment gets its own one.
+    /// A batch that is larger than a segment gets a segment of its own.
     @Test func batchLargerThanASegment() throws {
         let fixture = try LogFixture(segmentBytes: 4096)
         var wal: WAL? = try fixture.create()

@@ -67,7 +67,7 @@ import Testing
             "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", "rubbish.key")
         var files = files(issued)
         (files.certificate, files.key, files.trustedCAs) = (missing, empty, [rubbish])
-        // All faults are reported at once.
+        // All errors are reported at once.
         let found = faults(files)
         #expect(found.count == 3)
         #expect(

@@ -39,7 +39,7 @@ import Testing
         #expect(try await call(server.url, with: files, through: user) == "ok")
         #expect(
             proxy.requests.last?.hasSuffix("\r\nProxy-Authorization: Basic dTpw\r\n\r\n") == true)
-        // Faults of the server are not attributed to the proxy.
+        // Errors of the server are not attributed to the proxy.
         let otherAuthority = try TestAuthority("two", in: "\(directory.path)/two")
         let other = TLSFiles(port: .peer, trustedCAs: [otherAuthority.certificate])
         let answer = try await call(server.url, with: other, through: HTTPProxy(proxy.url))

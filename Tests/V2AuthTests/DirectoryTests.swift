@@ -2,7 +2,7 @@ import V2Auth
 import V2Store
 import Testing
 
-/// Permissions from the store's entries, and the pages of the auth API.
+/// Permissions from the store's entries, and the responses of the auth API.
 @Suite struct DirectoryTests {
     @Test(arguments: [
         // pattern, key, plain, recursive

@@ -1,7 +1,7 @@
 import V2Store
 
-/// A slow and simple store for comparison: the rules of `reference/client-api.md` §4 to §6 on a
-/// dictionary from path to entry.
+/// A slow and simple store for comparison: the rules of `docs/reference/client-api.md` §4 to §6 on
+/// a dictionary from path to entry.
 struct ReferenceStore {
     struct Entry: Equatable {
         /// nil for a directory.
@@ -209,7 +209,7 @@ struct ReferenceStore {
         }
     }
 
-    // MARK: - Looking
+    // MARK: - Lookup
 
     func find(_ path: String) throws(Refusal) -> Entry {
         for ancestor in Self.ancestors(of: path) {
@@ -274,7 +274,7 @@ extension ReferenceStore {
             return !rest.split(separator: "/").contains { $0.hasPrefix("_") }
         }
 
-        /// Whether a watcher gets an event of the past.
+        /// Whether a watcher gets a past event.
         func wouldHaveBeenTold(_ happening: Happening) -> Bool {
             if happening.isRefresh || happening.index < since { return false }
             if happening.key == path { return true }

@@ -75,7 +75,7 @@ import Testing
         #expect(trie.placesCount < 12 * 12 * 12 * 12)
     }
 
-    /// Late streams get the past in parts of random size, while writes go on. They must get the
+    /// Late streams get past events in parts of random size, while writes go on. They must get the
     /// same events as a stream that was there from the start.
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func aStreamFromThePastMissesAndRepeatsNothing(seed: UInt64) throws {
@@ -109,7 +109,7 @@ import Testing
         #expect(store.statistics.watchers == 2)
     }
 
-    /// A stream that gets the past in parts.
+    /// A stream that gets past events in parts.
     private struct Stream {
         let id: UInt64
         var next: UInt64

@@ -8,10 +8,10 @@
 ///                                   └▶ key.js ─▶ history.js, json.js
 ///                  http.js, dom.js, keys.js   requests, elements and names, for all of them
 ///
-/// Everything comes from the member that serves the page. Values become text, and the headers
-/// forbid scripts from elsewhere, so that a key cannot change what the page does.
+/// Everything comes from the member that serves the page. Values are inserted as text, and the
+/// headers forbid foreign scripts, so a key cannot change the page's behaviour.
 package enum WebPage {
-    /// `--ui`: what the page offers.
+    /// `--ui`: the features of the page.
     package enum Mode: String, Sendable {
         case off, read, write
     }
@@ -22,7 +22,7 @@ package enum WebPage {
         package let bytes: [UInt8]
     }
 
-    /// The first is the page itself.
+    /// The first file is the page itself.
     package static let files = [
         File(name: "", contentType: html, bytes: PackageResources.index_html),
         File(name: "app.js", contentType: script, bytes: PackageResources.app_js),
@@ -43,9 +43,9 @@ package enum WebPage {
     private static let style: StaticString = "text/css; charset=utf-8"
     private static let script: StaticString = "text/javascript; charset=utf-8"
 
-    /// The headers of each file, each with its end.
+    /// The header lines of each file, each ending with CR LF.
     ///
-    /// Browsers ask anew each time, so that a page never has scripts of two versions. With
+    /// Browsers revalidate each time, so that a page never mixes scripts of two versions. With
     /// `no-referrer`, some browsers would hide the page's origin from the member, which then
     /// refuses its writes.
     package static let headerLines: StaticString = """

@@ -14,7 +14,7 @@ struct EventStream {
     private var lines = LineSplitter()
 
     private static let quietTime = Duration.seconds(5)
-    /// Short, because a server sends the headers of a stream immediately.
+    /// The limit is short, because a server sends the headers of a stream immediately.
     private static let beginningTimeMax = Duration.seconds(2)
 
     var isHeldBack: Bool { stream == nil }

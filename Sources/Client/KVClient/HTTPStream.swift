@@ -2,14 +2,14 @@ internal import AsyncHTTPClient
 internal import NIOCore
 internal import NIOHTTP1
 
-/// An answer whose body is still arriving. Releasing it closes the connection.
+/// A response whose body is still arriving. Releasing it closes the connection.
 ///
 /// `@unchecked Sendable`: one task at a time calls `next`.
 package final class HTTPStream: @unchecked Sendable {
     package let status: Int
     package let headers: HTTPAnswerHeaders
     private var body: HTTPClientResponse.Body.AsyncIterator
-    /// The connections of a transport end with it.
+    /// Keeps the transport alive, because its connections end with it.
     private let transport: HTTPTransport
 
     init(_ response: HTTPClientResponse, of transport: HTTPTransport) {

@@ -4,7 +4,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
 
-/// Sends requests through AsyncHTTPClient. It knows nothing of etcd and repeats nothing.
+/// Sends requests through AsyncHTTPClient. It has no etcd logic and does not retry.
 package final class HTTPTransport: Sendable {
     package typealias Observer = @Sendable (HTTPRequest) -> Void
 
@@ -23,13 +23,13 @@ package final class HTTPTransport: Sendable {
         configuration.httpVersion = .http1Only
         configuration.redirectConfiguration = .disallow
         configuration.timeout.connect = TimeAmount(bounded: connectTimeout)
-        // The caller turns to another member instead.
+        // The caller fails over to another member instead.
         configuration.connectionPool.retryConnectionEstablishment = false
         // Each watch holds a connection, and other requests must not wait for its end.
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 65_536
         // A server may close an older idle connection just as a write goes out on it.
         configuration.connectionPool.idleTimeout = .seconds(10)
-        // AsyncHTTPClient has no other place for socket options.
+        // AsyncHTTPClient has no other hook for socket options.
         configuration.http1_1ConnectionDebugInitializer = Keepalive.enable
         client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         self.observer = observer
@@ -37,9 +37,9 @@ package final class HTTPTransport: Sendable {
 
     deinit { client.shutdown { _ in } }
 
-    /// Sends a request and returns the answer as soon as its headers are there.
+    /// Sends a request and returns the response as soon as its headers arrive.
     ///
-    /// - Parameter headerTimeout: how long that may take, with the connection; nil for no limit.
+    /// - Parameter headerTimeout: the time limit for connecting and for the headers; nil for none.
     package func open(
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPStream {
@@ -60,7 +60,7 @@ package final class HTTPTransport: Sendable {
         }
     }
 
-    /// Sends a request and returns its whole answer.
+    /// Sends a request and returns its whole response.
     package func send(
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPAnswer {
@@ -70,7 +70,8 @@ package final class HTTPTransport: Sendable {
         return HTTPAnswer(status: stream.status, headers: stream.headers, body: body)
     }
 
-    /// AsyncHTTPClient also takes paths of Unix sockets, which a list of members must not lead to.
+    /// AsyncHTTPClient also accepts URLs of Unix sockets. A member list must not direct the client
+    /// to one.
     private static func namesServer(_ text: String) -> Bool {
         guard let url = URL(string: text, encodingInvalidCharacters: false) else { return false }
         return ["http", "https"].contains(url.scheme?.lowercased()) && url.host?.isEmpty == false
@@ -79,6 +80,6 @@ package final class HTTPTransport: Sendable {
 }
 
 extension TimeAmount {
-    /// A day is as good as any longer time, which could overflow a deadline.
+    /// Caps the duration at a day, because a longer one could overflow a deadline.
     fileprivate init(bounded duration: Duration) { self.init(min(duration, .seconds(86_400))) }
 }

@@ -175,7 +175,7 @@ extension KVClient {
         /// The key's ``Node/modifiedIndex`` equals this index, which must not be 0.
         case modifiedIndex(UInt64)
 
-        /// Servers take the index 0 for no condition, and would write whatever the key has.
+        /// Servers treat the index 0 as no condition, and would write unconditionally.
         func check() throws(KVClientError) {
             guard self == .modifiedIndex(0) else { return }
             throw .configuration("no key has the index 0, so it cannot be a condition")
@@ -214,7 +214,7 @@ extension KVClient {
             return .refused(status: answer.status, message: body.message)
         }
         guard answer.status != 404 else { return notEtcd() }
-        // kvd answers with a plain-text error when a TLS port receives plain HTTP.
+        // kvd responds with a plain-text error when a TLS port receives plain HTTP.
         let isText = answer.headers["Content-Type"]?.hasPrefix("text/plain") == true
         let text = isText ? String(decoding: answer.body.prefix(200), as: UTF8.self) : ""
         return .refused(status: answer.status, message: text)

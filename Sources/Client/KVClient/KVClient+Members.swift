@@ -7,7 +7,7 @@ extension KVClient {
         return try await decoded(Body.self, APIRequest(path: "/v2/members")).members
     }
 
-    /// Returns the id of the cluster; nil if the answer has none.
+    /// Returns the id of the cluster; nil if the response has none.
     package func clusterID() async throws(KVClientError) -> String? {
         try await send(APIRequest(path: "/v2/members")).headers["X-Etcd-Cluster-Id"]
     }

@@ -1,6 +1,6 @@
 internal import Foundation
 
-/// A request to whichever member answers.
+/// A request that any member can serve.
 struct APIRequest: Sendable {
     var method = "GET"
     /// The percent-encoded path, including the `/v2` prefix.
@@ -38,8 +38,8 @@ struct APIRequest: Sendable {
 extension KVClient {
     /// Sends a request to the preferred member, and to the others if that one does not answer.
     ///
-    /// A write that may have arrived is not repeated: it could be done twice, or a comparison could
-    /// fail because of its own first attempt.
+    /// A write that may have arrived is not repeated: it could be applied twice, or a comparison
+    /// could fail because of its own first attempt.
     func send(_ request: APIRequest) async throws(KVClientError) -> HTTPAnswer {
         learnMembersIfDue()
         var failures: [EndpointFailure] = []
@@ -69,7 +69,7 @@ extension KVClient {
         throw .unreachable(failures)
     }
 
-    /// Returns the error text of an answer with status 500 or above.
+    /// Returns the error text of a response with status 500 or above.
     static func problem(_ answer: HTTPAnswer) -> String {
         if let error = JSON.decode(EtcdError.self, answer.body) { return "\(error)" }
         let message = JSON.decode(RefusalBody.self, answer.body)?.message

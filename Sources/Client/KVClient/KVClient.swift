@@ -44,7 +44,7 @@ extension KVClient {
         public var tls = TLSFiles()
         /// How long one member may take to accept a connection.
         public var connectTimeout = Duration.seconds(2)
-        /// How long one member may take to begin its answer. A member that has lost its leader
+        /// How long one member may take to begin its response. A member that has lost its leader
         /// answers after 7 s. Watches wait for events indefinitely.
         public var answerTimeout = Duration.seconds(10)
         /// Whether to ask the cluster for its members, at the first request and once a minute.

@@ -10,11 +10,11 @@ public enum KVClientError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The connection was lost during a write, which may or may not have been applied. Read the key
     /// before you retry a write that must not happen twice.
     case outcomeUnknown(EndpointFailure)
-    /// The answer is not a valid kvd or etcd response. Check that the URL points to a client port.
+    /// The response is not one of kvd or etcd. Check that the URL points to a client port.
     case notEtcd(EndpointFailure)
     /// The configuration or an argument cannot be used. Nothing was sent.
     case configuration(String)
-    /// The task that waited for the answer was cancelled.
+    /// The task that waited for the response was cancelled.
     case cancelled
 
     public var description: String {

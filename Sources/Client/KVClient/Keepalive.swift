@@ -8,9 +8,10 @@ internal import NIOCore
     internal import Darwin
 #endif
 
-/// Ends connections whose server is gone without a word. A watch would wait for ever otherwise.
+/// Ends connections whose server has disappeared without closing them. A watch would wait forever
+/// otherwise.
 enum Keepalive {
-    /// Probes after half a minute of silence. Three that are not answered end the connection.
+    /// Probes after 30 s of silence. Three unanswered probes end the connection.
     @Sendable static func enable(on channel: any Channel) -> EventLoopFuture<Void> {
         var settings = [channel.setOption(.socketOption(.so_keepalive), value: 1)]
         #if os(Linux)

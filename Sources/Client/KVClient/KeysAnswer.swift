@@ -1,9 +1,9 @@
-/// An unmodified answer of the keys API, for programs that print it.
+/// An unmodified response of the keys API, for programs that print it.
 package struct KeysAnswer: Sendable {
     package let action: String
     package let node: KVClient.Node
     package let previousNode: KVClient.Node?
-    /// 0 if the answer has no index header.
+    /// 0 if the response has no index header.
     package let storeIndex: UInt64
 
     /// Returns nil if the body is not a keys API response.

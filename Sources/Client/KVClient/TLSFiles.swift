@@ -2,13 +2,14 @@ internal import NIOSSL
 
 /// The certificates of a client, as PEM files.
 public struct TLSFiles: Sendable, Hashable {
-    /// The certificates that servers' certificates must come from. Nil: those of the system.
+    /// The authorities that servers' certificates must come from; nil for those of the system.
     public var trustedAuthorities: String?
-    /// The client's own certificate, for servers that ask for one, with the chain behind it.
+    /// The client's own certificate, for servers that ask for one, followed by its chain.
     public var certificate: String?
-    /// The key of `certificate`. Nil: it is in the same file.
+    /// The key of `certificate`; nil if it is in the same file.
     public var key: String?
-    /// Whether a file without certificates is taken for what it is: no server is trusted.
+    /// Whether an unreadable or empty file of authorities means that no server is trusted, instead
+    /// of an error.
     package var acceptsNoAuthorities = false
 
     public init(
@@ -23,7 +24,8 @@ public struct TLSFiles: Sendable, Hashable {
         var configuration = TLSConfiguration.makeClientConfiguration()
         do {
             if let path = trustedAuthorities {
-                // Read here, so that a wrong path is an error now and not at the first request.
+                // Read here, so that a wrong path fails when the client is created and not at the
+                // first request.
                 let found = Result { try NIOSSLCertificate.fromPEMFile(path) }
                 configuration.trustRoots = .certificates(
                     acceptsNoAuthorities ? (try? found.get()) ?? [] : try found.get())

@@ -12,17 +12,18 @@ internal import NIOSSL
     internal import Darwin
 #endif
 
-/// Why a request has no answer.
+/// Why a request got no response.
 package struct TransportError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Equatable, Sendable {
-        /// No connection came about: `errno` of the last attempt, if there is one.
+        /// The connection was not established. Holds the `errno` of the last attempt, if there is
+        /// one.
         case noConnection(errno: Int32?)
         case unknownHost
-        /// The connection came about, but TLS did not.
+        /// The connection was established, but the TLS handshake failed.
         case handshake
-        /// No answer in time.
+        /// No response arrived in time.
         case timedOut
-        /// The connection ended before the answer did.
+        /// The connection ended before the response was complete.
         case lost
         case invalidURL
         case certificates
@@ -31,13 +32,13 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
 
     package var kind: Kind
     package var description: String
-    /// Where the connection should have gone, when that is known.
+    /// The address that the client tried to connect to, if it is known.
     package var address: String?
-    /// Whether the answer had begun.
+    /// Whether the response had begun.
     package private(set) var hasPartialAnswer = false
     package private(set) var tlsProblem: TLSProblem?
 
-    /// Describes an answer that cannot be read.
+    /// The description of a response that cannot be parsed.
     package static let noHTTP = "the answer is not HTTP: the URL may have to begin with https"
 
     package init(_ kind: Kind, _ description: String, address: String? = nil) {
@@ -108,7 +109,7 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         ECONNREFUSED, ENETUNREACH, EHOSTUNREACH, ENOENT, EADDRNOTAVAIL, ENETDOWN, EHOSTDOWN,
     ]
 
-    /// The system's words for an errno, in lower case as in Go's errors.
+    /// The system's text for an errno, in lower case as in Go's errors.
     private static func text(_ errno: Int32) -> String {
         errno == ECONNREFUSED ? "connection refused" : String(cString: strerror(errno)).lowercased()
     }

@@ -1,7 +1,7 @@
 import RaftModel
 
-/// Proposals of other members that arrived while there was no leader to take them, or while this
-/// leader was handing over. They go to the next leader.
+/// Buffers forwarded proposals for the next leader, while there is no leader or this leader is
+/// handing over.
 ///
 /// Their senders wait for an answer and do not repeat them, so dropping a proposal would cost a
 /// client its full time-out. Proposals older than that time-out are dropped: their clients have

@@ -32,8 +32,8 @@ extension Raft {
         public var bufferedBytesMax = 16 << 20
         /// Bytes of committed entries in one `Ready`. One entry always fits.
         public var committedBytesMax = 16 << 20
-        /// Concurrent rounds of heartbeats that confirm reads. Reads that arrive while there are so
-        /// many wait for the next one.
+        /// The limit on concurrent rounds of heartbeats that confirm reads. At the limit, new reads
+        /// wait for the next round.
         public var readRoundsMax = 4
 
         public init(id: MemberID, electionTicks: Int, heartbeatTicks: Int = 1, seed: UInt64) {

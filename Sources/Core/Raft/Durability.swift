@@ -41,7 +41,8 @@ struct Durability: Sendable {
         return issued
     }
 
-    /// Takes a report. Returns the index of the snapshot that is now installed, or 0.
+    /// Records that all batches through `sequence` are durable. Returns the index of the newest
+    /// snapshot that they installed, or 0.
     mutating func persisted(through sequence: UInt64) -> UInt64 {
         precondition(sequence <= issued, "batch \(sequence) was never handed out")
         reported = max(reported, sequence)

@@ -1,7 +1,7 @@
 public import RaftModel
 
 extension Raft {
-    /// Something that happened, for logs and statistics. The owner turns it into text.
+    /// An event for logs and statistics. The owner turns it into text.
     public enum Event: Equatable, Sendable {
         case becameFollower(term: UInt64)
         case becamePreCandidate(term: UInt64)

@@ -33,27 +33,27 @@ struct Progress: Sendable {
     /// The next entry to send.
     var next: UInt64 = 1
     var state = Raft.MemberStatus.Mode.probe
-    /// In `probe`: an append was sent. The next one waits for its answer, or a heartbeat's.
+    /// In `probe`: an append is in flight. The next one waits for an append or heartbeat response.
     var isPaused = false
     /// In `snapshot`: the index of the snapshot, or 0 until the owner has chosen one.
     var pendingSnapshot: UInt64 = 0
-    /// Its state is damaged, and a snapshot was requested for it. Its log is intact, so appends go
-    /// on meanwhile.
+    /// The member's state machine is damaged, and a snapshot is requested for it. Its log is
+    /// intact, so appends continue.
     var isOwedState = false
     var inFlight = InflightWindow()
 
-    /// It has answered since the last quorum check.
+    /// The member has responded since the last quorum check.
     var isRecentlyActive = false
-    /// It had answered before the last quorum check.
+    /// The member responded in the interval before the last quorum check.
     var wasActive = false
-    /// The commit index in the last append to it.
+    /// The commit index in the last append to the member.
     var commitSent: UInt64 = 0
     /// An append is due even without new entries. Its answer shows whether earlier ones were lost.
     var isAppendDue = false
-    /// The last read round that it answered.
+    /// The last read round that the member confirmed.
     var readRound: UInt64 = 0
-    /// It lost a part of its log, and does not vote until it has everything up to this index. 0 if
-    /// it did not lose any.
+    /// A member that lost a part of its log does not vote until it has all entries up to this
+    /// index. 0 if it lost none.
     var rejoinsAt: UInt64 = 0
 
     init(id: MemberID, isVoter: Bool) {
@@ -82,7 +82,7 @@ struct Progress: Sendable {
         next = known + 1
     }
 
-    /// It lost all entries after `index`.
+    /// Records that the member lost all entries after `index`.
     mutating func logEnds(at index: UInt64) {
         match = min(match, index)
         become(.probe)
@@ -113,7 +113,6 @@ struct Progress: Sendable {
         }
     }
 
-    /// Records that an append was sent.
     mutating func sent(count: Int, bytes: Int, commit: UInt64) {
         assert(state != .snapshot, "nothing is appended while a snapshot is on its way")
         commitSent = commit

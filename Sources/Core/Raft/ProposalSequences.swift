@@ -1,6 +1,6 @@
 import RaftModel
 
-/// The newest ordered proposal that a leader has taken from each run of each member in its term.
+/// The newest ordered proposal that a leader has accepted from each run of each member in its term.
 struct ProposalSequences: Sendable {
     private struct Sender: Sendable {
         let member: MemberID
@@ -8,7 +8,7 @@ struct ProposalSequences: Sendable {
         var sequence: UInt64
     }
 
-    /// The oldest run is forgotten beyond this count. Its process has ended long before.
+    /// Beyond this count, the oldest run is forgotten. Its process has long ended.
     private static let sendersMax = 256
 
     private var senders: [Sender] = []

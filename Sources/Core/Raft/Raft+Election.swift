@@ -18,7 +18,7 @@ extension Raft {
         events.append(.becameFollower(term: term))
     }
 
-    /// Resets what belongs to the old role or the old term.
+    /// Resets the state of the old role and, if `newTerm` is higher, of the old term.
     private mutating func enter(_ newTerm: UInt64) {
         if newTerm > term {
             term = newTerm
@@ -78,8 +78,8 @@ extension Raft {
     }
 
     /// Whether a committed conf change is not applied yet. Conf changes take effect when they are
-    /// applied, so this member could count votes by members that are two changes behind the
-    /// cluster's. The majorities of the two need not overlap.
+    /// applied, so this member could count votes under a membership that is two changes behind the
+    /// cluster's. The majorities of the two memberships need not overlap.
     ///
     /// No leader appends a conf change before the previous one is committed. So if the log has two,
     /// the first is committed, even if a crash lost the commit index.
@@ -118,7 +118,7 @@ extension Raft {
         }
     }
 
-    // MARK: Answers to this candidate
+    // MARK: Vote responses
 
     mutating func receiveVoteResponse(_ message: Message) {
         guard members.position(of: message.from) != nil else { return }
@@ -139,7 +139,7 @@ extension Raft {
         settleElection()
     }
 
-    /// A member's first answer counts.
+    /// Only a member's first response counts.
     private mutating func record(vote: Progress.Vote, of voter: MemberID) {
         guard let i = members.position(of: voter), members.all[i].vote == .none else { return }
         members.all[i].vote = vote
@@ -155,7 +155,7 @@ extension Raft {
         }
     }
 
-    // MARK: Other candidates
+    // MARK: Vote requests
 
     /// Whether to ignore a candidate, because this member hears its leader (thesis, section 4.2.3).
     /// Otherwise a member that was cut off or removed could depose a good leader.
@@ -186,7 +186,8 @@ extension Raft {
         answer(message, granted: granted)
     }
 
-    /// Sends a vote once it is durable. Other answers make no promise and leave at once.
+    /// Sends a granted vote once it is durable. Other responses make no promise and are sent at
+    /// once.
     mutating func answer(_ request: Message, granted: Bool) {
         if request.kind == .preVote {
             outbox.append(

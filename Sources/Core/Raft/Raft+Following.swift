@@ -16,7 +16,8 @@ extension Raft {
 
     private mutating func receiveHeartbeat(_ message: Message) {
         learnCommit(message.commit, from: message.from)
-        // Need not wait for the disk: it only says that this member follows no later leader.
+        // The response need not wait for the disk: it only says that this member follows no later
+        // leader.
         outbox.append(
             Message(
                 .heartbeatResponse, to: message.from, from: id, term: term,

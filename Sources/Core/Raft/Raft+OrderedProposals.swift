@@ -12,7 +12,7 @@ package import RaftModel
 /// So its sender knows that it is lost for good once it has applied an entry of a later term, or a
 /// later proposal of its own. It can then propose it again without the risk of a second copy.
 extension Raft {
-    /// Like `propose`, for commands. The leader must be this member, or know ordered proposals.
+    /// Like `propose`, for commands. The leader must be this member, or support ordered proposals.
     ///
     /// - Parameter run: differs from that of this member's earlier starts.
     package mutating func proposeInOrder(_ entries: [Entry], run: UInt64) throws(ProposalError) {

@@ -3,9 +3,9 @@ public import RaftModel
 extension Raft {
     /// Adds commands and conf changes to the log, or forwards them to the leader.
     ///
-    /// Only `kind` and `data` of the entries are used. Either all are taken or none. A proposal
-    /// that was taken can still be lost with a message or a leader: only its being applied confirms
-    /// it.
+    /// Only `kind` and `data` of the entries are used. Either all are accepted or none. An accepted
+    /// proposal can still be lost with a message or a leader, so it is confirmed only when it is
+    /// applied.
     ///
     /// While a conf change is pending, a second one is refused and an empty entry takes its place.
     /// On a leader it comes back in `Ready.refusedConfChanges`.
@@ -24,7 +24,7 @@ extension Raft {
         try propose([Entry(kind: .confChange, data: change.encoded())])
     }
 
-    /// Whether this leader appends nothing for the time being.
+    /// Whether appending is suspended by a leadership transfer or a stalled disk.
     var isHoldingProposals: Bool { transferTarget != .none || isDiskStalled }
 
     mutating func lead(_ entries: [Entry], isLocal: Bool) throws(ProposalError) {
@@ -93,7 +93,7 @@ extension Raft {
         outbox.append(Message(.propose, to: leader, from: id, entries: batch))
     }
 
-    /// Takes proposals that another member forwarded. A former leader passes them on, and buffers
+    /// Handles proposals that another member forwarded. A former leader passes them on, and buffers
     /// them while it knows no leader.
     mutating func receiveProposals(_ message: Message) {
         guard !message.entries.isEmpty else { return malformed(message) }
@@ -105,7 +105,7 @@ extension Raft {
                 return try buffer(message.entries)
             }
             if role == .leader { return try lead(message.entries, isLocal: false) }
-            // The sender would send them back again.
+            // The sender would forward them back to this member.
             guard leader != message.from else { throw .noLeader(term: term) }
             forward(message.entries)
         } catch {
@@ -115,7 +115,7 @@ extension Raft {
         }
     }
 
-    /// Whether forwarded proposals have to wait until there is a leader that takes them.
+    /// Whether forwarded proposals have to wait until there is a leader that accepts them.
     private func mustBuffer(hasConfChange: Bool) -> Bool {
         guard role == .leader else { return leader == .none }
         // A new leader refuses conf changes until it has applied those of earlier leaders. The
@@ -129,7 +129,7 @@ extension Raft {
         }
     }
 
-    /// Passes buffered proposals on, if there is a leader that takes them.
+    /// Appends or forwards the buffered proposals, if there is a leader that accepts them.
     mutating func releaseBufferedProposals() {
         guard !buffered.isEmpty, !mustBuffer(hasConfChange: buffered.hasConfChange) else { return }
         let entries = buffered.takeAll()

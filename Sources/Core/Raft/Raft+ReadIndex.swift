@@ -49,7 +49,8 @@ extension Raft {
     /// Opens a round for the waiting reads, unless too many rounds are open.
     mutating func openReadRound(atMost limit: Int, sending: Bool) {
         assert(role == .leader)
-        // Until then the commit index may lack entries that earlier leaders committed.
+        // Until the leader commits an entry of its own term, its commit index may lack entries that
+        // earlier leaders committed.
         guard !reads.waiting.isEmpty, reads.open.count < limit, commitIndex >= termStartIndex
         else { return }
         reads.openRound(index: commitIndex)

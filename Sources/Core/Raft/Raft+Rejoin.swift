@@ -12,9 +12,9 @@ public import RaftModel
 ///        │ ── readIndex, reject, index = end of its log ──▶ │ forgets later acknowledgements
 ///        │ ◀── readIndexResponse, goal ──────────────────── │ (after a round: it still leads)
 ///        │ ◀── appends, or a snapshot ───────────────────── │
-///        │ applied ≥ goal: a member like any other again
+///        │ applied ≥ goal: the member votes again
 ///
-/// Why that is enough:
+/// This is safe for three reasons:
 /// - Its term and vote are not lost (the owner stores them apart from the log), so it follows no
 ///   leader of an earlier term than any in which it acknowledged something.
 /// - While it does not vote, new leaders are elected by the other members only. Any quorum that
@@ -29,8 +29,8 @@ public import RaftModel
 /// already reaches beyond it.
 extension Raft {
     struct Rejoin: Equatable, Sendable {
-        /// The leader's answer repeats it. It is drawn from the seed, so an answer to an earlier
-        /// run does not match.
+        /// The leader's response repeats this value. It is drawn from the seed, so a response to an
+        /// earlier run does not match.
         var context: UInt64
         /// Every entry that this member may have helped to commit is at or before this index.
         var goal: UInt64?
@@ -59,7 +59,8 @@ extension Raft {
         askForHelp()
     }
 
-    /// Asks the leader for what is missing. Called every few ticks, because messages can get lost.
+    /// Asks the leader for the rejoin goal or a snapshot. Called every few ticks, because messages
+    /// can get lost.
     mutating func askForHelp() {
         guard !isEligible, leader != .none, leader != id else { return }
         // Only the leader has to understand this. A damaged log may not show the other members.
@@ -78,7 +79,8 @@ extension Raft {
         }
     }
 
-    /// Takes a read index. Returns whether it answers this member's question about `goal`.
+    /// Returns whether the read index responds to this member's request for `goal`, and records the
+    /// goal if so.
     mutating func learnGoal(_ index: UInt64, context: UInt64) -> Bool {
         guard let rejoin, rejoin.context == context else { return false }
         if rejoin.goal == nil { self.rejoin?.goal = index }
@@ -92,7 +94,7 @@ extension Raft {
         events.append(.rejoined(index: goal))
     }
 
-    /// Takes a snapshot that replaces a damaged state, although the log continues after it.
+    /// Replaces a damaged state machine with `snapshot`, and keeps the log that follows it.
     mutating func replaceState(_ snapshot: Snapshot, from sender: MemberID) {
         let metadata = snapshot.metadata
         precondition(
@@ -113,10 +115,10 @@ extension Raft {
     /// damaged.
     static let wantsState: UInt64 = 1
 
-    /// A member reports that its log ends before an entry that it acknowledged.
+    /// Handles a member's report that its log lost entries which it may have acknowledged.
     mutating func forgetAcknowledgements(_ message: Message) {
         guard let i = members.position(of: message.from) else { return }
-        // Its goal is at most this index.
+        // The member's goal is at most this index.
         members.all[i].rejoinsAt = log.lastIndex
         guard members.all[i].match > message.index else { return }
         events.append(
@@ -150,7 +152,7 @@ extension Raft {
         role == .leader && members.position(of: member).map { members.all[$0].isOwedState } ?? false
     }
 
-    /// A member reports that its state is damaged.
+    /// Requests a snapshot for a member that reports a damaged state machine.
     mutating func sendState(_ request: Message) {
         guard let i = members.position(of: request.from), members.all[i].state != .snapshot,
             !members.all[i].isOwedState
@@ -158,7 +160,8 @@ extension Raft {
         (members.all[i].isRecentlyActive, members.all[i].isOwedState) = (true, true)
         events.append(
             .snapshotNeeded(by: request.from, next: request.index + 1, firstIndex: log.firstIndex))
-        // Its own log continues after the snapshot, so this log need not.
+        // The member's own log continues after the snapshot, so the leader's log need not reach
+        // back to it.
         snapshotsWanted.append(SnapshotWanted(member: request.from, indexMin: request.index))
     }
 }

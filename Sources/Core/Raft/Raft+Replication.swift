@@ -45,8 +45,8 @@ extension Raft {
         let hasRounds = features.readIndex && reads.lastOpened > 0
         let context = hasRounds ? Self.bytes(of: reads.lastOpened) : []
         for i in members.all.indices where members.all[i].id != id {
-            // At most what the member has. Otherwise it could take a different entry for the
-            // committed one.
+            // The commit index is capped at the member's match index. Otherwise the member could
+            // commit a conflicting entry.
             let commit = min(members.all[i].match, commitIndex)
             outbox.append(
                 Message(
@@ -55,7 +55,7 @@ extension Raft {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func receiveAppendResponse(_ message: Message) {
         guard role == .leader, let i = members.position(of: message.from) else { return }
@@ -100,7 +100,7 @@ extension Raft {
         confirmReads(message, byMemberAt: i)
     }
 
-    /// Messages to a member may have been lost.
+    /// The owner reports that messages to `member` may have been lost.
     public mutating func unreachable(_ member: MemberID) {
         guard role == .leader, let i = members.position(of: member), member != id else { return }
         if members.all[i].state == .replicate { members.all[i].becomeProbe() }
@@ -108,8 +108,8 @@ extension Raft {
 
     // MARK: Commitment
 
-    /// Commits what a quorum has, if that entry is of this leader's term. An earlier leader's entry
-    /// can still be overwritten although a majority has it (Raft paper, figure 8).
+    /// Commits the highest entry that a quorum has, if it is of this leader's term. An earlier
+    /// leader's entry can still be overwritten although a majority has it (Raft paper, figure 8).
     mutating func advanceCommit() {
         precondition(role == .leader)
         let index = members.quorumValue { $0.match }

@@ -7,8 +7,8 @@ extension Raft {
     mutating func wantSnapshot(forMemberAt i: Int) {
         // A member is sent one snapshot at a time.
         guard !members.all[i].isOwedState else { return }
-        // A snapshot for a member that is down would be wasted. Its next answer resumes the
-        // transfer.
+        // A snapshot for a member that is down would be wasted. The member's next response resumes
+        // the transfer.
         guard members.all[i].isRecentlyActive else {
             if members.all[i].state == .replicate { members.all[i].becomeProbe() }
             members.all[i].isPaused = true
@@ -21,8 +21,8 @@ extension Raft {
         snapshotsWanted.append(SnapshotWanted(member: members.all[i].id, indexMin: log.offset))
     }
 
-    /// Takes the snapshot that the owner made for a follower, and returns the message that
-    /// announces it, or nil if the follower no longer needs one.
+    /// Returns the message that announces the owner's snapshot to a follower, or nil if the
+    /// follower no longer needs one.
     ///
     /// `snapshot` must cover all compacted entries, unless it replaces a damaged state. Its data
     /// can be empty if the owner sends the state separately. A follower that lacks entries gets
@@ -49,7 +49,7 @@ extension Raft {
         guard !members.all[i].isOwedState else { return members.all[i].isOwedState = false }
         if !succeeded { members.all[i].pendingSnapshot = 0 }
         members.all[i].becomeProbe()
-        // Its answer, or the next heartbeat's, resumes replication.
+        // The next append or heartbeat response resumes replication.
         members.all[i].isPaused = true
     }
 

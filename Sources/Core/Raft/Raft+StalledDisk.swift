@@ -1,10 +1,12 @@
 import RaftModel
 
-/// A member whose disk does not finish a sync, while the owner sets `isDiskStalled`.
+/// The behaviour of a member whose disk does not finish a sync, while the owner sets
+/// `isDiskStalled`.
 ///
-/// It takes no entries, because they would pile up in memory. It neither campaigns nor votes, also
-/// not in pre-votes, because it could not keep the promise, and candidates would raise the term in
-/// vain. It still sends and answers heartbeats. So a stall on all members causes no election.
+/// The member accepts no entries, because they would pile up in memory. It does not campaign or
+/// grant votes or pre-votes, because it could not persist a vote, and candidates would raise the
+/// term in vain. It still sends and answers heartbeats, so a stall on all members causes no
+/// election.
 extension Raft {
     /// Whether a batch that needs a sync is not reported yet.
     package var isWaitingForDisk: Bool { durability.issuedSync > durability.reported }

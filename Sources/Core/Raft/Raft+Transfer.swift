@@ -15,7 +15,7 @@ extension Raft {
         outbox.append(Message(.transferLeader, to: leader, from: id, term: term))
     }
 
-    /// The voter that answers and has most of the log, or nil if none answers.
+    /// The active voter with the highest match index, or nil if no other voter is active.
     package var successor: MemberID? {
         let others = members.all.filter { $0.isVoter && $0.id != id }
         let active = others.filter(\.isRecentlyActive)

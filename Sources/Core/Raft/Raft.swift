@@ -33,14 +33,15 @@ public import RaftModel
 /// that entry is durable. Votes and acknowledgements are held back until what they promise is
 /// durable.
 ///
-/// `reference/peer-protocol.md`, section 4, describes the messages. Until `features` says that
+/// `docs/reference/peer-protocol.md`, section 4, describes the messages. Until `features` says that
 /// every member is a kvd, they are exactly those of etcd 2.3.
 ///
-/// `Raft` holds the state, the timers and the rule of terms. Its extensions hold one topic each:
+/// `Raft` holds the state, the timers and the comparison of terms. Its extensions hold one topic
+/// each:
 ///
-///     Raft+Ready         what leaves            Raft+Snapshots    followers far behind
-///     Raft+Election      who leads              Raft+ReadIndex    linearizable reads
-///     Raft+Proposals     what enters the log    Raft+Rejoin       members that lost data
+///     Raft+Ready         the output             Raft+Snapshots    followers far behind
+///     Raft+Election      elections              Raft+ReadIndex    linearizable reads
+///     Raft+Proposals     new entries            Raft+Rejoin       members that lost data
 ///     Raft+Replication   the leader's log       Raft+Transfer     leadership on request
 ///     Raft+Following     the follower's log     Raft+Membership   conf changes and learners
 ///     Raft+StalledDisk   syncs that do not end  Raft+OrderedProposals
@@ -107,7 +108,7 @@ public struct Raft: Sendable {
     /// Ordered proposals that wait while this leader appends nothing.
     var bufferedInTerm = BufferedProposals()
     var proposalSequences = ProposalSequences()
-    /// Used in every role.
+    /// Plain proposals that wait for a leader. Used in every role.
     var buffered = BufferedProposals()
 
     // MARK: For the next `Ready`
@@ -209,7 +210,7 @@ public struct Raft: Sendable {
 
     // MARK: Messages
 
-    /// Takes a message from another member.
+    /// Handles a message from another member.
     ///
     /// No message makes this trap. The owner decides whether to pass on messages from senders that
     /// are not members (`isMember(_:)`): a joining member must accept messages from members it does
@@ -260,8 +261,8 @@ public struct Raft: Sendable {
         case .append, .heartbeat, .snapshot:
             // Tells a leader of a past term about this term. It may not hear of the term otherwise:
             // pre-votes keep candidates from raising it, and leases make members ignore candidates.
-            // An etcd 2.x leader is not told, because it would take the answer for one from its own
-            // leader.
+            // An etcd 2.x leader is not told, because it would treat the sender as the leader of
+            // that term.
             guard
                 features.preVote || features.checkQuorum || knownKvds.contains(message.from)
             else { return }
@@ -310,7 +311,7 @@ public struct Raft: Sendable {
 }
 
 extension Message {
-    /// Whether its numbers are far enough from the integer limit to count on from them.
+    /// Whether the term and the indices are small enough that incrementing them cannot overflow.
     fileprivate var isPlausible: Bool {
         let most = UInt64(Int64.max)
         return term <= most && index <= most && (snapshot?.metadata.index ?? 0) <= most

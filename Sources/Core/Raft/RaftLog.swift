@@ -1,8 +1,8 @@
 import RaftModel
 
 extension Entry {
-    /// An entry's size in all limits on bytes: its data, and about what it takes besides on the
-    /// wire and in memory.
+    /// An entry's size in all byte limits: its data plus the approximate overhead on the wire and
+    /// in memory.
     var costBytes: Int { data.count + 32 }
 }
 
@@ -23,7 +23,7 @@ struct RaftLog: Sendable {
     private var entries: EntryChunks
     private var lastSlice = Slice()
 
-    /// The last slice. Followers that keep up, and the disk, ask for the same one.
+    /// A cache of the last slice. The disk and the followers that keep up request the same one.
     private struct Slice: Sendable {
         var first: UInt64 = 0
         var bytes = 0

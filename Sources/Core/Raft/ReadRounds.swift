@@ -17,7 +17,7 @@ struct ReadRounds: Sendable {
         var requests: [Request]
     }
 
-    /// Further reads are dropped. Their members ask again.
+    /// Reads beyond this limit are dropped. Their members retry.
     static let waitingMax = 65_536
     /// The most rounds that can be open without an answer.
     static let openMax = 64
@@ -39,7 +39,7 @@ struct ReadRounds: Sendable {
         waiting.removeAll(keepingCapacity: true)
     }
 
-    /// Drops all reads. Numbers go on, so that late answers do not match new rounds.
+    /// Drops all reads. The numbering continues, so that late responses do not match new rounds.
     mutating func removeAll() {
         waiting.removeAll()
         open.removeAll()

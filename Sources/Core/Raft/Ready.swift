@@ -14,12 +14,12 @@ extension Raft {
     /// All of them can start at once: nothing in a `Ready` waits for its own `persist`. A message
     /// that depends on unwritten state stays inside `Raft` until `persisted(through:)`.
     public struct Ready: Equatable, Sendable {
-        /// To be handed to the log first, so that the disk starts early.
+        /// Hand this to the log first, so that the disk starts early.
         public var persist: PersistBatch?
-        /// To be sent. Any of them may get lost, repeated or reordered.
+        /// The messages to send. Any of them may get lost, repeated or reordered.
         public var messages: [Message] = []
-        /// To be applied in order, then reported by `applied(through:)`. All are committed, and
-        /// durable on this member.
+        /// The entries to apply in order and then report with `applied(through:)`. All are
+        /// committed, and durable on this member.
         public var committed: [Entry] = []
         /// Reads that can be answered once their index is applied.
         public var readStates: [ReadState] = []
@@ -61,7 +61,7 @@ extension Raft {
     /// A follower that can only continue from a snapshot.
     public struct SnapshotWanted: Equatable, Sendable {
         public var member: MemberID
-        /// The oldest snapshot that helps it.
+        /// The lowest index that the snapshot may have.
         public var indexMin: UInt64
     }
 

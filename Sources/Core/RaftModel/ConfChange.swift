@@ -4,7 +4,7 @@ public import ProtoWire
 ///
 ///     1 id varint | 2 kind varint | 3 member varint | 4 context bytes, left out when empty
 ///
-/// Source: raftpb.ConfChange, `reference/disk-format.md` §4.2. `id` identifies the waiting
+/// Source: raftpb.ConfChange, `docs/reference/disk-format.md` §4.2. `id` identifies the waiting
 /// proposer. `context` is a member as JSON, for `.add` and `.update`. etcd 3 adds a learner with
 /// kind 3.
 public struct ConfChange: WireCodable, Equatable {
@@ -18,7 +18,8 @@ public struct ConfChange: WireCodable, Equatable {
     public var kind: Kind
     public var member: MemberID
     public var context: [UInt8]
-    /// With `.add`: the member gets the log, and votes once it is added again without this.
+    /// With `.add`: the member gets the log but does not vote. A second `.add` without this flag
+    /// makes it a voter.
     public var isLearner = false
 
     private static let addLearnerKind: UInt64 = 3

@@ -4,7 +4,7 @@ public import ProtoWire
 ///
 ///     1 kind varint | 2 term varint | 3 index varint | 4 data bytes, left out when empty
 ///
-/// Source: raftpb.Entry, `reference/disk-format.md` §2.2.
+/// Source: raftpb.Entry, `docs/reference/disk-format.md` §2.2.
 public struct Entry: WireCodable, Equatable {
     public enum Kind: UInt8, Sendable {
         case normal = 0

@@ -5,7 +5,7 @@ public import ProtoWire
 ///
 ///     1 term varint | 2 vote varint | 3 commit varint
 ///
-/// Source: raftpb.HardState, `reference/disk-format.md` §2.2.
+/// Source: raftpb.HardState, `docs/reference/disk-format.md` §2.2.
 public struct HardState: WireCodable, Equatable {
     public var term: UInt64
     public var vote: MemberID

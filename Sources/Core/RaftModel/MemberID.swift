@@ -1,4 +1,4 @@
-/// A member's id: 64 bits derived from its peer URLs (`reference/disk-format.md` §5).
+/// A member's id: 64 bits derived from its peer URLs (`docs/reference/disk-format.md` §5).
 public struct MemberID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: UInt64
 
@@ -18,7 +18,8 @@ public struct MemberID: RawRepresentable, Hashable, Comparable, Sendable, Custom
     public var description: String { String(rawValue, radix: 16) }
 }
 
-/// A cluster's id: 64 bits derived from its first members' ids (`reference/disk-format.md` §5).
+/// A cluster's id: 64 bits derived from its first members' ids (`docs/reference/disk-format.md`
+/// §5).
 public struct ClusterID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: UInt64
 

@@ -8,8 +8,8 @@ public import ProtoWire
 ///     10 reject bool | 11 rejectHint varint
 ///     12 context bytes, left out when empty (3.x and kvd only)
 ///
-/// Source: raftpb.Message, `reference/peer-protocol.md` §4. Kinds 0, 1 and 10–12 are local to a
-/// member and never sent. Kinds 13–18 exist in kvd and etcd 3.x only.
+/// Source: raftpb.Message, `docs/reference/peer-protocol.md` §4. Kinds 0, 1 and 10–12 are local to
+/// a member and never sent. Kinds 13–18 exist in kvd and etcd 3.x only.
 public struct Message: WireCodable, Equatable {
     public enum Kind: UInt8, Sendable, CaseIterable {
         case hup = 0
@@ -33,7 +33,7 @@ public struct Message: WireCodable, Equatable {
         case preVoteResponse = 18
 
         /// Whether only a kvd understands this kind. If the message is of a later term, an etcd 2.3
-        /// takes its sender for that term's leader.
+        /// treats its sender as that term's leader.
         public var isKvds: Bool {
             switch self {
             case .transferLeader, .timeoutNow, .readIndex, .readIndexResponse, .preVote,

@@ -3,10 +3,11 @@ public import ProtoWire
 /// The values that members exchange and store, with their protobuf encodings: entries, hard state,
 /// snapshots, messages, conf changes, and the commands inside entries.
 ///
-/// The schemas are etcd 2.x's (`reference/peer-protocol.md` §4, `reference/disk-format.md` §2 and
-/// §4), because kvd reads etcd's logs and talks to its members. All of them follow one rule: a
-/// scalar field is *always* written, even if it is zero, and a `bytes` field that is nil is left
-/// out. etcd 2.0 also writes empty `bytes` fields. `WireDialect` selects the form.
+/// The schemas are etcd 2.x's (`docs/reference/peer-protocol.md` §4,
+/// `docs/reference/disk-format.md` §2 and §4), because kvd reads etcd's logs and talks to its
+/// members. All of them follow one rule: a scalar field is *always* written, even if it is zero,
+/// and a `bytes` field that is nil is left out. etcd 2.0 also writes empty `bytes` fields.
+/// `WireDialect` selects the form.
 ///
 /// `MemberEngine` encodes a command once, as the data of an `Entry`. `Raft` moves entries without
 /// looking inside. `Storage` and `PeerTransport` encode them straight into their buffers. To apply
@@ -15,15 +16,15 @@ public import ProtoWire
 /// Decoding is bounded and never traps. It throws a `WireError` with the offset *within the message
 /// that failed* (for a nested message: within the nested bytes).
 public enum WireDialect: Sendable {
-    /// As 2.1 to 2.3 and kvd write: empty `bytes` are left out.
+    /// The form of etcd 2.1 to 2.3 and kvd: empty `bytes` are left out.
     case etcd23
-    /// As 2.0 writes: empty `bytes` of entries and snapshots are written with length zero.
+    /// The form of etcd 2.0: empty `bytes` of entries and snapshots are written with length zero.
     case etcd20
 }
 
 /// The coding methods of every value in this module.
 public protocol WireCodable: Sendable {
-    /// Bytes that `encode` will write.
+    /// Returns the number of bytes that `encode` writes.
     func encodedSize(_ dialect: WireDialect) -> Int
     func encode(into writer: inout WireWriter, _ dialect: WireDialect)
     /// Decodes one whole message. `bytes` must be valid during the call only.

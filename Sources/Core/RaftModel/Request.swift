@@ -34,7 +34,6 @@ public struct Request: WireCodable, Equatable {
         self.value = value
     }
 
-    /// Copies the contents of `view`.
     public init(_ view: RequestView) {
         id = view.id
         method = view.method

@@ -8,7 +8,7 @@ public import ProtoWire
 ///     13 sorted bool         14 quorum bool        15 time int64      16 stream bool
 ///     17 refresh bool, optional
 ///
-/// All fields except 8 and 17 are always written. Source: `reference/disk-format.md` §4.1.
+/// All fields except 8 and 17 are always written. Source: `docs/reference/disk-format.md` §4.1.
 ///
 /// A view does not own its bytes, so it is valid only while they are. `Request` owns its bytes.
 public struct RequestView {

@@ -4,7 +4,8 @@ public import ProtoWire
 ///
 ///     1 member varint, repeated, unpacked
 ///
-/// Source: raftpb.ConfState, `reference/disk-format.md` §3. Fields that 3.x added (§7) are skipped.
+/// Source: raftpb.ConfState, `docs/reference/disk-format.md` §3. Fields that 3.x added (§7) are
+/// skipped.
 public struct ConfState: WireCodable, Equatable {
     public var members: [MemberID]
 
@@ -81,7 +82,7 @@ public struct SnapshotMetadata: WireCodable, Equatable {
 ///
 ///     1 data bytes, left out when empty | 2 metadata message
 ///
-/// Source: raftpb.Snapshot, `reference/disk-format.md` §3.
+/// Source: raftpb.Snapshot, `docs/reference/disk-format.md` §3.
 public struct Snapshot: WireCodable, Equatable {
     public var data: [UInt8]
     public var metadata: SnapshotMetadata

@@ -1,6 +1,6 @@
 import ProtoWire
 
-/// Writes into reserved memory without bounds checks. The caller checks where it ends.
+/// Writes into reserved memory without bounds checks. The caller makes sure that the bytes fit.
 struct ByteCursor {
     private(set) var place: UnsafeMutableRawPointer
 
@@ -61,7 +61,7 @@ struct ByteCursor {
         varint(UInt64(dataBytes))
     }
 
-    /// The same for a crc of five bytes and a length of one or two, in words:
+    /// Like `frameHeader`, for a crc of five bytes and a length of one or two. Stores whole words:
     ///
     ///     record's length, 8 | 08 type 10 | crc, 5 bytes | 1a | length, 1 or 2 bytes
     @inline(__always)
@@ -89,7 +89,7 @@ struct ByteCursor {
         }
     }
 
-    /// Returns a number of two bytes as a varint.
+    /// Returns the two-byte varint of `value`, which must have 8 to 14 bits.
     @inline(__always)
     static func twoBytes(_ value: UInt64) -> UInt64 { value & 0x7f | 0x80 | (value &>> 7) &<< 8 }
 

@@ -1,7 +1,7 @@
 import Metrics
 public import StorageIO
 
-// Names that changed. Programs with the old ones still compile.
+// Deprecated names of the public API.
 
 @available(*, deprecated, renamed: "KnownKvdPeers")
 public typealias KvdNote = KnownKvdPeers

@@ -16,8 +16,8 @@ public struct CRC32C: Hashable, Sendable {
         bytes.withUnsafeBytes { update($0) }
     }
 
-    /// Adds `count` bytes without reading them. Over the same bytes another crc went from `before`
-    /// to `after`.
+    /// Adds `count` bytes without reading them. `before` and `after` are the values of another crc
+    /// before and after the same bytes.
     package mutating func update(count: Int, likeFrom before: CRC32C, to after: CRC32C) {
         value = after.value ^ kvd_crc32c_shift(value ^ before.value, count)
     }

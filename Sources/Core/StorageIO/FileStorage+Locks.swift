@@ -21,7 +21,7 @@ extension FileStorage {
 
     /// Writes this process's id into a locked file.
     package func sign(_ file: File) throws(StorageError) {
-        // Truncating first would free the block, and a full disk has no other one.
+        // Truncating first would free the block, and a full disk may not provide another.
         let text = Array("\(processID)\n".utf8)
         try file.write(text, at: 0)
         // A longer id of an earlier holder leaves digits behind this one.

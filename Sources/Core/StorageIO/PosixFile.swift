@@ -12,7 +12,7 @@ public final class PosixFile: StorageFile {
         self.descriptor = descriptor
     }
 
-    // An error of close() is of no interest: `sync()` has reported all that matters.
+    // Errors of close() are ignored, because `sync()` reports every failed write.
     deinit { close(descriptor) }
 
     public func sizeBytes() throws(StorageError) -> Int {
@@ -45,7 +45,7 @@ public final class PosixFile: StorageFile {
             let count = try Posix.call(.write, path) {
                 pwrite(descriptor, rest.baseAddress, rest.count, offset + done)
             }
-            // Without this check a write that takes no bytes would repeat for ever.
+            // Without this check a write of zero bytes would repeat for ever.
             guard count > 0 else { throw StorageError(.write, path, code: EIO) }
             done += count
         }

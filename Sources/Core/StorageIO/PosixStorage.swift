@@ -40,7 +40,7 @@ public struct PosixStorage: FileStorage {
         defer { closedir(stream) }
         var names: [String] = []
         while true {
-            // readdir returns nil at the end and after an error. Only errno tells them apart.
+            // readdir returns nil at the end and after an error. Only errno distinguishes the two.
             errno = 0
             guard let entry = readdir(stream) else { break }
             let name = withUnsafeBytes(of: &entry.pointee.d_name) { raw in

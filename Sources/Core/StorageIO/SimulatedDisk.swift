@@ -279,7 +279,7 @@ struct SimulatedDisk: Sendable {
         }
     }
 
-    /// Takes over what was written through the mapping.
+    /// Copies writes through the mapping into the cache.
     mutating func foldMapping(_ id: Int) {
         guard let mapping = nodes[id].mapping else { return }
         for i in 0..<min(mapping.bytes.count, nodes[id].cached.count)
@@ -289,7 +289,7 @@ struct SimulatedDisk: Sendable {
         }
     }
 
-    // MARK: Ends
+    // MARK: Crashes
 
     mutating func killProcess() {
         for id in nodes.indices {

@@ -2,7 +2,7 @@ import Glibc
 import Platform
 import Synchronization
 
-/// A disk in memory that gives no more than `FileStorage` promises, and fails on demand.
+/// A disk in memory that provides only the guarantees of `FileStorage`, and fails on demand.
 ///
 /// - `crash()` is a power failure. A random part of the unsynced sectors, file sizes and names
 ///   survives.
@@ -25,7 +25,7 @@ public final class SimulatedStorage: FileStorage {
 
     /// Calls `body` before each call with a copy of the disk, which a test can crash and recover
     /// from. The copy has no faults. Its random numbers follow from `seed` and the number of calls.
-    /// Nil ends this.
+    /// A nil `body` ends the observation.
     ///
     /// `body` must not use this disk itself.
     public func observeCalls(

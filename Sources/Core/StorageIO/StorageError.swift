@@ -28,7 +28,7 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
     public var code: Int32
     /// The process that holds the lock, if a lock was the reason and the holder is known.
     public var lockHolder: Int32?
-    /// The whole text of the error, if the file's contents were the reason and not the call.
+    /// The whole text of the error, if the file's contents caused it and not the call.
     public var explanation: String?
 
     public init(

@@ -6,7 +6,7 @@ package import NIOCore
     internal import Musl
 #endif
 
-/// The bytes that are on their way through a connection. Used on the channel's event loop.
+/// The bytes in flight on a connection. Use these on the channel's event loop.
 extension Channel {
     /// Bytes that wait in this process. A close drops them.
     package var queuedBytes: Int { (try? syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 }
@@ -18,7 +18,7 @@ extension Channel {
     /// Whether input waits in the kernel. A close resets such a connection.
     var hasUnreadInput: Bool { (kernelBytes(in: FIONREAD) ?? 0) > 0 }
 
-    /// False for a closed channel, and for one that tests keep in memory.
+    /// False for a closed channel, and for an in-memory channel of a test.
     var hasSocket: Bool { descriptor != nil }
 
     /// Makes the close send a reset instead of the orderly end of the stream.

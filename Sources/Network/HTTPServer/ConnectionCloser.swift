@@ -2,7 +2,7 @@ package import NIOCore
 
 /// How long a graceful close waits for the other side.
 package enum CloseLimit {
-    /// As long as the other side takes more bytes within this time.
+    /// Waits as long as the other side receives more bytes within this time.
     case stall(TimeAmount)
     case total(TimeAmount)
 
@@ -13,10 +13,10 @@ package enum CloseLimit {
 }
 
 /// The two ways in which a server ends a connection. A plain `close` is neither: it drops what the
-/// channel has queued, and the client may take the shortened response for a complete one.
+/// channel has queued, and the client may treat the truncated response as complete.
 extension ChannelHandlerContext {
-    /// Closes the connection when the other side has all that was written. Ignores further input.
-    /// A second call replaces the limit.
+    /// Closes the connection when the other side has received all written bytes. Ignores further
+    /// input. A second call replaces the limit.
     ///
     /// - Parameters:
     ///   - expectsInput: the other side is probably still sending a request.
@@ -47,7 +47,7 @@ extension ChannelHandlerContext {
 ///         ─▶ the other side closes, or has acknowledged everything and is silent ─▶ close(2)
 ///
 /// The kernel answers input for a closed socket with a reset, which drops the bytes that are still
-/// under way. So input is read and ignored until the end.
+/// in flight. So input is read and ignored until the end.
 ///
 /// It is added at the close, next to the socket. There it also holds back the close by which TLS
 /// answers a client's `close_notify`.
@@ -61,18 +61,18 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         /// The handlers above write their last bytes. TLS may have to finish its handshake first.
         case endingOutput
         case delivering
-        /// Nothing is under way, so the socket closes without a shutdown.
+        /// No bytes are in flight, so the socket closes without a shutdown.
         case closing
     }
 
     /// The pauses between checks double from the first to the longest.
     private static let firstPause = TimeAmount.milliseconds(10)
     private static let longestPause = TimeAmount.milliseconds(500)
-    /// A sender has finished after this silence.
+    /// A sender counts as finished after this silence.
     private static let silence = TimeAmount.milliseconds(500)
-    /// A sender that has its response gets this time to notice it.
+    /// The time that a sender gets to notice its delivered response.
     private static let lingerMax = TimeAmount.seconds(5)
-    /// More than a sender has in flight. The connection is closed after it.
+    /// This is more than a sender has in flight. The connection is closed beyond it.
     private static let ignoredBytesMax = 16 << 20
 
     private var context: ChannelHandlerContext?
@@ -117,7 +117,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         sender.close(mode: .output, promise: nil)
     }
 
-    /// The kernel goes on sending what it has, unless the connection is reset.
+    /// The kernel still sends its queued bytes, unless the connection is reset.
     func closeNow(resets: Bool) {
         guard let context else { return }
         // The framing of the last response is unknown here, and its end is about to be dropped.

@@ -2,17 +2,17 @@
 package struct ConnectionLimits: Sendable {
     /// `--max-connections`. More clients are refused, unless an idle connection can be closed.
     package var connectionsMax = Int.max
-    /// A connection without a request for so long may be closed to make room.
+    /// A connection that is idle for this long may be closed to make room.
     package var idleBeforeEviction = Duration.seconds(10)
-    /// From the first byte of a request to the end of its headers.
+    /// The time from the first byte of a request to the end of its headers.
     package var headTimeout = Duration.seconds(30)
     /// The longest pause in a body.
     package var bodyPauseMax = Duration.seconds(60)
-    /// For a complete body.
+    /// The time limit for a complete body.
     package var bodyTimeout = Duration.seconds(600)
-    /// A client may read nothing of its answer for so long.
+    /// The longest time for which a client may read nothing of its response.
     package var unreadAnswerTimeout = Duration.seconds(60)
-    /// A server that stops waits so long for clients to take their answers.
+    /// How long a stopping server waits for clients to read their responses.
     package var stopTimeout = Duration.seconds(5)
 
     /// The limit of the target, and of a header field with its name. Some clients send values in

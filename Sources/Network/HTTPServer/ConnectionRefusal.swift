@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Tells a client that there are too many connections, and closes its own.
+/// Responds with 503 because there are too many connections, and closes the connection.
 package final class ConnectionRefusal: ChannelInboundHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundOut = ByteBuffer
@@ -20,7 +20,7 @@ package final class ConnectionRefusal: ChannelInboundHandler {
             "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
             + "Retry-After: 1\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
         context.write(wrapOutboundOut(ByteBuffer(string: answer + body)), promise: nil)
-        // TLS begins its handshake after this call. Until then it would close without the answer.
+        // TLS begins its handshake after this call. An earlier close would drop the response.
         context.eventLoop.assumeIsolated().execute {
             context.closeGracefully(.refusal, expectsInput: true)
         }

@@ -17,7 +17,7 @@ package struct ConnectionSocket {
     /// nil if the channel has no socket. Valid only while the channel is active.
     package private(set) var descriptor: CInt?
     private var isPlain = false
-    /// The channel was given bytes, and may not have sent them yet.
+    /// Whether the channel was given bytes that it may not have sent yet.
     package private(set) var mayHaveQueued = false
 
     package init() {}
@@ -30,13 +30,13 @@ package struct ConnectionSocket {
     /// Must be called for each write to the channel, so that later bytes do not overtake it.
     package mutating func noteQueued() { mayHaveQueued = true }
 
-    /// Whether `channel` has sent all that was flushed to it.
+    /// Whether `channel` has sent all flushed bytes.
     package func isDrained(_ channel: any Channel) -> Bool {
         !mayHaveQueued || channel.queuedBytes == 0
     }
 
-    /// Sends what the socket takes at once, and moves the reader index of `bytes` past it. The
-    /// caller gives the rest to the channel.
+    /// Sends as many bytes as the socket accepts without blocking, and moves the reader index of
+    /// `bytes` past them. The caller writes the rest to the channel.
     package mutating func send(_ bytes: inout ByteBuffer, on channel: any Channel) {
         guard isPlain, bytes.readableBytes > 0, let descriptor, channel.isActive, isDrained(channel)
         else { return }

@@ -1,6 +1,6 @@
 internal import Platform
 
-/// Measures how long a client takes to send a request or to read an answer.
+/// Measures how long a client takes to send a request or to read a response.
 ///
 /// Many clients that send or read a byte now and then would use up the server's descriptors and
 /// memory. Watches and idle connections have no time-out. All times are monotonic nanoseconds.
@@ -17,7 +17,7 @@ package struct ConnectionTimeouts {
     /// Whether a request's headers have arrived in part.
     package var isHeadOpen: Bool { headSince != nil }
 
-    /// A read from the socket has been decoded.
+    /// Records that a read from the socket was decoded.
     ///
     /// - Parameters:
     ///   - partsCount: the number of heads, parts of bodies and ends in it.
@@ -27,8 +27,8 @@ package struct ConnectionTimeouts {
         guard hadBytes else { return }
         if isIdle {
             bodySince = nil
-            // Bytes without a complete head begin one. After the end of a request, that is noticed
-            // with the next bytes only.
+            // Bytes that yield no part begin a head. A head that follows the end of a request in
+            // the same read is timed only from the next read.
             headSince = partsCount == 0 ? headSince ?? now : nil
         } else {
             headSince = nil
@@ -37,7 +37,7 @@ package struct ConnectionTimeouts {
         }
     }
 
-    /// A request starts.
+    /// Records the start of a request.
     package mutating func began(at now: Int64) { lastUsedAt = now }
 
     package mutating func ended() { (headSince, bodySince) = (nil, nil) }
@@ -49,11 +49,11 @@ package struct ConnectionTimeouts {
             || now - bodyBytesAt > limits.bodyPauseMax.inNanoseconds
     }
 
-    /// The client reads its answer.
+    /// Records that the client is reading its response.
     package mutating func isTaking() { unsentSince = nil }
 
-    /// - Parameter unsent: the number of bytes that wait for the client. It rises and falls while
-    ///   a long answer is made, so each fall counts as progress.
+    /// - Parameter unsent: the number of bytes that wait for the client. It rises and falls while a
+    ///   long response is written, so each fall counts as progress.
     package mutating func isAnswerUnread(
         unsent: Int, _ limits: ConnectionLimits, now: Int64
     ) -> Bool {

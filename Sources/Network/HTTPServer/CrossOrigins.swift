@@ -1,10 +1,10 @@
-/// The web pages that may send requests to this port: `--cors`. Source: `reference/client-api.md`
-/// §12.
+/// The web pages that may send requests to this port: `--cors`. Source:
+/// `docs/reference/client-api.md` §12.
 ///
-/// Each request gets a small number that names the headers of its answer. A port without the flag
-/// only compares that number.
+/// Each request gets a small number that identifies the headers of its response. A port without the
+/// flag only compares that number.
 package struct CrossOrigins {
-    /// Names the origin whose headers an answer has, if any.
+    /// Identifies the origin whose headers a response has, if any.
     package struct Grant: Equatable {
         fileprivate var number: UInt16
 
@@ -12,7 +12,7 @@ package struct CrossOrigins {
     }
 
     package let isEmpty: Bool
-    /// With `*`, all answers have its headers, even without an `Origin`.
+    /// With `*`, all responses have its headers, even without an `Origin`.
     private let allowsAll: Bool
     private let numbers: [String: UInt16]
     /// The header lines of each origin.
@@ -29,7 +29,7 @@ package struct CrossOrigins {
         lines = sorted.map { Array(Self.lines(of: $0).utf8) }
     }
 
-    /// Far more than a flag can hold.
+    /// This is far more than a flag can hold.
     private static let originsMax = Int(UInt16.max)
 
     /// - Parameter origin: the request's header; nil if there is none.
@@ -48,7 +48,8 @@ package struct CrossOrigins {
         return fields(for: numbers.first { $0.value == grant.number }?.key)
     }
 
-    /// Returns the header fields for an answer to `origin`, or none if it may not read the answer.
+    /// Returns the header fields for a response to `origin`, or none if it may not read the
+    /// response.
     package func fields(for origin: String?) -> [(name: String, value: String)] {
         if allowsAll { return Self.fields(of: "*") }
         guard let origin, numbers[origin] != nil else { return [] }

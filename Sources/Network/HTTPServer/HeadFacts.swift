@@ -1,6 +1,6 @@
 package import NIOHTTP1
 
-/// Why a request is malformed. The connection closes after the answer.
+/// Why a request is malformed. The connection closes after the response.
 package enum RequestFault: Equatable {
     /// Not HTTP/1.x, or ambiguous.
     case malformed
@@ -15,7 +15,7 @@ package enum RequestFault: Equatable {
     case unknownMethod(target: String, isHTTP10: Bool, grant: CrossOrigins.Grant)
 }
 
-/// The facts that kvd needs from a request's headers, found in one pass.
+/// The values that kvd needs from a request's headers, found in one pass.
 package struct HeadFacts: Equatable {
     package var mediaType = MediaType.absent
     package private(set) var expectsContinue = false

@@ -11,7 +11,7 @@ struct HeadReader {
 
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    /// Returns the next line without its end. Returns nil if it has no end, or not the right one.
+    /// Returns the next line without its end. Returns nil if it does not end with CR LF.
     @inline(__always)
     mutating func nextLine() -> UnsafeRawBufferPointer? {
         let rest = UnsafeRawBufferPointer(rebasing: bytes[offset...])

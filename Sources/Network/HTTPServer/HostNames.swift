@@ -4,7 +4,7 @@ package import NIOHTTP1
 /// 3.
 ///
 /// If the name of a web page resolves to this server's address, a browser treats the server as part
-/// of the page and lets it read all answers (DNS rebinding). Such requests name the page's host.
+/// of the page and lets it read all responses (DNS rebinding). Such requests name the page's host.
 package struct HostNames: Sendable {
     private let names: Set<String>
 
@@ -24,7 +24,7 @@ package struct HostNames: Sendable {
 
     package static func host(_ headers: HTTPHeaders) -> String { headers.first(name: "Host") ?? "" }
 
-    /// Returns the body of the 421 answer to a request with another name.
+    /// Returns the body of the 421 response to a request with another name.
     package static func refusal(_ headers: HTTPHeaders) -> String {
         let host = WebAddress(scheme: "http", authority: host(headers)).host
         return """

@@ -1,11 +1,11 @@
 /// The parsed Content-Type of a request.
 ///
 /// The rules and texts are those of Go's `mime.ParseMediaType`, whose errors clients see.
-/// Source: `reference/client-api.md` §2.
+/// Source: `docs/reference/client-api.md` §2.
 package struct MediaType: Equatable {
     /// The body is `application/x-www-form-urlencoded`.
     package var isForm: Bool
-    /// The body is `application/json`, whatever its parameters: HTTP libraries add a charset.
+    /// The body is `application/json`, with any parameters: HTTP libraries add a charset.
     package var isJSON = false
     /// The error's text, if the header cannot be read.
     package var problem: String?

@@ -4,10 +4,10 @@ internal import TextFormats
 
 /// NIO's decoder with two additions.
 ///
-/// NIO's decoder fails at unknown methods and does not report the target, but the answer has to
+/// NIO's decoder fails at unknown methods and does not report the target, but the response has to
 /// list the methods of the path (405 and `Allow`). So the bytes at which it failed are kept.
 ///
-/// It also refuses targets with bytes above ASCII, which people type (`curl …/v2/keys/ключ`) and
+/// It also refuses targets with bytes above ASCII, which users type (`curl …/v2/keys/ключ`) and
 /// etcd accepts. Such a request line is escaped and decoded again. That works for the first request
 /// of a read only. Later ones, which a pipelining client sent, are refused.
 package struct RequestDecoder: ByteToMessageDecoder {
@@ -163,7 +163,7 @@ extension ByteBuffer? {
 
 /// Details that a `RequestDecoder` reports in addition to its parts.
 package final class DecoderLeftover {
-    /// The bytes at which it failed.
+    /// The bytes at which the decoder failed.
     fileprivate(set) var bytes: ByteBuffer?
     /// The connection has received bytes.
     private var hadBytes = false
@@ -174,16 +174,16 @@ package final class DecoderLeftover {
 
     package func noteBytes() { hadBytes = true }
 
-    /// Returns whether bytes were noted since the last call.
+    /// Returns whether bytes have arrived since the last call.
     package func takeHadBytes() -> Bool {
         defer { hadBytes = false }
         return hadBytes
     }
 
-    /// Whether these bytes begin a TLS handshake.
+    /// Whether the leftover bytes begin a TLS handshake.
     package var isTLS: Bool { bytes?.readableBytesView.starts(with: [0x16, 0x03]) ?? false }
 
-    /// Returns the line to log about TLS on a port without it.
+    /// Returns the log line for a client that speaks TLS to a plain port.
     package static func complaintOfTLS(from address: SocketAddress?) -> String {
         let client = address?.ipAddress?.withoutIPv4Mapping ?? "?"
         return

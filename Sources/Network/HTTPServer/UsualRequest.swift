@@ -3,8 +3,8 @@ internal import NIOHTTP1
 
 /// Reads the requests that nearly all clients send, in one step and without copying anything.
 ///
-/// `RequestDecoder` takes several times as long, but it knows all of HTTP/1. So this one only takes
-/// a request whose meaning is beyond doubt, and leaves all others to it:
+/// `RequestDecoder` takes several times as long, but supports all of HTTP/1. So this type accepts
+/// only unambiguous requests of this form, and leaves all others to the decoder:
 ///
 ///     GET, HEAD, PUT, POST or DELETE, a path, HTTP/1.1
 ///     Host: …                                  once; no Transfer-Encoding, Expect or Upgrade
@@ -27,7 +27,7 @@ package struct UsualRequest {
     /// Heads above this size are unusual.
     private static let headBytesMax = 8 << 10
 
-    /// Takes one request from the beginning of `bytes`. Otherwise `bytes` stays as it is.
+    /// Reads one request from the beginning of `bytes`. Only the result `.request` consumes bytes.
     ///
     /// - Parameter bodyBytesMax: a request with a larger body is `long`.
     package static func take(
@@ -185,7 +185,7 @@ private struct HeadScan {
         bytes.allSatisfy { $0 >= 0x20 && $0 < 0x7F }
     }
 
-    /// Letters, digits and hyphens. Other characters of names are unusual.
+    /// Whether the name has only letters, digits and hyphens. Other characters are unusual.
     @inline(__always)
     private static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.allSatisfy { byte in

@@ -46,7 +46,7 @@ struct CallerAddress: Sendable {
         return result.always { _ in Self.lookups.subtract(1, ordering: .relaxed) }
     }
 
-    /// Blocks.
+    /// Resolves the names, which blocks.
     private func isOne(of names: [String]) -> Bool {
         let names = names.prefix(Self.namesMax).map { $0.lowercased() }
         if names.contains(where: { !$0.hasPrefix("*.") && isAddress(of: $0) }) { return true }

@@ -47,8 +47,8 @@ struct CertificateFacts: Sendable {
         (keyUsage, extendedKeyUsage) = (facts.pointee.key_usage, facts.pointee.extended_key_usage)
     }
 
-    /// Reads the certificate of a connection's other side. Returns nil without a legible one. Call
-    /// it on the channel's loop.
+    /// Reads the certificate of a connection's other side. Returns nil if it is missing or
+    /// unreadable. Call it on the channel's loop.
     init?(peerOf channel: any Channel) {
         guard let certificate = try? channel.pipeline.syncOperations.nioSSL_peerCertificate(),
             let facts = try? CertificateFacts(certificate)

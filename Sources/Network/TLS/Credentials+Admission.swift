@@ -11,7 +11,7 @@ extension Credentials {
         if !names.isEmpty, !names.contains(where: { $0.utf8.elementsEqual(own.utf8) }) {
             return "has none of the common names of \(files.admissionFlag("cert-allowed-cn"))"
         }
-        // Go does not take the common name for a host name.
+        // Go does not treat the common name as a host name.
         if !hosts.isEmpty, !peer.hasNames || !hosts.contains(where: peer.isFor) {
             return "is for none of the hosts of \(files.admissionFlag("cert-allowed-hostname"))"
         }

@@ -16,7 +16,7 @@ struct Credentials: Sendable {
     /// Like `client`, but leaves the host name check to the caller. nil if nothing is verified.
     let clientWithoutNames: DeferredContext?
 
-    /// Reads the files, which blocks. Throws all faults at once.
+    /// Reads the files, which blocks. Throws all errors at once.
     init(_ files: TLSFiles) throws(TLSErrors) {
         var reader = Reader(files: files)
         let serving = reader.identity(files.serving)
@@ -133,7 +133,7 @@ struct Credentials: Sendable {
         let facts: [CertificateFacts]
     }
 
-    /// Reads files and collects their faults.
+    /// Reads files and collects their errors.
     private struct Reader {
         let files: TLSFiles
         var faults: [TLSError] = []
@@ -177,7 +177,7 @@ struct Credentials: Sendable {
         }
 
         /// Reads the bundle named by `SSL_CERT_FILE` here, because swift-nio-ssl would not report
-        /// its faults.
+        /// its errors.
         mutating func systemTrust() -> NIOSSLTrustRoots {
             guard let path = SystemTrust.file else {
                 // Without a bundle no certificate is trusted, and each failed handshake says so.

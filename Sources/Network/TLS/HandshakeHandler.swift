@@ -109,7 +109,7 @@ final class HandshakeHandler: ChannelInboundHandler {
         fail(HandshakeError(rule, host: host, credentials.files), channel)
     }
 
-    /// Logs failures of accepted connections. For outgoing ones the promise reports the fault.
+    /// Logs failures of accepted connections. For outgoing ones the promise reports the error.
     private func fail(_ fault: HandshakeError, _ channel: any Channel) {
         end()
         promise?.fail(fault)

@@ -30,7 +30,7 @@ package final class PortSecurity: Sendable {
     /// The time limit for an accepted connection's handshake.
     private let handshakeTimeout: TimeAmount
 
-    /// Reads the files, which blocks. Throws all their faults.
+    /// Reads the files, which blocks. Throws all their errors.
     package init(
         _ files: TLSFiles, logger: Logger, handshakeTimeout: TimeAmount = .seconds(10)
     ) throws(TLSErrors) {
@@ -127,7 +127,7 @@ package final class PortSecurity: Sendable {
 
     func logRefusal(_ fault: HandshakeError, _ channel: any Channel) {
         let caller = channel.remoteAddress?.ipAddress?.withoutIPv4Mapping ?? "?"
-        // The port differs each time. In metadata it does not keep repeated lines from being
+        // The port differs for each connection. It is metadata, so that repeated lines can still be
         // merged.
         logger.log(
             level: fault.rule == .ended ? .info : .warning,

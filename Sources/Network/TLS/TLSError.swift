@@ -18,8 +18,8 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case expiresSoon(subject: String, at: Int64)
         /// The certificate does not cover these advertised hosts.
         case notForHosts([String], names: String, urls: String)
-        /// The extended key usage lacks the first value, so the second group refuses the
-        /// certificate.
+        /// The extended key usage lacks the first value. The second names the parties that refuse
+        /// the certificate.
         case usage(String, of: String)
         /// The key usage lacks digitalSignature.
         case noSignatures(String)

@@ -14,8 +14,8 @@ package struct TLSFiles: Equatable, Sendable {
     /// Empty to use the certificate authorities that this machine trusts.
     package var trustedCAs: [String]
     package var requiresClientCertificate: Bool
-    /// Whether outgoing connections use the files, too. A client port's files serve these only on a
-    /// proxy without others.
+    /// Whether outgoing connections use the files, too. A client port's files are used for them
+    /// only on a proxy that has no other files.
     package var makesCalls: Bool
     /// Whether `--auto-tls` created the certificates. No authority signed them, so the peers'
     /// certificates are not verified either.

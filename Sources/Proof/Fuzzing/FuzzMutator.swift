@@ -58,7 +58,7 @@ package struct FuzzMutator: Sendable {
     }
 
     private mutating func change(_ bytes: inout [UInt8]) {
-        // Usually one, because a parser stops at the first error.
+        // Usually makes one change, because a parser stops at the first error.
         for _ in 0...(random.coin() ? 0 : random.below(5)) { changeOnce(&bytes) }
     }
 

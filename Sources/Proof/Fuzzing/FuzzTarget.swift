@@ -1,4 +1,4 @@
-/// A parser under test, its promises and its inputs.
+/// A parser under test, its invariants and its inputs.
 package struct FuzzTarget: Sendable {
     /// The name of its folder in `Fixtures/fuzz`.
     package let name: String
@@ -46,8 +46,8 @@ func require(_ holds: Bool, _ finding: @autoclosure () -> String) throws(FuzzFin
     guard holds else { throw FuzzFinding(finding()) }
 }
 
-/// Splits an input into pieces. The input itself determines the places, so each run splits it
-/// equally.
+/// Splits an input into pieces. The input itself determines the offsets, so each run splits it in
+/// the same way.
 struct InputSplitter {
     private var state: UInt64
 

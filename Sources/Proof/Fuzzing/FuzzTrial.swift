@@ -17,7 +17,7 @@ package final class FuzzTrial {
         }
     }
 
-    /// The limit of CPU time, some thousand times what an input needs.
+    /// The limit of CPU time, several thousand times what an input needs.
     private static let nanosecondsMax: Int64 = 5_000_000_000
     /// After this time an alarm ends the process.
     private static let secondsMax: UInt32 = 60

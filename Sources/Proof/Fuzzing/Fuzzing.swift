@@ -15,7 +15,7 @@
 /// alone.
 package enum Fuzzing {}
 
-/// A broken promise.
+/// A violated invariant of a parser.
 package struct FuzzFinding: Error, CustomStringConvertible {
     package let description: String
 

@@ -36,7 +36,7 @@ extension FuzzTarget {
         return target
     }()
 
-    /// Returns the indices of intact entries and the number of damages that a scan finds.
+    /// Returns the indices of intact entries and the number of errors that a scan finds.
     static func scan(
         _ storage: some FileStorage
     ) throws(FuzzFinding) -> (indices: Set<UInt64>, damage: Int) {

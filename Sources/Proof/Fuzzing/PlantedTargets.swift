@@ -1,4 +1,4 @@
-/// Parsers that break their promises, to test the detection. Not in `FuzzTarget.all`.
+/// Parsers that violate their invariants, to test the detection. Not in `FuzzTarget.all`.
 extension FuzzTarget {
     static let planted = [plantedTrap, plantedOverrun, plantedGreed, plantedLie]
 
@@ -21,7 +21,7 @@ extension FuzzTarget {
         return [UInt8](repeating: first, count: 1 << 24).count > 0
     }
 
-    /// Breaks a promise if the input begins with "F".
+    /// Violates an invariant if the input begins with "F".
     private static let plantedLie = FuzzTarget("planted-lie", "breaks its word") { input in
         try require(input.first != 0x46, "planted")
         return true

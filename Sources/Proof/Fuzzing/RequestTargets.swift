@@ -34,7 +34,7 @@ extension FuzzTarget {
             return whole.contains { $0 != .refused }
         }
         target.prefixesMax = 128
-        // Mostly for the texts of requests, which are compared.
+        // The memory is mostly for the texts of the requests, which are compared.
         target.memoryPerByte = 1024
         return target
     }()

@@ -129,7 +129,7 @@ extension FuzzTarget {
             if isText(input) { try requireSettled(image) } else { try requireUsable(image) }
             return true
         }
-        // A few bytes of text can become a node with its place in the tree and an event.
+        // A few bytes of text can become a node with its slot in the tree and an event.
         (target.memoryPerByte, target.inputBytesMax) = (256, 1 << 14)
         return target
     }()

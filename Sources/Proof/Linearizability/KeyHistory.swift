@@ -20,7 +20,7 @@ package struct KeyHistory: Sendable {
 
     package init() {}
 
-    /// Records a call. Returns the operation's index, which `answer`, `giveUp` and `takeBack` take.
+    /// Records a call. Returns the operation's index, for `answer`, `giveUp` and `takeBack`.
     package mutating func call(_ input: KeyOperation.Input, client: Int, at step: UInt64) -> Int {
         operations.append(KeyOperation(client: client, input, nil, calledAt: step))
         pendingCount += 1

@@ -29,7 +29,7 @@ package struct KeyOperation: Equatable, Sendable {
 
     package var client: Int
     package var input: Input
-    /// nil if there was no answer, or one that does not tell whether the operation was applied.
+    /// nil if there was no answer, or one that does not show whether the operation was applied.
     package var output: Output?
     /// Times of the call and of the answer.
     package var calledAt: UInt64

@@ -100,7 +100,7 @@ package enum Linearizability {
         mutating func run() -> Failure? {
             var entry = next[0]
             while unanswered > 0 {
-                // A return whose call was not taken: this order fails.
+                // The search has reached a return whose call was not taken, so this order fails.
                 guard entry != 0, isCall[entry] else {
                     note(stuckAt: entry)
                     guard let back = undo() else { return failure }
@@ -116,7 +116,7 @@ package enum Linearizability {
         private mutating func take(_ entry: Int) -> Bool {
             let operation = owner[entry]
             guard let after = operations[operation].apply(to: value) else { return false }
-            // An operation without answer and effect need not be taken.
+            // An operation that has neither an answer nor an effect need not be taken.
             if operations[operation].output == nil, after == value { return false }
             taken[operation / 64] |= 1 << UInt64(operation % 64)
             guard visited.insert(Visited(taken: taken, value: after)).inserted else {

@@ -78,6 +78,6 @@ struct KvdFuzz: ParsableCommand {
         fflush(nil)
     }
 
-    /// The input under way in a target's process.
+    /// The file that holds the current input of a target's process.
     func recordPath(_ target: FuzzTarget) -> String { "\(keep)/\(target.name).input" }
 }

@@ -3,8 +3,7 @@ import Fuzzing
 import Glibc
 import StorageIO
 
-/// Works on a target in a process of its own, since a trap is the end of one, and tells how it
-/// ended.
+/// Runs a target in a child process, because a trap ends the process, and reports how it ended.
 struct Watch {
     private let command: KvdFuzz
     private let target: FuzzTarget
@@ -16,7 +15,7 @@ struct Watch {
         (self.seed, self.seconds) = (seed, seconds)
     }
 
-    /// False: a promise was broken.
+    /// Returns false if the target violated an invariant or crashed.
     func run() throws -> Bool {
         try PosixStorage().createDirectories("\(command.keep)/corpus/\(target.name)")
         let record = command.recordPath(target)

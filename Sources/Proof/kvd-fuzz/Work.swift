@@ -4,7 +4,7 @@ import Fuzzing
 import Platform
 import StorageIO
 
-/// One target's inputs, in this process.
+/// Runs the inputs of one target in this process.
 struct Work {
     private let command: KvdFuzz
     private let trial: FuzzTrial
@@ -57,7 +57,7 @@ struct Work {
             "-rss_limit_mb=2048", "-timeout=60", "-artifact_prefix=\(command.keep)/",
             "-verbosity=0", "-print_final_stats=0", "-print_funcs=0",
         ]
-        // Swift tells more of a trap.
+        // Swift's own signal handlers report more details of a trap.
         words += ["segv", "ill", "abrt", "bus", "fpe"].map { "-handle_\($0)=0" }
         if let seconds = command.seconds { words.append("-max_total_time=\(seconds)") }
         if let runs = command.runs { words.append("-runs=\(runs)") }

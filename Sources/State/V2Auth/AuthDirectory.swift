@@ -1,8 +1,8 @@
 package import V2Store
 internal import TextFormats
 
-/// The users and roles in the store. Each is decoded when first needed and cached until something
-/// below `/2` changes: then the owner calls `forget`.
+/// The users and roles in the store. Each is decoded when first needed and cached until the owner
+/// calls `forget`, which it does after each change below `/2`.
 ///
 /// The tree is a parameter of each call and must be the current one.
 package struct AuthDirectory {

@@ -16,7 +16,7 @@ package struct AuthError: Error, Equatable, Sendable {
         message = Array(prefix.utf8) + parts.joined()
     }
 
-    /// A fault of the request itself. Its text has no prefix.
+    /// An error in the request itself. Its text has no prefix.
     private init(request text: String) {
         self.init(.badRequest, [Array(text.utf8)], prefix: "")
     }
@@ -98,7 +98,7 @@ package struct AuthError: Error, Equatable, Sendable {
         .badRequest, "Role not updated. Use grant/revoke to update the role.")
     static let roleIsRoot = make(.forbidden, "Cannot modify role root: is root role.")
 
-    // MARK: The switch
+    // MARK: Enabling and disabling
 
     static let noRootUser = make(.conflict, "No root user available, please create one")
     static let alreadyEnabled = make(.conflict, "already enabled")

@@ -165,7 +165,7 @@ private struct Planner {
         return AuthPlan(steps: steps)
     }
 
-    // MARK: The switch
+    // MARK: Enabling and disabling
 
     private mutating func enable(_ directory: inout AuthDirectory) throws(AuthError) -> AuthPlan {
         if try directory.isEnabled(tree) { throw .alreadyEnabled }
@@ -198,7 +198,7 @@ private struct Planner {
 
     // MARK: Commands
 
-    /// etcd creates these with the first change: three directories and the switch.
+    /// etcd creates these with the first change: three directories and `/2/enabled`.
     private mutating func ensureDirectories() {
         for path in [V2Auth.root, V2Auth.usersPath, V2Auth.rolesPath]
         where AuthDirectory.node(path, tree) == nil {

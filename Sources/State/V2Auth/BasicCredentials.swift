@@ -8,7 +8,7 @@ package struct BasicCredentials: Equatable, Sendable {
         (self.name, self.password) = (name, password)
     }
 
-    /// Returns nil if the scheme is another one or the header is malformed.
+    /// Returns nil if the scheme is not Basic or the header is malformed.
     package init?(header: String) {
         var header = header
         let decoded = header.withUTF8 { Self.decoded($0) }

@@ -33,7 +33,7 @@ package struct CredentialCache {
     private var right: BoundedMap<[UInt8], Right>
     /// The stored hash that the password did not match, or nil if there was no such user.
     private var wrong: BoundedMap<Fingerprint, [UInt8]?>
-    /// When the last failure is forgotten, in monotonic nanoseconds.
+    /// The time at which the last failure expires, in monotonic nanoseconds.
     private var failures: BoundedMap<[UInt8], Int64>
 
     private static let failuresMax: Int64 = 10

@@ -10,7 +10,8 @@ package enum PasswordHash {
     /// bcrypt's limit. libcrypt refuses a text of 512 bytes or more instead of truncating it.
     private static let passwordBytesMax = 72
     private static let cost = 10
-    /// The highest cost to verify. More would block all other checks for seconds. etcd writes 10.
+    /// The highest cost to verify. A higher one would block all other checks for seconds. etcd
+    /// writes 10.
     private static let costMax = 14
     private static let bytesCount = 60
     private static let alphabet = Array(
@@ -36,7 +37,7 @@ package enum PasswordHash {
         return false
     }
 
-    /// Returns the letter after `$2`, or nil if `hash` is no bcrypt hash or costs more than
+    /// Returns the letter after `$2`, or nil if `hash` is not a bcrypt hash or costs more than
     /// `costMax`.
     private static func version(of hash: [UInt8]) -> UInt8? {
         let letters = Array("abxy".utf8)

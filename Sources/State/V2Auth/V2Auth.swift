@@ -22,10 +22,10 @@
 /// was made from, so concurrent changes are not lost: the later one is planned again.
 ///
 /// Names, keys and patterns are bytes throughout. Swift compares strings by canonical equivalence,
-/// which would make two users out of different bytes equal.
+/// which would make two names with different bytes equal.
 ///
 /// The directory and the cache belong to the client port's event loop. Only `PasswordHash` runs on
-/// other threads. Source: `reference/client-api.md` §11.
+/// other threads. Source: `docs/reference/client-api.md` §11.
 package enum V2Auth {
     /// The root of the auth entries in the store.
     package static let root = Array("/2".utf8)

@@ -1,5 +1,5 @@
-/// A request of the log (`reference/disk-format.md` §4.1). Its bytes are borrowed and must outlive
-/// the call that takes it.
+/// A request of the log (`docs/reference/disk-format.md` §4.1). Its bytes are borrowed and must
+/// outlive the call that applies it.
 package struct Command {
     package enum Method: Sendable {
         case put, post, delete

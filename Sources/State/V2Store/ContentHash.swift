@@ -22,7 +22,7 @@ package enum ContentHash {
     private static let k1: UInt64 = 0xe703_7ed1_a0b4_28db
     private static let k2: UInt64 = 0x8ebc_6af0_9c88_c6e3
 
-    /// Returns the hash of the node at `path`, without what is below it.
+    /// Returns the hash of the node at `path`, without its descendants.
     @inline(__always)
     static func of(_ item: Item, at path: UnsafeRawBufferPointer) -> UInt64 {
         var state = absorb(path, k0)

@@ -1,10 +1,10 @@
-/// Knows for which keys the history has dropped events, so that a late watcher is refused only if
+/// Tracks for which keys the history has dropped events, so that a late watcher is refused only if
 /// it has missed one.
 ///
 /// For each key it remembers three indices: of the key's last dropped event, of the last one at or
 /// below the key, and of the key's last removal as a directory. There is one table of bounded size
-/// for each depth. A table that forgets keys remembers their highest indices as its `floor`, and
-/// answers with the floor for every key that it does not have.
+/// for each depth. A table that forgets keys keeps their highest indices as its `floor`, and
+/// returns the floor for every key that it does not have.
 ///
 ///     /            below 900
 ///     /1           below 900
@@ -19,7 +19,7 @@ package struct DroppedEventIndex: Sendable {
     /// A table remembers between this number of keys and twice as many.
     static let keysMax = 8192
     /// The limit for records that are read. Other members may remember more keys, and older
-    /// versions of kvd had no limit.
+    /// versions of kvd have no limit.
     private static let recordKeysMax = 1 << 20
 
     /// One table for each depth, from the root down.
@@ -42,8 +42,8 @@ package struct DroppedEventIndex: Sendable {
         }
     }
 
-    /// Whether a dropped event at or after `since` may concern a watcher of `path`. False is always
-    /// right; true may be wrong if very many keys were written.
+    /// Whether a dropped event at or after `since` may concern a watcher of `path`. There are no
+    /// false negatives. False positives occur if very many keys were written.
     func mayConcern(
         _ path: UnsafeRawBufferPointer, isRecursive: Bool, since: UInt64
     ) -> Bool {
@@ -82,7 +82,7 @@ struct DroppedLevel: Sendable {
 
     private let keysMax: Int
     private var recent: [UInt64: Entry] = [:]
-    /// The keys of the previous `recent`. It replaces them when it is full.
+    /// The previous generation of keys. `recent` replaces it when `recent` is full.
     private var older: [UInt64: Entry] = [:]
     /// The highest indices of all keys, of those in `older`, and of the forgotten ones.
     private var last = Entry()
@@ -91,8 +91,8 @@ struct DroppedLevel: Sendable {
 
     init(keysMax: Int) { self.keysMax = keysMax }
 
-    /// Takes the entries of a snapshot. If there are too many, it keeps those that were touched
-    /// last.
+    /// Restores the entries of a snapshot. If there are too many, it keeps the most recently
+    /// changed ones.
     init(entries: [UInt64: Entry], floor: Entry, keysMax: Int) {
         (self.keysMax, self.floor) = (keysMax, floor)
         if entries.count <= keysMax {
@@ -121,7 +121,7 @@ struct DroppedLevel: Sendable {
     /// All entries, by the hashes of their keys.
     var entries: [UInt64: Entry] { older.merging(recent) { _, new in new } }
 
-    /// Notes an event. Indices come in ascending order.
+    /// Records an event. Indices come in ascending order.
     mutating func note(_ key: UInt64, _ index: UInt64, isExact: Bool, isRemoval: Bool) {
         let noted = Entry(
             exact: isExact ? index : 0, below: index, removal: isRemoval ? index : 0)
@@ -201,7 +201,7 @@ extension DroppedEventIndex {
         }
     }
 
-    /// Returns nil if `records` cannot have written them.
+    /// Returns nil if the records are inconsistent or exceed the limits.
     package init?(records: [Record], unknownThrough: UInt64, before oldest: UInt64) {
         guard records.count <= Self.depthMax + 1, unknownThrough < oldest else { return nil }
         self.init(unknownThrough: unknownThrough)

@@ -30,7 +30,7 @@ package enum Action: UInt8, Sendable, CaseIterable {
 ///
 /// `@unchecked Sendable`: nothing that it refers to changes.
 package struct Event: @unchecked Sendable {
-    /// The facts, followed by the key's bytes.
+    /// The event's fields, followed by the key's bytes.
     final class Storage: ManagedBuffer<Facts, UInt8> {
         /// Unlike `header`, this is not checked for exclusive access.
         @inline(__always)
@@ -64,7 +64,7 @@ package struct Event: @unchecked Sendable {
         storage = unsafeDowncast(buffer, to: Storage.self)
     }
 
-    /// Whether the event has equal facts and the same key. The items may be other objects.
+    /// Whether the event has equal fields and the same key. The items may be other objects.
     func isSame(_ facts: Facts, key: UnsafeRawBufferPointer) -> Bool {
         let own = storage.facts.pointee
         return own.index == facts.index && own.timeBase == facts.timeBase

@@ -100,7 +100,7 @@ package struct EventHistory: Sendable {
 // MARK: - Search
 
 extension EventHistory {
-    /// The events that a watcher asks for.
+    /// A watcher's filter for events.
     struct Query {
         let path: UnsafeRawBufferPointer
         let isRecursive: Bool
@@ -120,8 +120,8 @@ extension EventHistory {
             self.lineage = lineage.count <= Self.lineageMax ? lineage : []
         }
 
-        /// Whether the watcher asks for this event of the past: of its own key, of a key below it
-        /// if it is recursive, or the removal of a directory above it. Hidden keys are not
+        /// Whether this past event matches: it is of the watched key, of a key below it if the
+        /// query is recursive, or the removal of a directory above it. Hidden keys are not
         /// filtered.
         func matches(_ event: Event) -> Bool {
             if event.isRefresh { return false }

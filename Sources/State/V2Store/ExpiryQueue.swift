@@ -8,7 +8,7 @@
 ///     +-------------------------+------------------+
 ///
 /// When a directory is removed, the entries of the nodes in it stay. They are stale, because the
-/// tree has no node with their path and expiration. They are removed when their time comes, or by
+/// tree has no node with their path and expiration. They are removed when they are due, or by
 /// `sweep`.
 struct ExpiryQueue {
     struct Entry {
@@ -50,7 +50,7 @@ struct ExpiryQueue {
 
     // MARK: - Stale entries
 
-    /// A directory was removed with its content.
+    /// Starts a sweep, because a directory was removed with its content.
     mutating func directoryRemoved() {
         if root != nil { sweepStart = [] }
     }

@@ -5,7 +5,7 @@
 ///     | 16     | 8        | 8       | 8        | 8          | 4     | count | ...  | ...   |
 ///     +--------+----------+---------+----------+------------+-------+-------+------+-------+
 ///
-/// A directory has the sum of its content (`ContentSum`, 16 bytes) in the place of the value.
+/// A directory has the sum of its content (`ContentSum`, 16 bytes) instead of a value.
 ///
 /// The item of a file never changes. A write makes a new one, and the old one lives on while events
 /// or other versions refer to it. The store changes the item of a directory in place (`children`,
@@ -44,7 +44,7 @@ final class Item: ManagedBuffer<Item.Header, UInt8> {
         return unsafeDowncast(buffer, to: Item.self)
     }
 
-    /// The numbers that a write gives an item.
+    /// The indices and the expiration that a write gives an item.
     struct Stamp {
         var createdIndex: UInt64
         var modifiedIndex: UInt64
@@ -111,7 +111,7 @@ extension Item {
     @inline(__always)
     private var facts: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
 
-    /// The place of the reference to a directory's content.
+    /// A pointer to the reference to a directory's content.
     @inline(__always)
     var childrenPlace: UnsafeMutablePointer<TreeNode?> {
         assert(isDirectory)

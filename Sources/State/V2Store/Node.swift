@@ -73,7 +73,7 @@ package struct Node: @unchecked Sendable {
         NodeWalk(self, isRecursive: isRecursive, skipsHidden: skipsHidden)
     }
 
-    /// Continues an earlier walk behind the node at `path`, which may have been removed.
+    /// Continues an earlier walk after the node at `path`, which may have been removed.
     ///
     /// - Parameters:
     ///   - path: a clean path relative to this node: `/a/b` is `b` in its directory `a`.

@@ -43,7 +43,7 @@ package struct NodeWalk: @unchecked Sendable {
         }
     }
 
-    /// Begins behind `path`, see `Node.walk(isRecursive:skipsHidden:after:entered:)`.
+    /// Begins after `path`, see `Node.walk(isRecursive:skipsHidden:after:entered:)`.
     init(
         _ node: Node, isRecursive: Bool, skipsHidden: Bool, after path: UnsafeRawBufferPointer,
         entered: inout [Node]
@@ -67,7 +67,7 @@ package struct NodeWalk: @unchecked Sendable {
         mustClose = depth > 0
     }
 
-    /// Continues behind `name` in a directory. Returns the item with this name.
+    /// Continues after `name` in a directory. Returns the item with this name.
     private mutating func goBehind(_ name: UnsafeRawBufferPointer, in children: TreeNode) -> Item? {
         var node = children
         var isRoot = true

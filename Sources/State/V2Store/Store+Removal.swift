@@ -78,7 +78,7 @@ extension Store {
         }
     }
 
-    /// Removes what is at `path`.
+    /// Removes the node at `path`, with its content.
     private func remove(_ path: UnsafeRawBufferPointer, _ action: Action, now: Int64) -> Event {
         let item = tree.remove(path)
         if item.expiration != 0 { queue.remove(item.expiration, path) }

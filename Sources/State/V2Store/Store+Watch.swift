@@ -1,12 +1,11 @@
-/// How a watch begins.
+/// The result of starting a watch.
 package struct WatchStart: Sendable {
-    /// Events of the past in order, to be delivered first. A one-shot watcher gets at most one.
+    /// Past events in order, to be delivered first. A one-shot watcher gets at most one.
     package let events: [Event]
-    /// Whether the watcher is registered. A one-shot watcher is not if it gets an event of the
-    /// past.
+    /// Whether the watcher is registered. False for a one-shot watcher that gets a past event.
     package let isRegistered: Bool
-    /// Not nil if there may be more events of the past for a stream. It gets no notifications until
-    /// the caller cancels it and registers it again from this index on.
+    /// Not nil if there may be more past events for a stream. The stream gets no notifications
+    /// until the caller cancels it and registers it again from this index on.
     package let nextIndex: UInt64?
 }
 
@@ -66,8 +65,7 @@ extension Store {
             id, path: path, isRecursive: isRecursive, isStream: isStream, sinceIndex: since)
     }
 
-    /// Returns events of the past for a stream, and the index to continue from if there may be
-    /// more.
+    /// Returns past events for a stream, and the index to continue from if there may be more.
     private func past(
         _ query: EventHistory.Query, since: UInt64, bytesMax: Int
     ) -> (events: [Event], next: UInt64?) {

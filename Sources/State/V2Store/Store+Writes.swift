@@ -15,9 +15,9 @@ package struct Update {
 }
 
 /// The operations that write. An operation that succeeds uses one index and makes one event. One
-/// that throws changes nothing but a counter.
+/// that throws changes only a counter.
 ///
-/// All of them throw `notDirectory` if the path leads through a file. All but `compareAndDelete`
+/// All of them throw `notDirectory` if the path leads through a file. All except `compareAndDelete`
 /// throw `rootReadOnly` for `/`, `/0` and `/1`.
 extension Store {
     /// Creates or replaces a file, or creates a directory, which may replace a file.

@@ -23,8 +23,8 @@ package struct StoreError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The error codes of the v2 API (`reference/client-api.md` §7). The store itself throws 100, 101,
-/// 102, 104, 105, 107, 108 and 401.
+/// The error codes of the v2 API (`docs/reference/client-api.md` §7). The store itself throws 100,
+/// 101, 102, 104, 105, 107, 108 and 401.
 package enum ErrorCode: UInt16, CaseIterable, Sendable {
     case keyNotFound = 100
     case compareFailed = 101

@@ -10,7 +10,7 @@ package struct StoreImage: Sendable {
 
     package var currentIndex: UInt64 { tree.index }
 
-    /// Walks through everything below `/`, hidden nodes too. `StoreImageBuilder` takes the same
+    /// Walks through everything below `/`, hidden nodes too. `StoreImageBuilder` accepts the same
     /// steps.
     package func walk() -> NodeWalk {
         Node(item: tree.root).walk(isRecursive: true, skipsHidden: false)
@@ -33,8 +33,8 @@ extension Store {
     /// Replaces the whole content by `image`.
     ///
     /// Watchers get the events between the two states from the image's history and stay registered.
-    /// Those that may miss an event are cancelled and returned. The caller ends their answers, and
-    /// their clients ask again.
+    /// Those that may miss an event are cancelled and returned. The caller ends their responses,
+    /// and their clients watch again.
     ///
     /// - Parameter isContinuation: whether the image is a later state of the same cluster. If not,
     ///   all watchers are cancelled.

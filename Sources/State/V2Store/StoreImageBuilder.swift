@@ -9,10 +9,10 @@
 ///     try builder.addEvent(…)            // oldest first, one per index, none missing
 ///     let image = try builder.finish(currentIndex: …, statistics: …)
 ///
-/// The parts may come from a damaged file or another program. The builder refuses everything that
-/// cannot be a store with a `StoreImageError`.
+/// The parts may come from a damaged file or another program. The builder throws `StoreImageError`
+/// if they do not form a valid store.
 ///
-/// A builder made by `comparing(with:)` takes the same steps, but keeps nothing. It also refuses
+/// A builder made by `comparing(with:)` accepts the same steps, but keeps nothing. It also refuses
 /// everything that differs from an existing image. This is how a new snapshot is read back without
 /// the memory of a second store. It ends with `finishComparison`.
 package struct StoreImageBuilder: ~Copyable {
@@ -116,8 +116,8 @@ package struct StoreImageBuilder: ~Copyable {
         self.tree = tree
     }
 
-    /// Where an event's node comes from. Events share many nodes with the tree and with each other.
-    /// A restored history must share them too, or it would use more memory.
+    /// The source of an event's node. Events share many nodes with the tree and with each other. A
+    /// restored history must share them too, or it would use more memory.
     package enum EventSource {
         case new(EventNode)
         /// The file that the tree has at the event's key.
@@ -197,7 +197,7 @@ package struct StoreImageBuilder: ~Copyable {
         }
     }
 
-    /// Adds what is known about dropped events: one record for each depth, from the root down.
+    /// Adds the index of dropped events: one record for each depth, from the root down.
     package mutating func addDropped(
         _ records: [DroppedEventIndex.Record], unknownThrough: UInt64
     ) {
@@ -250,7 +250,7 @@ package struct StoreImageBuilder: ~Copyable {
         if tree == nil { try endTree() }
     }
 
-    /// Returns what `addDropped` was given, or nil.
+    /// Returns the index of dropped events from `addDropped`, or nil if there is none.
     private func remembered(at currentIndex: UInt64) throws(StoreImageError) -> DroppedEventIndex? {
         guard let (records, unknownThrough) = dropped else { return nil }
         let oldest = currentIndex - eventCount + 1

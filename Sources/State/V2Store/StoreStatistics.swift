@@ -1,7 +1,7 @@
-/// The counters of `/v2/stats/store` (`reference/client-api.md` §9), in its order. Every member
-/// counts the same commands, and its own reads.
+/// The counters of `/v2/stats/store` (`docs/reference/client-api.md` §9), in its order. Every
+/// member counts the same commands, and its own reads.
 ///
-/// etcd 2.3.8 counts some failures as successes. Here every failure counts as one.
+/// etcd 2.3.8 counts some failures as successes. kvd counts every failure as a failure.
 package struct StoreStatistics: Equatable, Sendable {
     package var getsSuccess: UInt64 = 0
     package var getsFail: UInt64 = 0
@@ -18,7 +18,7 @@ package struct StoreStatistics: Equatable, Sendable {
     package var compareAndDeleteSuccess: UInt64 = 0
     package var compareAndDeleteFail: UInt64 = 0
     package var expireCount: UInt64 = 0
-    /// The number of watchers now.
+    /// The current number of watchers.
     package var watchers: UInt64 = 0
 
     package init() {}
@@ -42,7 +42,7 @@ package struct StoreStatistics: Equatable, Sendable {
     /// The values for a snapshot. New counters must be added at the end.
     package var counters: [UInt64] { Self.places.map { self[keyPath: $0] } }
 
-    /// Takes the values of a snapshot. Ignores counters that a later version added, and limits
+    /// Restores the values of a snapshot. Ignores counters that a later version added, and limits
     /// values so that counting cannot overflow.
     package init(counters: [UInt64]) {
         for (place, value) in zip(Self.places, counters) {

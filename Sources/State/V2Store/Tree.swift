@@ -84,7 +84,7 @@ package struct Tree: @unchecked Sendable {
 // MARK: - Changes
 
 extension Tree {
-    /// The place of a path's item, or how much of the path exists.
+    /// The slot of a path's item, or how much of the path exists.
     enum Place {
         case found(UnsafeMutablePointer<Item>)
         /// `directory` is the last one that exists. Its path is `path[..<parentEnd]`.
@@ -92,7 +92,7 @@ extension Tree {
         case blocked(end: Int)
     }
 
-    /// Calls `body` with the place at `path`, after making every node on the way unique. The
+    /// Calls `body` with the position of `path`, after making every node on the way unique. The
     /// pointers are valid until `body` changes the tree.
     @inline(__always)
     mutating func update<R, E: Error>(
@@ -128,7 +128,7 @@ extension Tree {
             of: name, in: UnsafeMutableRawPointer(children).assumingMemoryBound(to: TreeNode.self))
     }
 
-    /// Makes the directory in `slot` unique. Returns the place of its content.
+    /// Makes the directory in `slot` unique. Returns a pointer to its content.
     @inline(__always)
     static func children(of slot: UnsafeMutablePointer<Item>) -> UnsafeMutablePointer<TreeNode?> {
         assert(slot.pointee.isDirectory)

@@ -1,9 +1,9 @@
-/// Changes a directory's B+tree from its root down. The functions take the place of a reference to
-/// a node, and make the node unique before they change it. They recurse by the height of one
+/// Changes a directory's B+tree from its root down. The functions take a pointer to a node
+/// reference, and make the node unique before they change it. They recurse by the height of one
 /// directory's tree, which is 5 in practice and at most 31.
 extension TreeNode {
-    /// Makes every node on the way to `name` unique. Returns the place of its item, or nil if there
-    /// is none. The place is valid until the tree changes.
+    /// Makes every node on the way to `name` unique. Returns a pointer to its item, or nil if there
+    /// is none. The pointer is valid until the tree changes.
     static func slot(
         of name: UnsafeRawBufferPointer, in root: UnsafeMutablePointer<TreeNode>
     ) -> UnsafeMutablePointer<Item>? {
@@ -170,8 +170,8 @@ extension TreeNode {
         return removed
     }
 
-    /// Joins the child at `index`, which has become small, with a sibling, or moves a name from
-    /// there.
+    /// Joins the child at `index`, which has become small, with a sibling, or borrows a name from
+    /// the sibling.
     private func replenish(childAt index: Int) {
         let left = index == 0 ? 0 : index - 1
         Self.makeUnique(children + left)
@@ -227,7 +227,7 @@ extension TreeNode {
 
     private var lastItem: Item { items[count - 1] }
 
-    /// Inserts `child` before all children, with `separator` behind it.
+    /// Inserts `child` before all children, with `separator` after it.
     private func insertFirst(_ separator: Item, child: TreeNode) {
         let first = children[0]
         insert(separator, at: 0, child: first)

@@ -31,7 +31,7 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
 
     static let widthMin = 4
     static let widthMax = 64
-    /// If a node other than the root has fewer names after a removal, it joins a sibling or takes
+    /// If a node other than the root has fewer names after a removal, it joins a sibling or borrows
     /// names from it. Appending may leave smaller nodes at the right edge of the tree.
     static let countMin = 16
     /// Two nodes are joined only if the result has room to grow.
@@ -130,10 +130,10 @@ extension TreeNode {
     }
 
     /// Returns the range of names whose head is `head`. If there is none, the range is empty and at
-    /// the head's place.
+    /// the insertion point.
     ///
-    /// Compares all heads instead of searching in halves. So there are no branches to mispredict,
-    /// and the cache lines of a node are loaded in parallel.
+    /// Compares all heads instead of a binary search. So there are no branches to mispredict, and
+    /// the cache lines of a node are loaded in parallel.
     @inline(__always)
     private func tied(with head: UInt64) -> (low: Int, high: Int) {
         let heads = heads
@@ -191,7 +191,7 @@ extension TreeNode {
         return masked == prefix ? 0 : (masked < prefix ? -1 : 1)
     }
 
-    /// Compares what follows the prefix and the head, which are equal.
+    /// Compares the bytes after the prefix and the head, which are equal.
     @inline(__always)
     private func compareRest(
         _ name: UnsafeRawBufferPointer, to index: Int, from offset: Int
@@ -201,10 +201,10 @@ extension TreeNode {
     }
 }
 
-// MARK: - Places inside one node
+// MARK: - Changes inside one node
 
 extension TreeNode {
-    /// Sets prefix and heads anew from the names.
+    /// Recomputes the prefix and the heads from the names.
     func rebuildHeads() {
         guard count > 0 else {
             facts.pointee.prefixCount = 0

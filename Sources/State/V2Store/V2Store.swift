@@ -17,8 +17,7 @@
 /// written from a `StoreImage` and read by a `StoreImageBuilder`.
 ///
 /// Keys are *store paths*: `/1/a` stands for the client's `/a`, and `/0/…` holds the cluster's
-/// data. Paths and values are bytes. The store copies what it keeps, so they need to live only for
-/// the call.
+/// data. Paths and values are bytes. The store copies them, so they need to live only for the call.
 ///
 /// After each command the owner has to
 /// 1. deliver `takeNotifications()` if `hasNotifications`,
@@ -28,7 +27,7 @@
 /// `Item.swift` explain the layout in memory.
 package final class Store {
     package struct Options: Sendable {
-        /// The number of events kept for watchers that ask for the past. etcd keeps 1000.
+        /// The number of events kept for watchers that start at a past index. etcd keeps 1000.
         package var historyEventsMax = 100_000
         /// The memory that these events may use.
         package var historyBytesMax = 256 << 20
@@ -39,8 +38,8 @@ package final class Store {
     }
 
     package let options: Options
-    // Checks of exclusive access would take a tenth of a write. One thread uses the store, and no
-    // method calls back into it.
+    // Checks of exclusive access would cost a tenth of a write's time. One thread uses the store,
+    // and no method calls back into it.
 
     /// The current version. Copy it to keep it.
     @exclusivity(unchecked) package internal(set) var tree: Tree
@@ -64,7 +63,7 @@ package final class Store {
 
     package var watchersCount: Int { hub.count }
 
-    /// Whether a node may expire. True also while the queue has entries of removed nodes.
+    /// Whether a node may expire. Also true while the queue has entries of removed nodes.
     package var hasExpiringNodes: Bool { queue.count > 0 }
 
     package var statistics: StoreStatistics {
@@ -118,7 +117,7 @@ package final class Store {
 
     /// Returns the content of directories that were removed since the last call. Free it on another
     /// thread, because a million nodes take about 100 ms. The next command that removes a directory
-    /// frees what was not taken.
+    /// frees any content that is left.
     package func takeRemovedContent() -> RemovedContent {
         let content = removedContent
         removedContent = RemovedContent()

@@ -1,7 +1,7 @@
 /// A trie of the watched paths, by their components.
 ///
-/// All entries are in one array, and a place is a position in it. One hash table over (parent,
-/// component) finds children. They are also linked, so that they can be enumerated. Free places are
+/// All nodes are in one array, and a node's id is its position. One hash table over (parent,
+/// component) finds children. They are also linked, so that they can be enumerated. Free ids are
 /// reused.
 struct WatchTrie {
     typealias Place = Int
@@ -24,7 +24,7 @@ struct WatchTrie {
     private var table: [Place] = Array(repeating: none, count: 16)
     private var usedCount = 0
 
-    /// All places are below this number.
+    /// All node ids are below this number.
     var placesCount: Int { entries.count }
 
     // MARK: - Looking up
@@ -43,7 +43,7 @@ struct WatchTrie {
         }
     }
 
-    /// Returns the path of a place.
+    /// Returns the path of a node.
     func path(of place: Place) -> [UInt8] {
         var names: [[UInt8]] = []
         var place = place
@@ -55,7 +55,7 @@ struct WatchTrie {
         return names.reversed().flatMap { [StorePath.slash] + $0 }
     }
 
-    /// Differs between processes, but the order of notifications does not depend on it.
+    /// The hash differs between processes, but the order of notifications does not depend on it.
     private static func hash(_ name: UnsafeRawBufferPointer, _ parent: Place) -> Int {
         var hasher = Hasher()
         hasher.combine(parent)
@@ -81,7 +81,7 @@ struct WatchTrie {
 
     // MARK: - Changing
 
-    /// Returns the place of `path`. Adds it and everything above it if necessary.
+    /// Returns the node of `path`. Adds it and its ancestors if necessary.
     mutating func makePlace(for path: UnsafeRawBufferPointer) -> Place {
         var components = PathComponents(path)
         var place = Self.root
@@ -116,7 +116,7 @@ struct WatchTrie {
         }
     }
 
-    /// Frees `place` if it is unused and has no children, and then the places above it likewise.
+    /// Frees `node` if it is unused and has no children, and then its ancestors likewise.
     mutating func prune(_ place: Place, isUnused: (Place) -> Bool) {
         var place = place
         while place != Self.root, entries[place].firstChild == Self.none, isUnused(place) {
@@ -151,7 +151,7 @@ struct WatchTrie {
         var position = (gap + 1) & mask
         while table[position] != Self.none {
             let home = entries[table[position]].hash & mask
-            // The entry may move into the gap unless its home is behind it.
+            // The entry may move into the gap unless its home position lies after the gap.
             if (position - home) & mask >= (position - gap) & mask {
                 table[gap] = table[position]
                 gap = position

@@ -11,7 +11,7 @@ package struct Notification: Sendable {
     package let event: Event
 }
 
-/// All watchers. Finds those that must get an event.
+/// Holds all watchers, and finds those that must get an event.
 ///
 /// The watched paths form a trie of path components. The search for an event follows the key's
 /// components and stops where nothing deeper is watched. Only the removal of a directory looks
@@ -26,12 +26,12 @@ struct WatcherHub {
 
     private struct Location {
         var place: WatchTrie.Place
-        /// The position in the place's list.
+        /// The position in the node's list of watchers.
         var slot: Int
     }
 
     private var trie = WatchTrie()
-    /// The watchers of each place of the trie.
+    /// The watchers of each node of the trie.
     private var watchers: [[Watcher]] = [[]]
     private var locations: [WatcherID: Location] = [:]
     /// Events for watchers in the order of the events, until the owner takes them.
@@ -87,7 +87,7 @@ struct WatcherHub {
         return lost.sorted { $0.rawValue < $1.rawValue }
     }
 
-    /// Removes a watcher. The last one of the list takes its slot.
+    /// Removes a watcher. The last one of the list moves into its slot.
     private mutating func remove(at slot: Int, of place: WatchTrie.Place) {
         let id = watchers[place][slot].id
         locations[id] = nil
@@ -161,7 +161,7 @@ struct WatcherHub {
         return 0
     }
 
-    /// Notifies the interested watchers of `place`, and removes the one-shot ones.
+    /// Notifies the interested watchers of `node`, and removes the one-shot ones.
     private mutating func notifyWatchers(
         at place: WatchTrie.Place, _ event: Event, _ isInterested: (Watcher) -> Bool
     ) {

@@ -5,8 +5,8 @@ public import StorageIO
 /// The applied index of a member, in `member/mark`, as a file that is mapped into memory.
 ///
 /// A write is a few stores and no system call. So it survives `kill -9`, but not always a power
-/// failure. `Recalled` tells the two apart by the boot id. kvd itself writes this format without a
-/// boot id, and reads it as a lower bound.
+/// failure. `Recalled` distinguishes the two cases by the boot id. kvd itself writes no boot id,
+/// and reads the index as a lower bound.
 ///
 /// The file is in `TwoSlotFormat`, with slots of 512 bytes and the odd numbers in the first. The
 /// fields are:
@@ -103,7 +103,7 @@ public struct CommitMark: ~Copyable, Sendable {
             + [UInt8](repeating: 0, count: format.slotBytes)
     }
 
-    /// Stores the values without a system call. One thread at a time.
+    /// Stores the values without a system call. Not thread-safe.
     public mutating func store(_ values: Values) {
         number &+= 1
         let slot = Self.format.encode(

@@ -1,12 +1,12 @@
 public import StorageIO
 
-/// Notes for the next start: empty files in `member/`, which are durable when `leave` returns.
+/// Flags for the next start: empty files in `member/`, which are durable when `leave` returns.
 public enum DataDirectoryNote: String, Sendable, CaseIterable {
     /// The log lost entries, and the member does not have all of them back. It must not vote.
     case rejoining = "REJOIN"
     /// The store does not match the log. No client may read it before a leader's state replaces it.
     case stateIsVoid = "VOID"
-    /// The member was added to a running cluster, and has no entry of a leader yet.
+    /// The member was added to a running cluster, and has not received an entry from a leader yet.
     case joining = "JOINING"
 }
 

@@ -13,13 +13,13 @@ public import StorageIO
 ///         snap/               0700
 ///       proxy/                of a proxy; never together with `member/`
 ///
-/// Source: `reference/disk-format.md` §1. kvd adds LOCK, mark, vote and kvds.
+/// Source: `docs/reference/disk-format.md` §1. kvd adds LOCK, mark, vote and kvds.
 public struct DataDirectory<IO: FileStorage>: Sendable {
     public let storage: IO
     public let path: String
     /// `member/wal`, or the directory of `--wal-dir`.
     public let walPath: String
-    /// Open only for their locks.
+    /// These files stay open only to hold their locks.
     let locks: [IO.File?]
     let logLock: LogLock<IO>
 
@@ -41,7 +41,7 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
         return directory
     }
 
-    /// Whether the log's directory has any file but prepared segments.
+    /// Whether the log's directory has any file other than prepared segments.
     public func hasWAL() throws(DataDirectoryError) -> Bool {
         do throws(StorageError) {
             return try Self.hasWAL(walPath, storage)
@@ -86,7 +86,7 @@ public enum DataDirectoryKind: Sendable {
     /// The layout of etcd 0.4.
     case farTooOld
 
-    /// Does not change the directory.
+    /// Returns the kind of the directory at `path`, without changing it.
     public static func inspect(
         _ path: String, storage: some FileStorage
     ) throws(DataDirectoryError) -> DataDirectoryKind {

@@ -82,7 +82,7 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
         return lock
     }
 
-    /// etcd does the same. It finds a read-only file system at the start.
+    /// Detects a read-only file system at the start, as etcd does.
     private func probe(_ directory: String) throws(StorageError) {
         let path = "\(directory)/.touch"
         _ = try storage.open(path, for: .replacing)

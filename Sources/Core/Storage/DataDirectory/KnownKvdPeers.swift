@@ -27,7 +27,7 @@ public struct KnownKvdPeers: Equatable, Sendable {
     /// "kvd kvds" as bytes.
     private static let magic: UInt64 = 0x7364_766b_2064_766b
     private static let headBytes = 32
-    /// A larger number is damage.
+    /// A larger count means that the file is damaged.
     static let membersMax = 1024
 
     /// Returns nil if the bytes are damaged.
@@ -72,7 +72,7 @@ extension DataDirectory {
         try KnownKvdPeers.look(at: knownKvdPeersPath, storage: storage)
     }
 
-    /// Replaces the file, durably. After a crash the old or the new one is there.
+    /// Replaces the file, durably. A crash leaves either the old or the new file.
     public func save(_ peers: KnownKvdPeers) throws(StorageError) {
         let temporary = "\(knownKvdPeersPath).tmp"
         let file = try storage.open(temporary, for: .replacing)

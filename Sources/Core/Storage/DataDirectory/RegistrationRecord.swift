@@ -2,9 +2,8 @@ public import StorageIO
 
 /// The registration at a discovery service that this data dir has begun, in `member/discovery`.
 ///
-/// With it a member that was interrupted while it joined can continue. The file is durable before
-/// the registration, and is removed when the log has its first entries. So while it exists, this
-/// member has not voted yet.
+/// It lets a member resume an interrupted join. The file is durable before the registration, and is
+/// removed when the log has its first entries. So while it exists, this member has not voted yet.
 extension DataDirectory {
     private var registrationRecordPath: String { "\(memberPath)/discovery" }
 

@@ -2,8 +2,8 @@ import StorageIO
 
 /// The format of a small file that keeps one record safe from torn writes.
 ///
-/// Writes go to two slots in turn. The intact record with the later number counts. Integers are
-/// little-endian.
+/// Writes alternate between two slots. The intact record with the later number is the current one.
+/// Integers are little-endian.
 ///
 ///     0       8        16                     8n     8n+4
 ///     +-------+--------+-- ... --------------+------+

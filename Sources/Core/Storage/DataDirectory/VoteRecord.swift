@@ -17,7 +17,7 @@ public struct VoteRecord<IO: FileStorage>: Sendable {
 
     /// The last durable term and vote. Nil if there are none, or if `isDamaged`.
     public private(set) var recalled: (term: UInt64, vote: MemberID)?
-    /// Whether the file is unreadable or another member's. Then any vote is possible.
+    /// Whether the file is unreadable or another member's. The member may then have cast any vote.
     public let isDamaged: Bool
     private let file: IO.File
     private let memberID: MemberID
@@ -33,7 +33,7 @@ public struct VoteRecord<IO: FileStorage>: Sendable {
         let contents = VoteRecordContents(last, bytes)
         let missing = 2 * format.slotBytes - bytes.count
         if missing > 0 {
-            // Later writes then need no new blocks.
+            // Allocates both slots, so that later writes need no new blocks.
             try file.write([UInt8](repeating: 0, count: missing), at: bytes.count)
             try file.sync()
             try storage.syncDirectory(parentPath(of: path))

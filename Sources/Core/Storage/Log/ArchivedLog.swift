@@ -32,7 +32,7 @@ public struct ArchivedLog<IO: FileStorage>: FileStorage {
         }
     }
 
-    /// Returns the segment at `path`, or nil if it is none of this log.
+    /// Returns the segment at `path`, or nil if the path is not a segment of this log.
     private func segment(at path: String) -> WALSegmentName? {
         let prefix = "\(directory)/"
         guard path.utf8.starts(with: prefix.utf8) else { return nil }

@@ -5,7 +5,7 @@ import StorageIO
 
 /// Encodes a batch in memory that is reused for the next one.
 ///
-/// Each entry is encoded once, at the place from which it is written. The rolling crc continues
+/// Each entry is encoded once, directly into the buffer that is written. The rolling crc continues
 /// over batches and segments.
 struct BatchBuffer: ~Copyable {
     private static let firstBytes = 1 << 18
@@ -82,7 +82,7 @@ struct BatchBuffer: ~Copyable {
         }
     }
 
-    /// The place of a record's frame, and what is known before its crc is.
+    /// The location of a record's frame, and the sizes that are known before its crc.
     private struct Place {
         var frame: UnsafeMutableRawPointer
         /// Bytes of the header without the crc.
@@ -102,7 +102,7 @@ struct BatchBuffer: ~Copyable {
             frame: memory.baseAddress.unsafelyUnwrapped + count, fixed: fixed, dataBytes: dataBytes)
     }
 
-    /// The same for entries that `EntryPrefix` encodes. Their size takes at most two bytes.
+    /// Makes room for an entry that `EntryPrefix` encodes. Its size takes at most two bytes.
     @inline(__always)
     private mutating func place(for head: EntryPrefix.Head, dataBytes: Int) -> Place {
         precondition(marker != nil)
@@ -113,13 +113,13 @@ struct BatchBuffer: ~Copyable {
     }
 
     /// Encodes an entry as two words and its data. The crc reads the words from registers and the
-    /// data from their source, because reading just written bytes in other pieces is slow.
+    /// data from their source, because loading just-stored bytes in other widths is slow.
     @inline(__always)
     private static func put(
         _ head: EntryPrefix.Head, _ source: UnsafeRawBufferPointer,
         at data: UnsafeMutableRawPointer, _ before: CRC32C
     ) -> CRC32C {
-        // These are whole words. The data overwrite what is too much.
+        // The stores write whole words. The data overwrite the excess.
         data.storeBytes(of: head.low.littleEndian, as: UInt64.self)
         (data + 8).storeBytes(of: head.high.littleEndian, as: UInt64.self)
         let bytes = source.baseAddress.unsafelyUnwrapped  // not empty

@@ -11,7 +11,7 @@ struct EntryPrefix {
     static let termMax: UInt64 = (1 << 14) - 1
     static let indexMax: UInt64 = (1 << 35) - 1
     static let dataBytes = 1..<(8 << 10)
-    /// A word may write so many bytes too many.
+    /// A store of a whole word may write up to this many excess bytes.
     static let slackBytes = 8
 
     let kind: Entry.Kind
@@ -50,7 +50,7 @@ struct EntryPrefix {
             count: count &+ numberBytes &+ (isLong ? 3 : 2))
     }
 
-    /// For values of at most 35 bits.
+    /// Returns the varint of a value of at most 35 bits.
     @inline(__always)
     private static func varint(_ value: UInt64) -> (word: UInt64, count: Int) {
         let count = ByteCursor.size(value)

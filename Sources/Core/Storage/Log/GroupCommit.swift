@@ -46,7 +46,7 @@ package final class GroupCommit<IO: FileStorage> {
         return summary
     }
 
-    /// Records term and vote if they are newer than the last ones. This comes before the log's
+    /// Stores term and vote if they are newer than the recorded ones. This happens before the log's
     /// write, so the record is never older than the log.
     ///
     /// After a power failure between the two writes the record is newer than the log. It must then

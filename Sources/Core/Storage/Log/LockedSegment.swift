@@ -9,8 +9,8 @@ struct LockedSegment<IO: FileStorage>: Sendable {
 
     /// Locks the newest segment. Returns nil if there is none.
     ///
-    /// A running server moves its lock to each new segment. So this lists the segments again after
-    /// it has a lock.
+    /// A running server moves its lock to each new segment. So this function lists the segments
+    /// again after it has the lock.
     static func take(in directory: String, storage: IO) throws(StorageError) -> LockedSegment? {
         var held: LockedSegment?
         while true {

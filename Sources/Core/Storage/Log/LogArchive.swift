@@ -36,7 +36,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
     }
 
     /// Archives a closed segment of the log in `logDirectory`, durably. Returns its compressed
-    /// size. Takes long.
+    /// size. This is slow.
     public func store(
         _ segment: WALSegmentName, from logDirectory: String
     ) throws(ArchiveError) -> Int {
@@ -55,7 +55,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
             }
             return size
         } catch {
-            // The partial file takes space that others may need.
+            // Frees the space of the partial file.
             try? storage.remove(temporary)
             throw error
         }
@@ -96,7 +96,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
         func flush() throws(ArchiveError) {
             try ArchiveError.catching(path) { () throws(StorageError) in
                 try file.write(buffer, at: written)
-                // Small syncs do not delay the log's own ones.
+                // Syncs in small steps, so that the log's own syncs are not delayed.
                 try file.sync()
             }
             written += buffer.count
@@ -164,7 +164,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
     ) throws(ArchiveError) {
         var rest = bytes
         var hasMore = true
-        // A full output buffer may hide more output of the same input.
+        // After a full output buffer, the same input may give more output.
         while !rest.isEmpty || hasMore {
             guard !decompressor.isAtEnd else {
                 guard rest.isEmpty else {
@@ -192,9 +192,9 @@ public struct ArchiveError: Error, Equatable, Sendable, CustomStringConvertible 
     public enum Code: Equatable, Sendable {
         case storage(StorageError)
         case compression(String)
-        /// The file is no whole LZ4 frame.
+        /// The file is not a complete LZ4 frame.
         case damaged(String)
-        /// A segment of this name with other bytes exists.
+        /// The archive has a segment of this name with different bytes.
         case anotherLogs
     }
 

@@ -6,9 +6,9 @@ public struct LogBatch: Sendable {
     public var sequence: UInt64
     /// Nil if unchanged.
     public var hardState: HardState?
-    /// They replace everything from `entries[0].index` on.
+    /// These entries replace the log from `entries[0].index` on.
     public var entries: [Entry]
-    /// A snapshot for the log to name. Its file is durable already.
+    /// A snapshot to record in the log. Its file is already durable.
     public var snapshot: WALSnapshotRecord?
     /// Whether something waits for this batch to be durable. A new commit index alone can wait for
     /// the next sync.

@@ -3,7 +3,7 @@ public import StorageIO
 
 /// Reads and verifies a log, from the segment that a snapshot needs to the end.
 ///
-/// A segment may end in an unreadable place. It means (architecture §4):
+/// Reading can stop before the end of a segment. The result depends on where and why:
 ///
 ///     reading stops                                and                            result
 ///     in a segment that others follow              zeros to its end               clean
@@ -19,12 +19,12 @@ public import StorageIO
 ///                                                  else                           damage
 ///     at the start of a segment                                                   damage
 public struct LogReader<IO: FileStorage> {
-    /// Where to append, and what to clear before.
+    /// The position for appending, and the bytes to clear first.
     struct Tail {
         var position: LogPosition
         /// End of the torn write; `position.endBytes` if there is none.
         var junkEndBytes: Int
-        /// End of the bytes that were synced for certain.
+        /// End of the bytes that are known to be synced.
         var syncedBytes: Int
         /// The segments before this one, unread ones included.
         var closed: [WALSegmentName] = []
@@ -178,8 +178,8 @@ public struct LogReader<IO: FileStorage> {
         let snapshot = replay.snapshot
         let lastIndex = snapshot.index + UInt64(replay.entries.count)
         var hardState = replay.hardState
-        // etcd 2.0 wrote the state before its entries. And a commit index may be saved without its
-        // entries, since it needs no sync.
+        // etcd 2.0 writes the state before its entries. A commit index may also be saved without
+        // its entries, since it needs no sync.
         if hardState.commit > lastIndex {
             report.commitPastEnd = hardState.commit
             hardState.commit = lastIndex

@@ -1,14 +1,14 @@
 internal import ProtoWire
 package import RaftModel
 
-/// The rules by which the records of a log follow each other, and what they add up to. Pure.
+/// Checks the order of a log's records, and builds the state that they describe. It does no I/O.
 ///
-/// A start, `--rejoin` and the tools read logs through it, so they agree on which logs are whole.
+/// A start, `--rejoin` and the tools read logs through it, so they agree on which logs are valid.
 ///
 /// An entry replaces the one at its index and all after it, because a later leader wrote it.
 /// Entries up to the snapshot's index are checked, but not kept.
 package struct LogReplay: RecordReplay {
-    /// The state that the reader has.
+    /// The snapshot that the reader starts from.
     package private(set) var snapshot: WALSnapshotRecord
     package private(set) var metadata: WALMetadata?
     package private(set) var hardState = HardState.empty
@@ -47,7 +47,7 @@ package struct LogReplay: RecordReplay {
         take(frame.type, frame.data)
     }
 
-    /// Takes the next record. Returns what is wrong with it, or nil.
+    /// Applies the next record. Returns an error code if the record does not fit the log, or nil.
     package mutating func take(
         _ type: WALRecordType, _ data: UnsafeRawBufferPointer
     ) -> WALError.Code? {
@@ -95,8 +95,8 @@ package struct LogReplay: RecordReplay {
     }
 
     /// A member's own snapshot changes nothing in its log. One from a leader is ahead of the log or
-    /// conflicts with it. It stands for everything up to its index, and the entries after that are
-    /// void.
+    /// conflicts with it. It replaces everything up to its index, and invalidates the entries after
+    /// that.
     private mutating func install(_ record: WALSnapshotRecord) {
         guard record.index > 0 else { return }
         if let last, record.index <= last.index {
@@ -193,7 +193,7 @@ package struct LogReplay: RecordReplay {
 }
 
 extension WALError {
-    /// Whether the log and the snapshot do not belong together. An older snapshot may.
+    /// Whether the log and the snapshot do not belong together. An older snapshot may still fit.
     package var concernsOnlyTheSnapshot: Bool {
         switch code {
         case .snapshotNotInLog, .snapshotMismatch: true
@@ -202,7 +202,7 @@ extension WALError {
     }
 }
 
-/// The terms of consecutive entries. Takes an element for each change of the term.
+/// The terms of consecutive entries, with one element for each change of the term.
 private struct EntryTerms {
     /// The index of the last entry, or the one before the first if there is none.
     private(set) var lastIndex: UInt64

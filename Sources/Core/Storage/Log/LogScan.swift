@@ -5,7 +5,7 @@ package import StorageIO
 /// Checks the bytes like `LogReader`, and distinguishes a torn tail from damage in the same way.
 /// After damage it continues with the next records of the damaged batch, the next intact marker or
 /// the next segment. Only reads, and works beside a running server: segments that disappear, grow
-/// or are half written are no damage.
+/// or are half written do not count as damage.
 package struct LogScan<IO: FileStorage> {
     private let directory: String
     private let storage: IO
@@ -19,11 +19,9 @@ package struct LogScan<IO: FileStorage> {
     ///
     /// - Parameters:
     ///   - index: starts with the segment that contains the entry after this index. nil starts with
-    /// the
-    ///     first segment.
+    ///     the first segment.
     ///   - endsAtDamage: visits no records after damage or a missing segment. They may seem to
-    /// continue
-    ///     the log even if entries between them are lost.
+    ///     continue the log even if entries between them are lost.
     package static func run(
         _ directory: String, storage: IO, from index: UInt64? = nil, endsAtDamage: Bool = false,
         _ visit: (LogRecord) -> Bool
@@ -151,7 +149,7 @@ package struct LogScan<IO: FileStorage> {
         let tail = try scanner.window.examineTail(at: scanner.offset, sequence: scanner.sequence)
         var isGap = try scanner.isAtUnwrittenBatch(tail)
         if case .corrupt(.crc) = error.code, error.offsetBytes == 0 { isGap = followsOpenSegment }
-        // After a gap the copier can have met the writer again, at any byte.
+        // After a gap the copier may have caught up with the writer again, at any byte.
         if let last = summary.gaps.last, last.file == error.file, last.offsetBytes > 0 {
             isGap = true
         }

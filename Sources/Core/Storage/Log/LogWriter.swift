@@ -8,10 +8,10 @@ import Synchronization
 /// with the last sequence. New batches queue up meanwhile. After a few idle milliseconds it writes
 /// a marker. Other threads (`SegmentWorker`) prepare, release and archive segments.
 ///
-/// An error ends the thread after one call of `onFailure`. The node must stop then, because the
-/// state of the disk is unknown. A full disk is no such error: the thread reports `.outOfSpace` and
-/// writes into the reserve. When that is full, too, it keeps the queue and tries again every
-/// second.
+/// An error ends the thread after one call of `onFailure`. The member must stop then, because the
+/// state of the disk is unknown. A full disk does not end the thread: it reports `.outOfSpace` and
+/// writes into the reserve. When the reserve is full, too, the thread keeps the queue and tries
+/// again every second.
 ///
 /// All methods are thread-safe. The closures run on the writer's thread, so they must be quick.
 public final class LogWriter<IO: FileStorage>: Sendable {
@@ -53,7 +53,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
         self.onDurable = onDurable
         self.onFailure = onFailure
         self.onEvent = onEvent
-        // From here on only the new thread uses it.
+        // From here on, only the new thread uses `wal`.
         nonisolated(unsafe) let wal = wal
         let started = WorkerThread(named: "kvd-wal") {
             LogWriterLoop(self, wal, voteRecord).run()

@@ -2,9 +2,8 @@ import Platform
 import StorageIO
 import Synchronization
 
-/// Work on segments, and full disks.
+/// Background jobs on segments, and the handling of a full disk.
 extension LogWriterLoop {
-    /// Starts the jobs that are due.
     func startJobs() {
         if !preparesLater || isTimeToRetry {
             if let preparation = wal.nextPreparation() {
@@ -33,7 +32,7 @@ extension LogWriterLoop {
         MachineClock.monotonicNanoseconds + pause.inNanoseconds
     }
 
-    /// Takes the results of finished jobs, and the released index.
+    /// Processes the results of finished jobs, and the released index.
     func takeUpdates() {
         let (outcomes, released) = writer.queue.withLock { queue in
             queue.hasUpdates = false
@@ -78,7 +77,7 @@ extension LogWriterLoop {
         }
     }
 
-    /// Failed preparations wait, or they would repeat without a pause.
+    /// Delays the retry of a failed preparation, which would otherwise repeat in a busy loop.
     private func note(_ result: Result<PreparedSegment<IO>, StorageError>) {
         switch result {
         case .success: preparationFailure = nil

@@ -55,7 +55,8 @@ final class LogWriterLoop<IO: FileStorage> {
             try group.begin()
             startJobs()
             while try step() {}
-            // Their jobs change the log's directory, and `close` releases its lock.
+            // The workers stop first, because their jobs change the log's directory and `close`
+            // releases its lock.
             stopWorkers()
             try wal.close()
         } catch {
@@ -110,14 +111,14 @@ final class LogWriterLoop<IO: FileStorage> {
         }
     }
 
-    /// How long to wait for work; nil for ever.
+    /// How long to wait for work; nil for no limit.
     private var quietTime: Duration? {
         if !wal.isMarked { return Self.idleAfter }
         if preparesLater { return wal.options.retryAfter }
         return archiveRetryAtNanoseconds == nil ? nil : wal.options.archiveRetryAfter
     }
 
-    /// Takes the queue, or as much of it as fits into a group.
+    /// Removes as many queued batches as fit into one group.
     private static func takeGroup(_ queue: inout LogWriter<IO>.Queue) -> Work {
         if queue.taken == 0, queue.bytes <= groupBytesMax {
             let batches = queue.batches
@@ -140,7 +141,7 @@ final class LogWriterLoop<IO: FileStorage> {
         return .group(batches, bytes: bytes)
     }
 
-    /// The marker begins a new segment if the present one is full.
+    /// Writes the idle marker, which begins a new segment if the current one is full.
     private func markIdle() throws(WALError) {
         let segment = wal.segment.sequence
         try wal.markIdle()

@@ -9,7 +9,7 @@ public struct RecoveredLog: Sendable {
     public var entries: [Entry]
     /// The snapshots that the log names, in order. The first one is (0, 0).
     public var snapshots: [WALSnapshotRecord]
-    /// Index and term of the last entry. Without entries those of the snapshot.
+    /// Index and term of the last entry, or of the snapshot if there are no entries.
     public var lastIndex: UInt64
     public var lastTerm: UInt64
     public var report: RecoveryReport
@@ -49,7 +49,7 @@ public struct RecoveryReport: Equatable, Sendable {
     /// Other files in the log's directory.
     public var ignoredNames: [String] = []
 
-    /// Sentences for the operator.
+    /// Returns the findings as log lines for the operator.
     public func notes(lastIndex: UInt64) -> [String] {
         // Prepared segments are kvd's own, and get removed.
         var notes = ignoredNames.filter { !$0.hasTemporarySuffix }

@@ -1,6 +1,6 @@
 import StorageIO
 
-/// Tells the end of a segment from a torn write and from damage. `LogReader` has the rules.
+/// Classifies the end of a segment as clean, torn or damaged. `LogReader` lists the rules.
 enum SegmentEnd {
     case clean
     case torn(BadRecord, dataEnd: Int)
@@ -55,8 +55,8 @@ enum SegmentEnd {
     ) throws(StorageError) -> Bool {
         // A segment gets its name after its head is durable.
         guard scanner.offset > 0 else { return false }
-        // The batch is complete, so this is no torn write. It also has a valid marker, so it cannot
-        // be cut in the middle.
+        // The batch is complete, so this is not a torn write. It also has a valid marker, so it
+        // cannot be cut in the middle.
         guard !scanner.isInsideBatch else { return false }
         // A later segment has overwritten an unknown number of batches.
         guard !tail.isReused else { return false }

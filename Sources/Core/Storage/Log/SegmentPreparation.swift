@@ -27,7 +27,7 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
             case .fresh(let writesZeros): return try make(writesZeros: writesZeros)
             }
         } catch {
-            // A partial file takes space that others may need.
+            // Frees the space of the partial file.
             try? storage.remove(path)
             throw error
         }
@@ -46,7 +46,7 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
 
     /// Linux caches a file in pieces of the size in which it was written, and a later write and its
     /// sync each walk a whole piece. So the writes are small. Frequent syncs keep them from
-    /// delaying the log's own ones.
+    /// delaying the log's own syncs.
     private func fillWithZeros(_ file: IO.File, sizeBytes: Int) throws(StorageError) {
         let zeros = [UInt8](repeating: 0, count: min(sizeBytes, 16 << 10))
         for end in stride(from: zeros.count, through: sizeBytes, by: zeros.count) {

@@ -2,13 +2,14 @@ import StorageIO
 
 /// Receives the records of a segment.
 protocol RecordReplay {
-    /// Takes a record whose bytes are intact. Returns what is wrong with it, or nil.
+    /// Applies a record whose bytes are intact. Returns an error code if the record does not fit
+    /// the log, or nil.
     mutating func take(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code?
 
     /// First and last index of the entries so far.
     var indices: ClosedRange<UInt64>? { get }
 
-    /// Whether it wants no more records.
+    /// Whether the scan should stop.
     var isDone: Bool { get }
 
     /// A copy that does not pass records on.
@@ -22,7 +23,7 @@ struct SegmentScanner {
     enum Stop: Equatable {
         /// The file ends where a frame would begin.
         case end
-        /// The replay wants no more.
+        /// The replay ended the scan.
         case enough
         case bad(BadRecord)
         /// The bytes are intact, but the record does not fit the log.
@@ -31,7 +32,7 @@ struct SegmentScanner {
 
     var window: SegmentWindow
     let sequence: UInt64
-    /// Offset of the next frame. After a stop, of the bad one.
+    /// Offset of the next frame, or of the bad frame after a stop.
     private(set) var offset = 0
     private(set) var recordCount = 0
     private(set) var rolling: CRC32C
@@ -41,10 +42,10 @@ struct SegmentScanner {
     private(set) var batchCount = 0
     /// End of the old data in a recycled file (`WALMarker.durable`).
     private(set) var oldDataEnd = 0
-    /// End of the bytes that were synced for certain: a marker says so, or the segment has its
-    /// name, which it gets after the sync of its head.
+    /// End of the bytes that are known to be synced. Markers state it, and a segment gets its name
+    /// only after its head is synced.
     private(set) var syncedEnd = 0
-    /// Whether the crc so far is known. If not, the first record's one is taken.
+    /// Whether the crc so far is known. If not, the next crc record supplies it.
     private var knowsCRC: Bool
     /// End of the batch whose marker was verified.
     private var batchEnd = 0
@@ -237,7 +238,7 @@ struct SegmentScanner {
         return false
     }
 
-    /// Whether the bad record has a whole sector of zeros. etcd 3.x takes that for a torn write.
+    /// Whether the bad record has a whole sector of zeros. etcd 3.x treats that as a torn write.
     func hasZeroSector() throws(StorageError) -> Bool {
         let bytes = try window.bytes(at: offset, wanted: WALFormat.lengthBytes)
         guard bytes.count >= WALFormat.lengthBytes else { return true }

@@ -6,13 +6,13 @@
 ///     4 MB          400 KB          128 KB
 ///     1 MB          none            none
 ///
-/// The last megabyte is for a snapshot, which allows the log to release segments.
+/// The last megabyte stays free for a snapshot, which allows the log to release segments.
 struct SegmentSize: Sendable {
     /// A new segment costs several syncs, so smaller ones are not worth it.
     private static let smallestBytes = 64 << 10
 
     let fullBytes: Int
-    /// The file takes this fraction of the free space.
+    /// The file gets `1 / parts` of the free space.
     private let parts: Int
     /// How many files of the smallest size must fit.
     private let smallestCount: Int
@@ -21,7 +21,7 @@ struct SegmentSize: Sendable {
         SegmentSize(fullBytes: fullBytes, parts: 10, smallestCount: 1)
     }
 
-    /// Leaves space for the next segment.
+    /// The reserve leaves space for the next segment.
     static func reserve(_ fullBytes: Int) -> SegmentSize {
         SegmentSize(fullBytes: fullBytes, parts: 32, smallestCount: 2)
     }

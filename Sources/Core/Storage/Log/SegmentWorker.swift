@@ -45,6 +45,6 @@ final class SegmentWorker<IO: FileStorage>: Sendable {
         worker.submit { done(job.run()) }
     }
 
-    /// Ends the thread after the running job. Drops the other ones.
+    /// Ends the thread after the running job. Drops the queued jobs.
     func stop() { worker.stop() }
 }

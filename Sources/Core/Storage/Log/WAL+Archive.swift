@@ -14,7 +14,7 @@ public struct SegmentArchiving<IO: FileStorage>: Sendable {
 }
 
 extension WAL {
-    /// How many released segments wait for a failing archive. More of them would fill the disk.
+    /// The limit on released segments that wait for a failing archive. More would fill the disk.
     static var unarchivedMax: Int { 16 }
 
     /// Returns the next segment to archive, or nil. Pass the job's result to `archived(_:by:)`;

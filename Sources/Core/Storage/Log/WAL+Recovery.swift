@@ -5,9 +5,9 @@ import StorageIO
 extension WAL {
     /// Locks the log in `directory`, reads it with `LogReader`, and opens it for appending.
     ///
-    /// A damaged log throws, and nothing is written. Else a torn write at the end is cleared, and
-    /// everything that was read becomes durable before this returns. Prepared and recycled files
-    /// are removed; a reserve stays.
+    /// Throws without writing if the log is damaged. Otherwise a torn write at the end is cleared,
+    /// and everything that was read becomes durable before this returns. Prepared and recycled
+    /// files are removed; a reserve stays.
     public static func recover(
         in directory: String, storage: IO, from snapshot: WALSnapshotRecord = .none,
         expecting expected: WALMetadata? = nil, options: WALOptions = .init(),
@@ -39,7 +39,8 @@ extension WAL {
         return recovered
     }
 
-    /// The lock comes before the read. A server that is stopping may still write.
+    /// The caller locks the log before it is read, because a server that is stopping may still
+    /// write.
     private static func recover(
         _ locked: LockedSegment<IO>, in directory: String, storage: IO,
         from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, options: WALOptions,
@@ -57,7 +58,7 @@ extension WAL {
             }
             try rewrite(tail.syncedBytes..<tail.position.endBytes, of: file)
             try clear(tail.position.endBytes..<tail.junkEndBytes, of: file)
-            // Comes first, because it frees space.
+            // The cleanup precedes the extension, because it frees space.
             let hasReserve = try tidy(directory, storage, log.report.ignoredNames, options)
             try extend(
                 file, used: tail.position.endBytes, free: storage.freeBytes(in: directory), options)
@@ -76,9 +77,9 @@ extension WAL {
         return (wal, log)
     }
 
-    /// Writes bytes again that are in the file already. After a failed sync the page cache takes
-    /// them for written, so a sync alone would do nothing. The log would then have a gap after a
-    /// power failure.
+    /// Writes bytes again that are in the file already. After a failed sync the page cache marks
+    /// them as clean, so a sync alone would do nothing. The log would then have a gap after a power
+    /// failure.
     private static func rewrite(_ range: Range<Int>, of file: IO.File) throws(StorageError) {
         var offset = range.lowerBound
         while offset < range.upperBound {

@@ -7,8 +7,8 @@ extension WAL {
         mayRelease = true
     }
 
-    /// Releases all segments that no snapshot needs, whatever `segmentFilesMax` says, and keeps
-    /// none for reuse. For a disk that is nearly full.
+    /// Releases all segments that no snapshot needs, regardless of `segmentFilesMax`, and keeps
+    /// none for reuse. Call it when the disk is nearly full.
     package func noteShortOfSpace() {
         guard !isShortOfSpace else { return }
         isShortOfSpace = true

@@ -1,7 +1,7 @@
 import RaftModel
 import StorageIO
 
-/// A place in a log where appending can continue.
+/// A position in a log where appending can continue.
 struct LogPosition: Equatable, Sendable {
     var segment: WALSegmentName
     var endBytes: Int
@@ -111,8 +111,7 @@ extension WAL {
         return writtenBytes > capacityBytes / 2
     }
 
-    /// Takes a prepared segment, or nil if the job failed. In that case the next cut makes one
-    /// itself.
+    /// Accepts a prepared segment, or nil if the job failed. The next cut then prepares one itself.
     public func prepared(_ segment: PreparedSegment<IO>?, by _: SegmentPreparation<IO>) {
         preparation = segment.map { .done($0) } ?? .none
     }

@@ -5,7 +5,7 @@ public struct WALOptions: Sendable {
     /// A segment has at most this size. On a disk with little free space it is smaller.
     public var segmentBytes = StorageDefaults.segmentBytes
     /// Whether new segments are filled with zeros before use. A sync of blocks that were written
-    /// before is up to 40 % faster than a sync of reserved ones.
+    /// before is up to 40 % faster than a sync of preallocated blocks.
     public var writesZerosAhead = true
     /// How many released segments are kept for reuse. Their blocks are allocated and written
     /// already.
@@ -18,7 +18,7 @@ public struct WALOptions: Sendable {
     public var archiveDirectory: String?
     /// Pause after a failure of the archive.
     var archiveRetryAfter = Duration.seconds(30)
-    /// Pause after a failure for a full disk.
+    /// Pause before a retry on a full disk.
     var retryAfter = Duration.seconds(1)
 
     public init() {}
@@ -38,7 +38,7 @@ public final class WAL<IO: FileStorage> {
     let options: WALOptions
     public let metadata: WALMetadata
 
-    /// The present segment, locked. An error says why the log is closed.
+    /// The current segment, locked, or the error that closed the log.
     var file: Result<IO.File, WALError>
     public internal(set) var segment: WALSegmentName
     /// A batch that would end after this begins a new segment.
@@ -64,18 +64,18 @@ public final class WAL<IO: FileStorage> {
     /// Paths of released segments, for reuse.
     var recycled: [String] = []
     var releasedIndex: UInt64 = 0
-    /// Whether `nextRelease` has something new to look at.
+    /// Whether more segments may be releasable since the last `nextRelease`.
     var mayRelease = false
     var isReleasing = false
     /// Whether the disk has too little space for segments of full size.
     var isShortOfSpace = false
 
-    /// Segments before this number are archived, or were released without it.
+    /// Segments before this number are archived, or were released unarchived.
     var archivedEnd: UInt64 = 0
     var isArchiving = false
 
     var reserve = ReserveState.missing
-    /// Called when a call fails for a full disk and the log stays open.
+    /// Called when a call fails on a full disk and the log stays open.
     package var noteOutOfSpace: ((StorageError) -> Void)?
     /// Called when the disk is full and the reserve is used up. It waits, and returns whether to
     /// try again. It must not append, write or sync.
@@ -102,14 +102,14 @@ public final class WAL<IO: FileStorage> {
         self.hardState = hardState
     }
 
-    /// Bytes of an encoded entry without its data, at most.
+    /// The largest size of an encoded entry without its data.
     private static var entryFieldBytesMax: Int { 2 + 11 + 11 + 11 }
 
     /// Adds entries and a state to the batch. The entries come first, because the state may commit
     /// them.
     ///
     /// `entries` replace everything from `entries[0].index` on. `hardState` is nil if unchanged.
-    /// Throws `.tooLong` without taking anything.
+    /// Throws `.tooLong` without adding anything.
     public func append(hardState: HardState?, entries: [Entry]) throws(WALError) {
         try checkOpen()
         var (last, bytes, largest) = (lastIndex, 0, 0)
@@ -181,7 +181,7 @@ public final class WAL<IO: FileStorage> {
     /// Whether a written marker covers everything that is durable.
     package var isMarked: Bool { !isOpen || markedBytes >= durableBytes }
 
-    /// Writes a marker if the last sync has none yet. For idle times.
+    /// Writes a marker if the last sync has none yet. Call it when the log is idle.
     public func markIdle() throws(WALError) {
         try checkOpen()
         guard buffer.isEmpty, !isMarked else { return }
@@ -190,7 +190,7 @@ public final class WAL<IO: FileStorage> {
     }
 
     /// Makes everything durable, with a marker that says so. Closes the log and releases its lock,
-    /// also if it throws.
+    /// even if it throws.
     public func close() throws(WALError) {
         try sync()
         try begin(roomFor: 0)
@@ -232,7 +232,7 @@ public final class WAL<IO: FileStorage> {
         }
     }
 
-    /// Returns whether to repeat a call that failed for a full disk.
+    /// Returns whether to repeat a call that failed on a full disk.
     func mayWaitForSpace(_ error: StorageError) -> Bool {
         // A failed sync may have lost data, so it must not be repeated.
         guard error.isOutOfSpace, error.operation != .sync, error.operation != .syncDirectory

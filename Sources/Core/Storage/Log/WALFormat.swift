@@ -19,7 +19,7 @@ public import RaftModel
 ///
 /// A record is protobuf: 1 type varint, 2 crc varint, 3 data bytes (missing if empty). Its crc is a
 /// CRC-32C that begins with 0 and includes the `data` of all records of the log up to this one.
-/// Records of type 4 state the present value and do not change it.
+/// Records of type 4 state the current value and do not change it.
 ///
 ///     type  name      data
 ///     1     metadata  1 member id varint | 2 cluster id varint
@@ -29,16 +29,16 @@ public import RaftModel
 ///     5     snapshot  1 index varint | 2 term varint
 ///
 /// The first segment begins with crc 0, metadata, and snapshot (0, 0). Later ones begin with the
-/// present crc, the same metadata, and the last state if there is one. In kvd's segments the first
+/// current crc, the same metadata, and the last state if there is one. In kvd's segments the first
 /// crc record is a marker, too, so every byte belongs to a batch with a marker.
 ///
-/// Source: `reference/disk-format.md` §2 and §7.
+/// Source: `docs/reference/disk-format.md` §2 and §7.
 package enum WALFormat {
     package static let lengthBytes = 8
     /// Type and its tag, the crc's tag, a crc of five bytes, the data's tag. The data's length is
     /// extra.
     static let recordHeaderBytesMax = 2 + 1 + 5 + 1
-    /// Bytes of a frame without its data, at most.
+    /// The largest size of a frame without its data.
     static let overheadBytesMax = lengthBytes + recordHeaderBytesMax + 5
     /// The longest data of a record. Lengths are checked against it before use.
     package static let recordBytesMax = 1 << 28

@@ -10,7 +10,7 @@ package struct WALFrame {
 
     package enum Outcome {
         case frame(WALFrame)
-        /// A length of zero, as in a preallocated rest.
+        /// A length of zero, as in preallocated space.
         case zero
         /// The frame is longer than the bytes. The size is nil if the length word is incomplete.
         case short(sizeBytes: Int?)
@@ -76,11 +76,11 @@ public enum BadRecord: Error, Equatable, Sendable, CustomStringConvertible {
     case length(UInt64)
     /// The file ends inside the record or the batch.
     case cutShort(missingBytes: Int)
-    /// The bytes are no record.
+    /// The bytes do not form a record.
     case shape
     case type(UInt8)
     case crc(expected: UInt32, found: UInt32)
-    /// A damaged marker, or one of another place.
+    /// The marker is damaged, or names another segment or offset.
     case marker
     /// The batch does not match the crc in its marker.
     case batch(expectedCRC: UInt32, foundCRC: UInt32)
@@ -88,7 +88,7 @@ public enum BadRecord: Error, Equatable, Sendable, CustomStringConvertible {
     case outsideBatch
     /// Zeros that other data follow.
     case zeros
-    /// The record's data are no message of its type.
+    /// The record's data do not decode as a message of its type.
     case message
     /// The segment does not begin with a crc record.
     case head

@@ -10,8 +10,8 @@ import StorageIO
 ///     | u64     | u64      | u64      | u64      | u64     | u32      | u32    |
 ///     +---------+----------+----------+----------+---------+----------+--------+
 ///
-/// - `sequence`, `offset`: the segment, and the offset of the marker's frame in it. They tell the
-///   marker from old ones in a recycled file, and from similar bytes in a value.
+/// - `sequence`, `offset`: the segment, and the offset of the marker's frame in it. They
+///   distinguish the marker from old ones in a recycled file, and from similar bytes in a value.
 /// - `durable`: the segment's bytes before this offset were synced when the marker was written. In
 ///   the first marker of a segment it is the end of the old data in a recycled file, or 0.
 /// - `bytes`: the size of the frames after the marker's own.

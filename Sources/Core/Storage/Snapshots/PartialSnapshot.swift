@@ -1,8 +1,8 @@
 /// The name of a file in `member/snap` with the first part of a snapshot from a leader:
 /// `<term>-<index>.ksnap.<identity>.part`.
 ///
-/// The sender names its file by an identity (`SnapshotReader.identity`). With that in the name, the
-/// transfer can continue after a restart of the receiver.
+/// The name includes the identity of the sender's file (`SnapshotReader.identity`), so the transfer
+/// can continue after a restart of the receiver.
 public struct PartialSnapshot: Hashable, Sendable {
     public var name: SnapshotName
     public var identity: String

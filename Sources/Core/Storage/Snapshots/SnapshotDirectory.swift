@@ -80,8 +80,8 @@ public struct SnapshotDirectory<IO: FileStorage>: Sendable {
     /// Removes all but the newest `count` snapshots, and returns their names; 0 removes none.
     /// etcd's snapshots stay until one of kvd's is newer.
     ///
-    /// Snapshots after `index` do not count. They come from a leader, and the log may never take
-    /// them over. So they must not displace the ones that the log needs.
+    /// Snapshots after `index` do not count. They come from a leader, and the log may never adopt
+    /// them. So they must not displace the ones that the log needs.
     public func purge(
         keeping count: Int, upTo index: UInt64 = .max
     ) throws(StorageError) -> [SnapshotName] {

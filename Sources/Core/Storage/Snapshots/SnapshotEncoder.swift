@@ -12,8 +12,8 @@ public final class SnapshotEncoder {
     private var crc = CRC32C()
     private var fileBytes: UInt64 = 0
     public private(set) var stateBytes: UInt64 = 0
-    /// Why the snapshot cannot be encoded. After a failure no more bytes come, so the file has no
-    /// trailer and no reader accepts it.
+    /// Why the snapshot cannot be encoded. After a failure the encoder emits no more bytes, so the
+    /// file has no trailer and no reader accepts it.
     package private(set) var failure: StorageError?
 
     public init(_ header: SnapshotHeader) {
@@ -38,7 +38,7 @@ public final class SnapshotEncoder {
         try compress(into: sink) { compressor throws(LZ4Error) in try compressor.begin() }
     }
 
-    /// Takes the next bytes of the state, any number of them.
+    /// Appends the next bytes of the state, of any length.
     public func append<Failure: Error>(
         _ state: UnsafeRawBufferPointer,
         _ sink: (UnsafeRawBufferPointer) throws(Failure) -> Void
@@ -69,7 +69,8 @@ public final class SnapshotEncoder {
     ) throws(Failure) {
         guard let compressor else { return }
         let bytes: UnsafeRawBufferPointer
-        // The output buffer is always large enough, so only memory can be missing.
+        // The output buffer is always large enough, so the only possible error is a failed
+        // allocation.
         do throws(LZ4Error) { bytes = try step(compressor) } catch { return fail(ENOMEM) }
         try pass(bytes, sink)
     }

@@ -15,7 +15,7 @@ public enum SnapshotDamage: Error, Equatable, Sendable, CustomStringConvertible 
     case frame(String)
     case checksum(expected: UInt32, found: UInt32)
     case stateLength(expected: UInt64, found: UInt64)
-    /// Another snapshot than the announced one.
+    /// The file holds a different snapshot than the sender announced.
     case otherSnapshot(term: UInt64, index: UInt64)
 
     public var description: String {

@@ -24,7 +24,7 @@ import StorageIO
 /// - `crc`: CRC-32C of everything before the trailer.
 /// - `own`: CRC-32C of the trailer's first 36 bytes.
 enum SnapshotFormat {
-    /// Magic numbers of skippable frames. The last digit is free.
+    /// Magic numbers of skippable frames. LZ4 allows any last digit.
     static let headerFrame: UInt32 = 0x184d_2a5a
     static let trailerFrame: UInt32 = 0x184d_2a5b
     /// "kvd snap" and "kvd tail" as bytes.
@@ -60,7 +60,7 @@ enum SnapshotFormat {
 ///     | u64         | u32      |
 ///     +-------------+----------+
 public struct SnapshotHeader: Equatable, Sendable {
-    /// The writer.
+    /// The member that wrote the file.
     public var member: MemberID
     public var cluster: ClusterID
     /// Term and index of the last applied entry.
@@ -133,7 +133,7 @@ public struct SnapshotHeader: Equatable, Sendable {
         guard CRC32C.of(body) == bytes.u32(size - 4) else { throw .headerChecksum }
         guard bytes.u32(16) == SnapshotFormat.version else { throw .version(bytes.u32(16)) }
         let count = Int(bytes.u32(20))
-        // Later terms and indices must be countable.
+        // Terms and indices must leave room to grow without overflow.
         guard max(bytes.u64(40), bytes.u64(48)) <= UInt64(Int64.max) else { throw .notASnapshot }
         guard SnapshotFormat.headerBytesMin + count * 8 == size else { throw .notASnapshot }
         let voters = (0..<count).map { MemberID(bytes.u64(104 + 8 * $0)) }

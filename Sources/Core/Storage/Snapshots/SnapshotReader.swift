@@ -22,7 +22,7 @@ public final class SnapshotReader<IO: FileStorage> {
     }
     public let file: IO.File
     private let trailer: SnapshotTrailer
-    /// Made when the state is read. A sender only needs the file.
+    /// Created on the first read of the state. A sender only needs the file.
     private var decompressor: LZ4Decompressor?
     private var memory: UnsafeMutableRawBufferPointer?
     /// The part of `memory` that was not decompressed yet.

@@ -4,8 +4,8 @@ public import StorageIO
 /// Receives a snapshot file. Not thread-safe.
 ///
 /// The bytes go into a file of their own (`PartialSnapshot`). After an interruption the transfer
-/// continues at `receivedBytes` if the sender can do that; else call `restart`. After a restart of
-/// this member call `keepIntact` first. `finish` verifies everything.
+/// continues at `receivedBytes` if the sender supports that. Otherwise call `restart`. After a
+/// restart of this member call `keepIntact` first. `finish` verifies everything.
 public final class SnapshotReceiver<IO: FileStorage> {
     private let storage: IO
     private let directory: String
@@ -61,8 +61,8 @@ public final class SnapshotReceiver<IO: FileStorage> {
         receivedBytes += bytes.count
     }
 
-    /// Verifies the file, passes its state to `take`, and makes it durable under its final name. If
-    /// the file is damaged or `take` throws, the file is removed.
+    /// Verifies the file, passes its state to `body`, and makes it durable under its final name. If
+    /// the file is damaged or `body` throws, the file is removed.
     public func finish(
         expecting metadata: SnapshotMetadata,
         _ take: (SnapshotReader<IO>) throws -> Void
