@@ -42,7 +42,7 @@ import Testing
         ("planted-trap", "ended by signal"), ("planted-overrun", "ended by signal"),
         ("planted-greed", "bytes of memory"), ("planted-lie", "planted"),
     ])
-    func detectsBrokenPromises(_ target: String, _ word: String) throws {
+    func detectsViolatedInvariants(_ target: String, _ word: String) throws {
         let folder = try TemporaryDirectory()
         let words = ["--target", target, "--keep", folder.path]
         let found = try FuzzProgram.run(words + ["--runs", "20000", "--seed", "3", "--blind"])

@@ -5,7 +5,7 @@ import Testing
 
 /// Checks that each example in the documentation is also in `Examples.swift`, so that it compiles.
 @Suite(.ownThreads) struct ExampleTests {
-    @Test func examplesAreThoseThatCompile() throws {
+    @Test func documentedExamplesCompile() throws {
         let root = ProcessSupport.packageFolder
         let compiled = try String(
             contentsOf: root.appendingPathComponent("Tests/KVClientTests/Examples.swift"),
@@ -24,7 +24,7 @@ import Testing
         #expect(count > 4)
     }
 
-    @Test func theFirstOneRuns() async throws {
+    @Test func theFirstExampleRuns() async throws {
         let cluster = try KvdCluster(size: 1)
         try cluster.startAll()
         try cluster.waitReady()

@@ -10,7 +10,7 @@ import Testing
         try KVClient(endpoints: members.map { "http://127.0.0.1:\(cluster.clientPorts[$0])" })
     }
 
-    @Test func theNextMemberAnswers() async throws {
+    @Test func failsOverToTheNextMember() async throws {
         let cluster = try KvdCluster(size: 3)
         try cluster.startAll()
         try cluster.waitReady()
@@ -31,7 +31,7 @@ import Testing
         #expect(value == "2")
     }
 
-    @Test func aWatchGoesOnWithAnotherMember() async throws {
+    @Test func aWatchResumesOnAnotherMember() async throws {
         let cluster = try KvdCluster(size: 3)
         try cluster.startAll()
         try cluster.waitReady()
@@ -75,7 +75,7 @@ import Testing
         Issue.record("no write in time")
     }
 
-    @Test func aWatchGoesOnAfterARestart() async throws {
+    @Test func aWatchResumesAfterARestart() async throws {
         let cluster = try KvdCluster(size: 1)
         try cluster.startAll()
         try cluster.waitReady()
@@ -127,7 +127,7 @@ import Testing
 
     /// etcd's proxy passes a stream on only when it has ended.
     @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
-    func aWatchBehindAProxyThatHoldsStreamsBack() async throws {
+    func aWatchWorksBehindABufferingProxy() async throws {
         let cluster = try KvdCluster(size: 1)
         try cluster.startAll()
         try cluster.waitReady()
@@ -160,7 +160,7 @@ import Testing
         #expect(proxy.isRunning)
     }
 
-    @Test func aWatchSaysWhatItMissed() async throws {
+    @Test func aWatchReportsMissedEvents() async throws {
         let cluster = try KvdCluster(
             size: 1,
             extra: [
@@ -227,7 +227,7 @@ import Testing
         #expect(try await client.value(of: "/once") == nil)
     }
 
-    @Test func certificatesAndUsers() async throws {
+    @Test func authenticatesWithCertificatesAndUsers() async throws {
         let folder = try TemporaryFolder()
         let authority = try TestAuthority("ca", in: folder.path("ca"))
         let (server, own) = (try authority.issue("m1"), try authority.issue("client"))

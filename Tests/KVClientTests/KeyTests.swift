@@ -23,7 +23,7 @@ import Testing
         return nil
     }
 
-    @Test func requestsSideBySideKeepTheirConnections() async throws {
+    @Test func concurrentRequestsReuseConnections() async throws {
         var configuration = KVClient.Configuration(
             endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
         configuration.learnsMembers = false
@@ -41,7 +41,7 @@ import Testing
         #expect((2...17).contains(try #require(Int(connections))))
     }
 
-    @Test func valuesComeBack() async throws {
+    @Test func valuesRoundTrip() async throws {
         for (key, value) in [
             ("/a", "1"), ("/grün und/50%;,+?#&=", "größer > <kleiner>\n\"\\\u{1}"), ("/empty", ""),
             ("relative", "x"),
@@ -56,7 +56,7 @@ import Testing
                 == .keyNotFound)
     }
 
-    @Test func writesThatCompare() async throws {
+    @Test func conditionalWritesCheckTheirConditions() async throws {
         let made = try await client.create("/lock", value: "me")
         #expect(made.action == .create && made.previousNode == nil)
         #expect(
@@ -85,7 +85,7 @@ import Testing
         #expect(deleted.isRemoval)
     }
 
-    @Test func timesToLive() async throws {
+    @Test func appliesTTLs() async throws {
         let set = try await client.set("/short", to: "1", ttl: .milliseconds(499_500))
         #expect(set.node.secondsToLive == 500)
         let expiration = try #require(set.node.expiration)
@@ -96,7 +96,7 @@ import Testing
         #expect(updated.node.secondsToLive == nil && updated.node.expiration == nil)
     }
 
-    @Test func directories() async throws {
+    @Test func managesDirectories() async throws {
         try await client.createDirectory("/d/inner", ttl: .seconds(500))
         let first = try await client.createInOrder(in: "/d/queue", value: "one")
         let second = try await client.createInOrder(in: "/d/queue", value: "two")
@@ -117,7 +117,7 @@ import Testing
         #expect(try await client.value(of: "/d/queue") == nil)
     }
 
-    @Test func pages() async throws {
+    @Test func listsADirectoryInPages() async throws {
         for number in 100..<125 { try await client.set("/many/\(number)", to: "x") }
         var sizes: [Int] = []
         var keys: [String] = []
@@ -131,7 +131,7 @@ import Testing
         #expect(keys == (100..<125).map { "/many/\($0)" })
     }
 
-    @Test func statusAndMembers() async throws {
+    @Test func reportsStatusAndMembers() async throws {
         let members = try await client.listMembers()
         #expect(members.map(\.name) == ["m1"])
         #expect(try await client.leader() == members.first)
@@ -141,7 +141,7 @@ import Testing
         #expect(try await client.version().server.hasPrefix("2.3"))
     }
 
-    @Test func wrongAddresses() async throws {
+    @Test func reportsWrongAddresses() async throws {
         for address in ["127.0.0.1:1", "ftp://127.0.0.1:1", "http://", ""] {
             #expect(throws: KVClientError.self) { try KVClient(endpoints: [address]) }
         }

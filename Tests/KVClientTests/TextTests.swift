@@ -45,7 +45,7 @@ import Testing
     }
 
     /// The lines do not depend on how the body is split into chunks.
-    @Test func linesInPieces() {
+    @Test func splitsLinesAcrossChunks() {
         var random = SplitMix64(seed: 2)
         for _ in 0..<1000 {
             let body = bytes(&random) + bytes(&random)
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func timestamps() {
+    @Test func parsesTimestamps() {
         let expected = Date(timeIntervalSince1970: 1_795_428_867)
         #expect(Timestamp.date("2026-11-23T10:14:27Z") == expected)
         #expect(Timestamp.date("2026-11-23T11:14:27+01:00") == expected)
@@ -79,7 +79,7 @@ import Testing
     }
 
     /// Decoding a corrupted answer succeeds or returns nil. It never crashes.
-    @Test func answersOfAnyBytes() {
+    @Test func corruptResponsesNeverTrap() {
         let whole = Array(
             #"{"action":"set","node":{"key":"/a","value":"1","modifiedIndex":4,"createdIndex":4}}"#
                 .utf8)

@@ -6,7 +6,7 @@ import Testing
 /// difference.
 @Suite struct CapturedBytesTests {
     @Test(arguments: Capture.all)
-    func messagesAndEntriesComeBackIdentical(_ capture: Capture) throws {
+    func messagesAndEntriesRoundTrip(_ capture: Capture) throws {
         for frame in try capture.frames() {
             for bytes in frame.messages {
                 let message = try Message.decode(bytes)
@@ -24,7 +24,7 @@ import Testing
 
     /// Another program made the listing of each stream.
     @Test(arguments: Capture.streams)
-    func framesAreThoseOfTheListing(_ capture: Capture) throws {
+    func framesMatchTheListing(_ capture: Capture) throws {
         let frames = try capture.frames()
         let listed = try CapturedFiles.listing(capture.name)
         let positions = listed.compactMap { line -> [Int]? in
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test(arguments: Capture.streams)
-    func messagesSayWhatTheListingSays(_ capture: Capture) throws {
+    func messagesMatchTheListing(_ capture: Capture) throws {
         let listed = try CapturedFiles.listing(capture.name).compactMap { line -> String? in
             guard let start = line.range(of: "Msg"), line.contains(" from=") else { return nil }
             let text = line[start.lowerBound...]
@@ -51,7 +51,7 @@ import Testing
         #expect(decoded == listed)
     }
 
-    @Test func entriesSayWhatTheListingSays() throws {
+    @Test func entriesMatchTheListing() throws {
         var checked = 0
         for capture in Capture.streams {
             let listed = try CapturedFiles.listing(capture.name).filter { $0.contains(" len=") }
@@ -71,7 +71,7 @@ import Testing
         #expect(checked > 300)
     }
 
-    @Test func theSnapshotIsThere() throws {
+    @Test func decodesTheCapturedSnapshot() throws {
         let message = try Message.decode(CapturedFiles.peer("post-msgsnap"))
         #expect(message.kind == .snapshot)
         let snapshot = try #require(message.snapshot)
@@ -80,7 +80,7 @@ import Testing
         #expect(snapshot.metadata.index > 0 && snapshot.metadata.term == 2)
     }
 
-    @Test func emptyMessagesAreAsLongAsTheirsAre() throws {
+    @Test func emptyMessagesHaveEtcdsSize() throws {
         let beat = Message(.heartbeat)
         #expect(beat.encodedSize(.etcd23) == 28)
         #expect(beat.encodedSize(.etcd20) == 30)

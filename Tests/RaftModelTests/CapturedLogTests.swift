@@ -39,7 +39,7 @@ import Testing
         ("v2.3.8-cluster3", WireDialect.etcd23, 411, 399),
         ("v2.3.8-killed", WireDialect.etcd23, 4329, 3198),
     ])
-    func logsComeBackIdentical(
+    func logsRoundTrip(
         _ name: String, _ dialect: WireDialect, _ entries: Int, _ states: Int
     ) throws {
         var entryCount = 0
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test(arguments: ["v2.3.8-cluster3", "v2.3.8-killed"])
-    func snapshotFilesComeBackIdentical(_ name: String) throws {
+    func snapshotFilesRoundTrip(_ name: String) throws {
         let files = try CapturedFiles.unpacked(name, suffix: ".snap")
         #expect(!files.isEmpty)
         for file in files {

@@ -12,32 +12,32 @@ import Testing
     private static let seeds: [UInt64] = [1, 2, 3, 4]
     private static let valuesPerSeed = 1000
 
-    @Test(arguments: seeds) func entries(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func entriesMatchProtobuf(_ seed: UInt64) throws {
         try agree(Entry.self, seed)
     }
-    @Test(arguments: seeds) func hardStates(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func hardStatesMatchProtobuf(_ seed: UInt64) throws {
         try agree(HardState.self, seed)
     }
-    @Test(arguments: seeds) func confStates(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func confStatesMatchProtobuf(_ seed: UInt64) throws {
         try agree(ConfState.self, seed)
     }
-    @Test(arguments: seeds) func snapshotMetadata(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func snapshotMetadataMatchesProtobuf(_ seed: UInt64) throws {
         try agree(SnapshotMetadata.self, seed)
     }
-    @Test(arguments: seeds) func snapshots(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func snapshotsMatchProtobuf(_ seed: UInt64) throws {
         try agree(Snapshot.self, seed)
     }
-    @Test(arguments: seeds) func messages(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func messagesMatchProtobuf(_ seed: UInt64) throws {
         try agree(RaftModel.Message.self, seed)
     }
-    @Test(arguments: seeds) func confChanges(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func confChangesMatchProtobuf(_ seed: UInt64) throws {
         try agree(ConfChange.self, seed)
     }
-    @Test(arguments: seeds) func requests(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func requestsMatchProtobuf(_ seed: UInt64) throws {
         try agree(Request.self, seed)
     }
 
-    @Test(arguments: seeds) func packedConfStates(_ seed: UInt64) throws {
+    @Test(arguments: seeds) func decodesPackedConfStates(_ seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         for _ in 0..<Self.valuesPerSeed {
             let state = ConfState.random(&random)

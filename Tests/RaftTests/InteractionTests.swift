@@ -4,7 +4,7 @@ import Testing
 /// The scenarios of `Fixtures/raft`. Commands: `Interaction+Commands.swift`.
 @Suite struct InteractionTests {
     @Test(arguments: try DataDriven.files(in: "raft"))
-    func golden(_ file: String) throws {
+    func scenarioMatchesItsFile(_ file: String) throws {
         var interaction = Interaction()
         let difference = try DataDriven.run(file) { try interaction.handle($0) }
         #expect(difference == nil)

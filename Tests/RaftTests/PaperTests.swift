@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test(arguments: [Raft.Role.follower, .candidate])
-    func withoutALeaderItStandsForElection(_ role: Raft.Role) {
+    func campaignsWithoutALeader(_ role: Raft.Role) {
         var raft = Raft.of(3, as: role)
         let term = raft.term
         for _ in 0..<20 { raft.tick() }
@@ -56,7 +56,9 @@ import Testing
         (3, 0, 2, .follower), (3, 0, 0, .candidate), (5, 2, 0, .leader), (5, 4, 0, .leader),
         (5, 1, 2, .candidate), (5, 1, 3, .follower), (4, 1, 1, .candidate), (4, 2, 1, .leader),
     ])
-    func aMajorityDecides(_ voters: Int, _ grants: Int, _ refusals: Int, _ role: Raft.Role) {
+    func aMajorityDecidesTheElection(
+        _ voters: Int, _ grants: Int, _ refusals: Int, _ role: Raft.Role
+    ) {
         var raft = Raft.of(voters, as: .follower)
         raft.campaign()
         raft.settle()
@@ -69,7 +71,7 @@ import Testing
         #expect(raft.role == role && raft.term == 1)
     }
 
-    @Test func timeoutsAreSpread() {
+    @Test func electionTimeoutsAreRandomized() {
         var counts: [Int: Int] = [:]
         for seed in 0..<1000 as Range<UInt64> {
             var jitter = ElectionJitter(seed: seed)
@@ -124,7 +126,7 @@ import Testing
     @Test(arguments: [
         (0, 0, true), (1, 1, true), (2, 2, true), (1, 2, false), (2, 1, false), (3, 3, false),
     ])
-    func theEntryBeforeMustMatch(_ index: UInt64, _ logTerm: UInt64, _ matches: Bool) {
+    func thePreviousEntryMustMatch(_ index: UInt64, _ logTerm: UInt64, _ matches: Bool) {
         var raft = Raft.of(3, log: [1, 2])
         raft.step(
             Message(.append, to: 1, from: 2, term: 3, logTerm: logTerm, index: index))
@@ -187,7 +189,7 @@ import Testing
 
     // MARK: 6, membership (one change at a time, as in Ongaro's thesis)
 
-    @Test func majoritiesAreOfTheMembersApplied() {
+    @Test func quorumsUseTheAppliedMembership() {
         var raft = Raft.of(3, as: .leader)
         raft.applyConfChange(ConfChange(kind: .add, member: 4))
         raft.applyConfChange(ConfChange(kind: .add, member: 5))
@@ -200,7 +202,7 @@ import Testing
     }
 
     /// A learner gets the log, and counts for no quorum until it is a voter.
-    @Test func learnersDoNotCount() throws {
+    @Test func learnersDoNotCountForAQuorum() throws {
         var raft = Raft.of(2, as: .leader)
         raft.addMember(7, isVoter: false)
         try raft.propose(Array("a".utf8))

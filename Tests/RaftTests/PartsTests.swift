@@ -24,7 +24,7 @@ import Testing
         }
     }
 
-    @Test func membersAreInOrderAndOnce() {
+    @Test func membersAreSortedAndUnique() {
         var members = Members([5, 1, 3, 1, .none], next: 1)
         members.add(4, isVoter: false, next: 7)
         members.add(4, isVoter: false, next: 9)
@@ -51,7 +51,7 @@ import Testing
     }
 
     /// The cached slice must not outlive its entries.
-    @Test func slicesFollowTheLog() {
+    @Test func cachedSlicesAreInvalidated() {
         var log = RaftLog(offset: 0, term: 0, entries: [])
         log.append((1...4).map { Entry(term: 1, index: $0) })
         #expect(log.takeUnemitted().count == 4)
@@ -68,7 +68,7 @@ import Testing
     }
 
     /// Compares the next index to probe with a linear search.
-    @Test func backtrackingFindsTheBorder() {
+    @Test func backtrackingMatchesALinearSearch() {
         var random = SplitMix64(seed: 6)
         for _ in 0..<500 {
             let offset = UInt64(random.below(4))
@@ -142,7 +142,7 @@ import Testing
         #expect(raft.term == 0 && raft.takeReady()?.messages == [])
     }
 
-    @Test func aLeaderAsksForNothingWhenIdle() {
+    @Test func anIdleLeaderHasNoReady() {
         var raft = Raft.of(3, as: .leader)
         #expect(raft.takeReady() == nil)
         raft.step(Message(.heartbeatResponse, to: 1, from: 2, term: 1))
@@ -156,7 +156,7 @@ import Testing
         #expect(raft.isLeader)
     }
 
-    @Test func committedEntriesComeInBoundedPortions() {
+    @Test func committedEntriesComeInBoundedBatches() {
         var raft = Raft.of(1, as: .leader) { $0.committedBytesMax = 100 }
         try? raft.propose((0..<7).map { Entry(data: [UInt8($0)]) })
         let batch = raft.takeReady()?.persist

@@ -154,7 +154,7 @@ struct RandomCluster {
 
     mutating func step() throws(Violation) {
         now += 1
-        stir()
+        injectFaults()
         for i in members.indices where !members[i].isDown {
             if random.chance(percent: 30) { members[i].raft.tick() }
             act(on: i)
@@ -165,7 +165,7 @@ struct RandomCluster {
     }
 
     /// Injects crashes, restarts and partitions.
-    private mutating func stir() {
+    private mutating func injectFaults() {
         for i in members.indices {
             if members[i].isDown {
                 if random.chance(percent: conditions.restartPercent) {

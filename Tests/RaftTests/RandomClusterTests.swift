@@ -9,7 +9,7 @@ import Testing
     static let seeds: [UInt64] = one.map { [$0] } ?? Array(1...count)
 
     @Test(arguments: seeds)
-    func survives(_ seed: UInt64) {
+    func keepsInvariantsUnderRandomFaults(_ seed: UInt64) {
         var cluster = RandomCluster(seed: seed)
         do throws(Violation) {
             for _ in 0..<2000 { try cluster.step() }

@@ -10,7 +10,7 @@ import Testing
     }
 
     /// An etcd 2.x leader answers each refusal by sending the whole snapshot again.
-    @Test func itsAppendsAreNotRefused() {
+    @Test func appendsOfTheSnapshotSenderAreNotRefused() {
         var raft = Raft.of(3, as: .follower)
         raft.snapshotSender = 2
         raft.step(append(at: 500))
@@ -21,14 +21,14 @@ import Testing
         #expect(answers.count == 1 && answers.first?.reject == true)
     }
 
-    @Test func anotherLeaderIsAnswered() {
+    @Test func appendsOfAnotherLeaderAreAnswered() {
         var raft = Raft.of(3, as: .follower)
         raft.snapshotSender = 2
         raft.step(append(from: 3, at: 500))
         #expect(raft.settle().messages.first?.reject == true)
     }
 
-    @Test func itIsFollowedAllTheWhile() {
+    @Test func theSnapshotSenderIsStillFollowed() {
         var raft = Raft.of(3, as: .follower)
         raft.snapshotSender = 2
         for round in 0..<100 {
@@ -44,7 +44,7 @@ import Testing
 
 /// Tests conf changes that reach a leader before it can accept any.
 @Suite struct EarlyConfChangeTests {
-    @Test func theyWaitForTheFirstEntryOfItsTerm() throws {
+    @Test func confChangesWaitForTheFirstEntryOfTheTerm() throws {
         var raft = Raft.of(3, as: .candidate)
         raft.settle()
         raft.step(Message(.voteResponse, to: 1, from: 2, term: raft.term))

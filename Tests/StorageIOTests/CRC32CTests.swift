@@ -14,7 +14,7 @@ import Testing
         return ~state
     }
 
-    @Test func knownValues() {
+    @Test func matchesKnownValues() {
         #expect(CRC32C.of(Array("123456789".utf8)) == 0xe306_9283)
         // RFC 3720, B.4.
         #expect(CRC32C.of([UInt8](repeating: 0, count: 32)) == 0x8a91_36aa)
@@ -24,7 +24,7 @@ import Testing
     }
 
     /// All lengths around the limits of the fast paths, with all alignments.
-    @Test func everyLengthAndAlignment() {
+    @Test func matchesTheReferenceAtEveryLengthAndAlignment() {
         var random = SplitMix64(seed: 1)
         let bytes = (0..<(3 * 4096 + 3 * 256 + 100)).map { _ in
             UInt8(truncatingIfNeeded: random.next())

@@ -6,12 +6,12 @@ import Testing
 
 /// The common behaviour of both implementations of `FileStorage`.
 @Suite struct FileStorageTests {
-    @Test func posix() throws {
+    @Test func posixStorageMeetsTheContract() throws {
         let directory = try TemporaryDirectory()
         try exercise(PosixStorage(), in: directory.path)
     }
 
-    @Test func simulated() throws {
+    @Test func simulatedStorageMeetsTheContract() throws {
         let storage = SimulatedStorage(seed: 1)
         try storage.createDirectory("/d")
         try exercise(storage, in: "/d")
@@ -100,7 +100,7 @@ import Testing
         #expect(try storage.bootID() == storage.bootID())
     }
 
-    @Test func concurrentCreationOfDirectories() throws {
+    @Test func createsDirectoriesConcurrently() throws {
         let directory = try TemporaryDirectory()
         let storage = PosixStorage()
         for round in 0..<50 {
@@ -135,7 +135,7 @@ import Testing
     }
 
     /// flock(1) holds the lock until its standard input ends.
-    @Test func lockOfAnotherProcess() throws {
+    @Test func detectsTheLockOfAnotherProcess() throws {
         let directory = try TemporaryDirectory()
         let path = "\(directory.path)/LOCK"
         let process = Process()
@@ -224,7 +224,7 @@ import Testing
         #expect(storage.canSyncDirectory(directory.path))
     }
 
-    @Test func freeSpace() throws {
+    @Test func reportsFreeSpace() throws {
         let directory = try TemporaryDirectory()
         #expect(try #require(PosixStorage().freeBytes(in: directory.path)) > 0)
         #expect(PosixStorage().freeBytes(in: "\(directory.path)/none") == nil)

@@ -143,7 +143,7 @@ import Testing
         }
     }
 
-    @Test func fullDisk() throws {
+    @Test func refusesWritesBeyondTheCapacity() throws {
         let storage = try storage(seed: 5)
         storage.capacityBytes = 1000
         let file = try storage.open("/d/f", for: .creating)

@@ -51,7 +51,7 @@ import Testing
     }
 
     /// The process dies during a store. The previous values or the new ones are there.
-    @Test func interruptedStoreAtEveryByte() throws {
+    @Test func interruptedStoreLeavesOldOrNewValues() throws {
         let storage = try storage()
         var mark = try open(storage)
         mark.store(values(1))

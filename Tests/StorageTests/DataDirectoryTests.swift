@@ -97,7 +97,7 @@ import Testing
 
     /// Each call of `open` fails once. The error names the path and says what to do.
     @Test(arguments: [EACCES, EROFS, ENOSPC, EIO])
-    func everyCallFails(code: Int32) throws {
+    func errorOfAnyCallNamesThePath(code: Int32) throws {
         var call = 1
         while true {
             let storage = SimulatedStorage(seed: 1)
@@ -120,7 +120,7 @@ import Testing
 
     /// After `open` the directory survives a power failure.
     @Test(arguments: 0..<40 as Range<UInt64>)
-    func isDurable(seed: UInt64) throws {
+    func survivesAPowerFailureAfterOpening(seed: UInt64) throws {
         let storage = SimulatedStorage(seed: seed)
         _ = try DataDirectory.open("/m1.etcd", storage: storage)
         storage.crash()

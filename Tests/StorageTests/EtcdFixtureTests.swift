@@ -166,7 +166,7 @@ import Testing
 
     /// The directories that etcd opens, from their first entry on.
     @Test(arguments: dirs.filter { $0.name != "v2.3.8-flipped-byte" })
-    func recovers(_ dir: Dir) throws {
+    func recoversFromTheFirstEntry(_ dir: Dir) throws {
         let log = try read(dir)
         let json = try JSONSerialization.jsonObject(
             with: Data(try Fixture.text("etcd/\(dir.name).expected.json").utf8))

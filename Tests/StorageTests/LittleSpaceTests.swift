@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func extendedSizes() {
+    @Test func extendsAFileOnlyToItsShare() {
         let size = SegmentSize.segment(Self.fullBytes)
         #expect(size.extended(5000, used: 5000, free: nil) == Self.fullBytes)
         #expect(size.extended(5000, used: 5000, free: 0) == 5000)
@@ -94,7 +94,9 @@ import Testing
     }
 
     /// Another file takes half of a small volume, and is emptied when the log is full.
-    @Test(arguments: SmallDisk.Kind.allCases) func realSmallDisk(_ kind: SmallDisk.Kind) throws {
+    @Test(arguments: SmallDisk.Kind.allCases) func realSmallDiskIsWritableAfterSpaceIsFreed(
+        _ kind: SmallDisk.Kind
+    ) throws {
         guard let disk = try SmallDisk(kind, bytes: 40 << 20) else { return }
         let storage = PosixStorage()
         let other = try storage.open("\(disk.path)/other", for: .creating)

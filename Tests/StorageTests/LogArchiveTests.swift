@@ -78,7 +78,7 @@ import Testing
 
     /// No segment is released before it is archived, even if power fails.
     @Test(arguments: 0..<60 as Range<UInt64>)
-    func powerFailsAtAnyCall(seed: UInt64) throws {
+    func powerFailureLosesNoUnarchivedSegment(seed: UInt64) throws {
         let fixture = try fixture(seed: seed)
         var random = SplitMix64(seed: seed)
         let wal = try fixture.create()
@@ -249,7 +249,7 @@ import Testing
     }
 
     /// The `lz4` tool restores the segment.
-    @Test func lz4OpensIt() throws {
+    @Test func lz4ToolRestoresASegment() throws {
         let tool = "/usr/bin/lz4"
         guard FileManager.default.isExecutableFile(atPath: tool) else { return }
         let directory = try TemporaryDirectory()

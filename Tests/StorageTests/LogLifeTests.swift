@@ -114,7 +114,7 @@ import Testing
     }
 
     @Test(arguments: 0..<10 as Range<UInt64>)
-    func crashesBeforeEveryCall(seed: UInt64) throws {
+    func crashesBeforeEveryCallAreRecovered(seed: UInt64) throws {
         try run(seed: seed, rounds: 4, steps: 150)
     }
 }

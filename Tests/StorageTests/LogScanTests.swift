@@ -143,7 +143,7 @@ import Testing
         #expect(seen == Array(whole.prefix(seen.count)))
     }
 
-    @Test func aTornTailIsNoDamage() throws {
+    @Test func aTornTailIsNotDamage() throws {
         let fixture = try severalSegments()
         let names = try fixture.storage.list(LogFixture.directory)
         let path = "\(LogFixture.directory)/\(try #require(names.last))"

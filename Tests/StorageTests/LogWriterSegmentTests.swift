@@ -137,7 +137,7 @@ import Testing
 
     /// Power fails while the writer releases, recycles and writes.
     @Test(arguments: 0..<60 as Range<UInt64>)
-    func powerFailsDuringReleases(seed: UInt64) throws {
+    func survivesPowerFailuresDuringReleases(seed: UInt64) throws {
         let fixture = try fixture(seed: seed)
         var random = SplitMix64(seed: seed)
         let wal = try fixture.create()
@@ -306,14 +306,14 @@ import Testing
             StorageFault(.open, on: ".tmp", nth: 1, repeats: true, .fail(EACCES)))
         fixture.storage.trace = []
         let harness = Harness(wal)
-        func toldCount() -> Int {
+        func reportedCount() -> Int {
             harness.count { if case .segmentNotPrepared = $0 { true } else { false } }
         }
         #expect(harness.submit { harness.durable < 7 })
-        #expect(harness.calls.wait { toldCount() == 1 })
+        #expect(harness.calls.wait { reportedCount() == 1 })
         #expect(harness.submit { harness.durable < 8 })
         harness.writer.stop()
-        #expect(harness.calls.failures == [] && toldCount() == 1)
+        #expect(harness.calls.failures == [] && reportedCount() == 1)
         // One for the reserve, and possibly one for the next segment.
         let tries = (fixture.storage.trace ?? []).count {
             $0.operation == .open && $0.path.hasSuffix(".tmp")
@@ -383,7 +383,7 @@ import Testing
 
     /// The disk is full at times and loses power. Everything durable is still there.
     @Test(arguments: 0..<80 as Range<UInt64>)
-    func fullDisksAndPowerFailures(seed: UInt64) throws {
+    func survivesFullDisksAndPowerFailures(seed: UInt64) throws {
         let fixture = try fixture(seed: seed)
         var random = SplitMix64(seed: seed)
         let wal = try fixture.create()
@@ -415,7 +415,7 @@ import Testing
 
     // MARK: A real disk that is full
 
-    @Test func realFullDisk() throws {
+    @Test func survivesARealFullDisk() throws {
         guard let disk = try SmallDisk(.tmpfs, bytes: 4 << 20) else { return }
         let path = disk.path
         var options = WALOptions()

@@ -176,7 +176,7 @@ import Testing
     }
 
     /// Four threads submit batches to a real disk, over many segments.
-    @Test func manyThreadsOnARealDisk() throws {
+    @Test func savesBatchesOfManyThreadsOnARealDisk() throws {
         let directory = try TemporaryDirectory()
         let options = {
             var options = WALOptions()

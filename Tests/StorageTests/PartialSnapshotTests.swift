@@ -40,7 +40,7 @@ import Testing
         #expect(try fixture.storage.list(SnapshotFixture.directory) == ["\(name(7))"])
     }
 
-    @Test func names() throws {
+    @Test func formatsAndParsesNames() throws {
         let partial = try #require(PartialSnapshot(name(0xff), identity: Self.identity))
         #expect(
             partial.fileName == "0000000000000003-00000000000000ff.ksnap.\(Self.identity).part")

@@ -146,7 +146,7 @@ import Testing
 
     /// Tests may run as root, who can read everything. So the simulated disk refuses.
     @Test(arguments: [StorageOperation.list, .open, .read, .lock, .sync, .syncDirectory])
-    func missingPermissions(operation: StorageOperation) throws {
+    func reportsMissingPermissions(operation: StorageOperation) throws {
         let fixture = try log()
         let fault = StorageFault(operation, on: "wal", .fail(EACCES))
         let text = message(fixture, fault: fault)
@@ -156,7 +156,7 @@ import Testing
             text.hasSuffix("Give the user that runs kvd the rights to read, write and search it."))
     }
 
-    @Test func otherDirectories() throws {
+    @Test func reportsUnusableDirectories() throws {
         let storage = SimulatedStorage(seed: 1)
         let cases: [(name: String, files: [String], says: String)] = [
             ("both", ["member/wal/x", "proxy/cluster"], "Both member and proxy directories exist"),

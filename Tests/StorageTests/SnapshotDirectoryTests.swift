@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func names() {
+    @Test func formatsAndParsesNames() {
         let own = SnapshotName(term: 0x1a, index: 0xff, format: .kvd)
         #expect(own.description == "000000000000001a-00000000000000ff.ksnap")
         #expect(SnapshotName(own.description) == own)
@@ -75,7 +75,7 @@ import Testing
     // MARK: Faults
 
     /// Power fails in each call. Then the snapshot is complete, or missing.
-    @Test func powerFailsInEveryCall() throws {
+    @Test func powerFailureLeavesACompleteSnapshotOrNone() throws {
         let state = SnapshotFixture.state(1_200_000)
         for survivors in [SimulatedStorage.Survivors.nothing, .any, .everything] {
             var call = 1
@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test(arguments: [Int32(5), 28])
-    func everyCallFails(_ errno: Int32) throws {
+    func failedCallLeavesNoDamagedSnapshot(_ errno: Int32) throws {
         let state = SnapshotFixture.state(1_200_000)
         var call = 1
         while true {
@@ -131,7 +131,7 @@ import Testing
     // MARK: Receiving
 
     @Test(arguments: [1, 7, 4096, 1 << 20])
-    func receivedInPieces(_ piece: Int) throws {
+    func receivesASnapshotInPieces(_ piece: Int) throws {
         let state = SnapshotFixture.state(piece == 1 ? 2000 : 300_000)
         let bytes = try SnapshotFixture.bytes(state)
         let fixture = try SnapshotFixture()

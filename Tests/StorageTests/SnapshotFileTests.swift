@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, SnapshotFormat.membersMax])
-    func headersOfAnyNumberOfVoters(_ voters: Int) throws {
+    func readsBackAnyNumberOfVoters(_ voters: Int) throws {
         let fixture = try SnapshotFixture()
         let header = SnapshotFixture.header(voters: voters)
         let file = try fixture.write([1, 2, 3], header)

@@ -5,7 +5,7 @@ import Testing
 @testable import Storage
 
 @Suite struct SnapshotLimitsTests {
-    @Test func tooManyMembers() throws {
+    @Test func refusesTooManyMembers() throws {
         let fixture = try SnapshotFixture()
         let header = SnapshotFixture.header(voters: SnapshotFormat.membersMax + 1)
         let error = #expect(throws: SnapshotError.self) { try fixture.write([1], header) }
@@ -14,7 +14,7 @@ import Testing
     }
 
     /// liblz4 allocates most of its memory when a frame begins.
-    @Test func missingMemory() async {
+    @Test func reportsAFailedAllocation() async {
         await #expect(processExitsWith: .success) {
             let header = SnapshotFixture.header()
             let bytes = try SnapshotFixture.bytes(SnapshotFixture.state(1000))

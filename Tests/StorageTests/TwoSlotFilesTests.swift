@@ -19,7 +19,7 @@ import Testing
         return file
     }
 
-    @Test func voteRecord() throws {
+    @Test func voteRecordKeepsItsFormat() throws {
         let file = Self.file(
             sizeBytes: 8192, slotBytes: 4096,
             [
@@ -38,7 +38,7 @@ import Testing
         #expect(again.recalled?.term == 2 && again.recalled?.vote == member)
     }
 
-    @Test func appliedIndex() {
+    @Test func appliedIndexKeepsItsFormat() {
         let member = MemberID(0xe52a_da62_956f_f923)
         let file = Self.file(
             sizeBytes: 1024, slotBytes: 512,
@@ -49,7 +49,7 @@ import Testing
         #expect(CommitMark.file(applied: 7, by: member) == file)
     }
 
-    @Test func commitMark() throws {
+    @Test func commitMarkKeepsItsFormat() throws {
         let file = Self.file(
             sizeBytes: 4096, slotBytes: 512,
             [

@@ -57,7 +57,7 @@ import Testing
     /// Power fails before each call. No durable vote is lost, and none appears that was never
     /// stored.
     @Test(arguments: 0..<40 as Range<UInt64>)
-    func powerFailsAtEveryCall(seed: UInt64) throws {
+    func powerFailureLosesNoDurableVote(seed: UInt64) throws {
         var call = 1
         var isThrough = false
         while !isThrough {

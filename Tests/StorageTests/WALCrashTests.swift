@@ -134,13 +134,13 @@ import Testing
     }
 
     @Test(arguments: 0..<24 as Range<UInt64>)
-    func powerFailsAtEveryCall(seed: UInt64) throws {
+    func survivesAPowerFailureInEveryCall(seed: UInt64) throws {
         try crashEverywhere(seed: seed, rounds: 2, steps: 14)
     }
 
     /// Each run ends with a power failure in a random call, restarts included.
     @Test(arguments: 0..<50 as Range<UInt64>)
-    func randomCrashes(group: UInt64) throws {
+    func randomCrashesLoseNothingDurable(group: UInt64) throws {
         for seed in (group * 25)..<(group * 25 + 25) {
             try randomRounds(seed: seed)
         }
@@ -182,7 +182,7 @@ import Testing
 
     /// An error of any call closes the log. Everything durable is still there.
     @Test(arguments: [EIO, ENOSPC], 0..<4 as Range<UInt64>)
-    func everyCallFails(code: Int32, seed: UInt64) throws {
+    func failedCallLosesNothingDurable(code: Int32, seed: UInt64) throws {
         var call = 1
         var isThrough = false
         while !isThrough {
@@ -207,7 +207,7 @@ import Testing
     }
 
     /// After a power failure during creation the log is complete, or missing.
-    @Test func powerFailsWhileCreating() throws {
+    @Test func creationIsAllOrNothing() throws {
         var outcomes: Set<Bool> = []
         for seed: UInt64 in 0..<20 {
             for call in 1...40 {

@@ -47,7 +47,7 @@ import Testing
     }
 
     /// Wherever the file ends, a batch is there as a whole or not at all.
-    @Test func cutAtEveryByte() throws {
+    @Test func truncationLeavesOnlyWholeBatches() throws {
         let sample = try sample(closing: true)
         let end = try #require(sample.ends.last)
         for size in 0...(end + 16) {
@@ -71,7 +71,7 @@ import Testing
     }
 
     /// After a clean stop every flipped bit is detected.
-    @Test func everyBitOfAClosedLog() throws {
+    @Test func detectsEveryFlippedBitOfAClosedLog() throws {
         let sample = try sample(closing: true)
         let whole = try #require(sample.contents.last)
         var refused = 0
@@ -91,7 +91,7 @@ import Testing
     }
 
     /// Without a clean stop, a flipped bit in the last batch looks like a torn write.
-    @Test func everyBitOfAnOpenLog() throws {
+    @Test func flippedBitOfAnOpenLogIsDetectedOrCut() throws {
         let sample = try sample(closing: false)
         let count = sample.contents.count
         try flips(of: sample) { fixture, byte, bit in
@@ -173,7 +173,7 @@ import Testing
     }
 
     /// In several segments, every flipped bit before the last one's end is detected.
-    @Test func everyBitOfSeveralSegments() throws {
+    @Test func detectsFlippedBitsInSeveralSegments() throws {
         let fixture = try LogFixture(segmentBytes: 4096)
         let wal = try fixture.create()
         for i: UInt64 in 1...12 {
@@ -203,7 +203,7 @@ import Testing
 
     /// In an etcd log flipped bits are detected, too, except in the types, which etcd's crc does
     /// not cover.
-    @Test func everyBitOfAnEtcdLog() throws {
+    @Test func detectsFlippedBitsOfAnEtcdLog() throws {
         let sample = try sample(closing: true)
         let plain = Self.withoutMarkers(sample.bytes)
         let fixture = try LogFixture(files: [Self.first: plain])

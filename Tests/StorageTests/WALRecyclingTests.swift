@@ -104,7 +104,7 @@ import Testing
     /// Recovery cuts and reports nothing at the end of a recycled segment. It only rewrites data
     /// that no marker covers.
     @Test(arguments: [true, false])
-    func oldDataAreNoTornWrite(atPageEnd: Bool) throws {
+    func oldDataAreNotATornWrite(atPageEnd: Bool) throws {
         let (fixture, wal) = try recycled()
         try add(5, to: wal)
         if atPageEnd { try fillPage(wal) } else { try add(1, to: wal, bytes: 77) }
@@ -127,7 +127,7 @@ import Testing
     }
 
     /// Complete old batches follow directly, at matching offsets.
-    @Test func completeOldBatchesAtAPageEnd() throws {
+    @Test func ignoresOldBatchesAtAPageEnd() throws {
         let (fixture, wal) = try recycled()
         try fillPage(wal)
         var offset = wal.writtenBytes
@@ -144,7 +144,7 @@ import Testing
     }
 
     /// The old batch has the right offset, crc and index. Only the segment's number differs.
-    @Test func oldBatchThatFitsExactly() throws {
+    @Test func ignoresAnOldBatchThatFitsExactly() throws {
         let (fixture, wal) = try recycled()
         try fillPage(wal)
         for sequence in [0, 1, 2] as [UInt64] {
@@ -178,7 +178,7 @@ import Testing
     }
 
     /// Old records without a marker, as they remain between overwritten sectors.
-    @Test func oldRecordsWithoutABatch() throws {
+    @Test func ignoresOldRecordsWithoutABatch() throws {
         let (fixture, wal) = try recycled()
         try fillPage(wal)
         let old = batch(
@@ -289,7 +289,7 @@ import Testing
     /// After a clean stop every flipped bit of the log is detected, and none of the old data
     /// matters.
     @Test(arguments: 0..<4 as Range<UInt64>)
-    func everyByteOfAClosedLog(seed: UInt64) throws {
+    func everyByteOfAClosedLogIsChecked(seed: UInt64) throws {
         let (fixture, wal) = try recycled(seed: seed, segmentBytes: 1 << 15)
         try add(3, to: wal, bytes: 400)
         if seed % 2 == 0 { try fillPage(wal) }
@@ -391,7 +391,7 @@ import Testing
     }
 
     /// Releases do not overlap or repeat.
-    @Test func oneReleaseAtATime() throws {
+    @Test func releasesDoNotOverlap() throws {
         let (_, wal) = try severalSegments { $0.segmentFilesMax = 1 }
         #expect(wal.nextRelease() == nil)
         wal.release(through: wal.closed[2].firstIndex)
@@ -407,7 +407,7 @@ import Testing
     }
 
     /// A release that fails in the middle leaves no gap, and the next one continues.
-    @Test func everyCallOfAReleaseFails() throws {
+    @Test func failedReleaseLeavesNoGap() throws {
         var call = 1
         var isThrough = false
         while !isThrough {

@@ -8,7 +8,7 @@ import Testing
 /// Runs the files of `Fixtures/storage/wal`: commands for a log, and their outputs.
 @Suite struct WALScenarioTests {
     @Test(arguments: try DataDriven.files(in: "storage/wal"))
-    func scenario(_ file: String) throws {
+    func scenarioMatchesItsFile(_ file: String) throws {
         var scenario = try LogScenario()
         let difference = try DataDriven.run(file) { command in
             try scenario.handle(command).split(separator: "\n").map(String.init)
@@ -16,7 +16,7 @@ import Testing
         #expect(difference == nil)
     }
 
-    @Test func thereAreEnough() throws {
+    @Test func scenarioFilesAreFound() throws {
         #expect(try DataDriven.files(in: "storage/wal").count >= 15)
     }
 }

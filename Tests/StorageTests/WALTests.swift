@@ -6,7 +6,7 @@ import StorageIO
 import Testing
 
 @Suite struct WALTests {
-    @Test func segmentNames() {
+    @Test func formatsAndParsesSegmentNames() {
         let name = WALSegmentName(sequence: 10, firstIndex: 0xfd)
         #expect(name.description == "000000000000000a-00000000000000fd.wal")
         #expect(WALSegmentName(name.description) == name)
@@ -122,7 +122,7 @@ import Testing
     }
 
     /// A batch that is larger than a segment gets a segment of its own.
-    @Test func batchLargerThanASegment() throws {
+    @Test func oversizedBatchGetsItsOwnSegment() throws {
         let fixture = try LogFixture(segmentBytes: 4096)
         var wal: WAL? = try fixture.create()
         let all = (1...6).flatMap { i in
@@ -153,7 +153,7 @@ import Testing
     }
 
     /// The crc or the metadata shows that the segments belong to two members.
-    @Test func segmentsOfTwoMembers() throws {
+    @Test func refusesSegmentsOfTwoMembers() throws {
         let fixture = try LogFixture(segmentBytes: 4096)
         let wal = try fixture.create()
         try wal.append(hardState: nil, entries: LogFixture.entries(1...3, term: 1, bytes: 900))
@@ -185,7 +185,7 @@ import Testing
 
     /// Old data of a recycled file follow the log's end. They are never read.
     @Test(arguments: 0..<40 as Range<UInt64>)
-    func oldDataAfterTheEnd(seed: UInt64) throws {
+    func ignoresOldDataAfterTheEnd(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let old = try LogFixture(segmentBytes: 1 << 16)
         let oldWAL = try old.create()
@@ -221,7 +221,7 @@ import Testing
     }
 
     /// A value can contain a marker for its own offset.
-    @Test func markerInsideAValue() throws {
+    @Test func toleratesAMarkerInsideAValue() throws {
         let fixture = try LogFixture(segmentBytes: 1 << 16)
         let wal = try fixture.create()
         let offset = wal.writtenBytes

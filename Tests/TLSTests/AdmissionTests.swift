@@ -43,7 +43,7 @@ import Testing
         try await server.stop()
     }
 
-    @Test func onlyAllowedCommonNamesGetIn() async throws {
+    @Test func admitsOnlyAllowedCommonNames() async throws {
         let own = files(member) { $0.allowedCommonNames = ["m0", "m1"] }
         try await expect(nil, from: own, to: files(member))
         try await expect(
@@ -51,7 +51,7 @@ import Testing
             to: files(try authority.issue("m11")))
     }
 
-    @Test func onlyAllowedHostsGetIn() async throws {
+    @Test func admitsOnlyAllowedHosts() async throws {
         let own = files(member) { $0.allowedHosts = ["db.test"] }
         try await expect(nil, from: own, to: files(try authority.issue("a", names: "DNS:db.test")))
         for refused in [member, try authority.issue("db.test", names: "")] {
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test func aMemberDoesNotCallOneThatItWouldRefuse() async throws {
+    @Test func callerRefusesAServerThatIsNotAllowed() async throws {
         let server = try await SecureServer(files(member))
         let list = try authority.revoke([member])
         let other = try authority.issue("m2")
@@ -71,7 +71,7 @@ import Testing
         #expect(naming.contains("--peer-cert-allowed-cn"), "\(naming)")
     }
 
-    @Test func aRevocationCountsWithoutARestart() async throws {
+    @Test func appliesARevocationWithoutARestart() async throws {
         let list = try authority.revoke([])
         let client = try authority.issue("client")
         let server = try await SecureServer(files(member) { $0.revocationList = list })
@@ -83,7 +83,7 @@ import Testing
         try await server.stop()
     }
 
-    @Test func aRevokedIntermediateKeepsItsCertificatesOut() async throws {
+    @Test func refusesCertificatesOfARevokedIntermediate() async throws {
         let middle = try authority.issue("middle", names: "", usages: "", isAuthority: true)
         let below = try TestAuthority("below", in: "\(directory.path)/below")
         try Data(contentsOf: URL(filePath: middle.key))
@@ -102,7 +102,7 @@ import Testing
         try await expect("has an issuer (CN=middle) that is revoked", from: own, to: files(leaf))
     }
 
-    @Test func listsAreReadWholeOrNotAtAll() throws {
+    @Test func revocationListsAreReadWholeOrNotAtAll() throws {
         let empty = try String(contentsOfFile: try authority.revoke([]), encoding: .utf8)
         let path = try authority.revoke([member])
         let pem = try String(contentsOfFile: path, encoding: .utf8)

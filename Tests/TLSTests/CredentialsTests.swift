@@ -194,7 +194,7 @@ import Testing
         #expect(try findings(leaf) == TLSFindings())
     }
 
-    @Test func everyFaultHasAdvice() {
+    @Test func everyErrorHasAdvice() {
         let codes: [TLSError.Code] = [
             .unreadable("x"), .empty(.certificate), .malformed(.privateKey, "x"), .encryptedKey,
             .keyMismatch(certificate: "c", subject: "s"), .expired(subject: "s", at: 0),

@@ -74,7 +74,7 @@ import Testing
             answer: "has a signature that can be forged: md5WithRSAEncryption"),
     ]
 
-    @Test(arguments: kinds) func connects(_ kind: Kind) async throws {
+    @Test(arguments: kinds) func connectsWithOldCertificates(_ kind: Kind) async throws {
         let directory = try TemporaryDirectory()
         let files = try make(kind, in: directory.path)
         let server = try await SecureServer(files)

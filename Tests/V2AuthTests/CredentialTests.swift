@@ -10,7 +10,7 @@ import Testing
         ("Basic cm9v!Dpy", nil, nil), ("Basic cm9vdA==", nil, nil),
         ("Basic cm9v=Dpy", nil, nil), ("Basic ====", nil, nil), ("", nil, nil),
     ])
-    func headers(header: String, name: String?, password: String?) {
+    func parsesBasicHeaders(header: String, name: String?, password: String?) {
         let credentials = BasicCredentials(header: header)
         #expect(credentials?.name == name.map { Array($0.utf8) })
         guard name != nil else { return }
@@ -55,7 +55,7 @@ import Testing
 
     /// bcrypt reads 72 bytes, and libcrypt refuses texts of 512 bytes and more.
     @Test(arguments: [71, 72, 73, 511, 512, 100_000])
-    func longPasswords(count: Int) throws {
+    func usesOnlyTheFirst72Bytes(count: Int) throws {
         let password = [UInt8](repeating: UInt8(ascii: "x"), count: count)
         let hash = try #require(PasswordHash.make(password))
         #expect(PasswordHash.matches(password, hash))

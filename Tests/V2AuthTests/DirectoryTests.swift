@@ -17,7 +17,7 @@ import Testing
         ("/\u{e9}", "/\u{e9}", true, false), ("/\u{e9}", "/e\u{301}", false, false),
         ("/e*", "/\u{e9}", false, false), ("/e*", "/e\u{301}", true, true),
     ])
-    func patterns(pattern: String, key: String, plain: Bool, recursive: Bool) {
+    func matchesKeyPatterns(pattern: String, key: String, plain: Bool, recursive: Bool) {
         Array(key.utf8).withUnsafeBytes { key in
             let pattern = Array(pattern.utf8)
             #expect(KeyPattern.matches(pattern, key, isRecursive: false) == plain)
@@ -61,7 +61,7 @@ import Testing
         #expect(try !planned.allows(Self.identity("nobody"), "/app/x"))
     }
 
-    @Test func guests() throws {
+    @Test func guestsHaveTheGuestRolesPermissions() throws {
         let planned = planned()
         #expect(try planned.allows(.guest, "/any", write: true, recursive: true))
         #expect(try !planned.allows(.guest, ""))
@@ -81,7 +81,7 @@ import Testing
         #expect(try planned.directory.user(Array(name.utf8), planned.store.tree) == nil)
     }
 
-    @Test func pages() throws {
+    @Test func listsUsersAndRoles() throws {
         let planned = PlannedStore()
         let tree = { planned.store.tree }
         #expect(text(try planned.directory.usersPage(tree())) == #"{"users":null}"#)
@@ -130,7 +130,7 @@ import Testing
         #expect(throws: AuthError.self) { try planned.allows(Self.identity("bob"), "/two") }
     }
 
-    @Test func reportsMalformedSwitch() {
+    @Test func reportsAMalformedEnabledEntry() {
         let planned = planned()
         planned.put("/2/enabled", "perhaps")
         #expect(

@@ -108,7 +108,7 @@ import Testing
         ),
     ]
 
-    @Test func users() {
+    @Test func userRequestsGetEtcdsResponses() {
         let planned = PlannedStore()
         for (request, answer) in Self.userRequests {
             let found = planned.putUser(request)
@@ -174,7 +174,7 @@ import Testing
         ),
     ]
 
-    @Test func roles() {
+    @Test func roleRequestsGetEtcdsResponses() {
         let planned = PlannedStore()
         for (request, answer) in Self.roleRequests {
             #expect(planned.putRole(request) == answer)

@@ -6,7 +6,7 @@ import Testing
     /// After random requests, the maintained hash equals the sum over all nodes, also in old
     /// versions.
     @Test(arguments: Array(1...12) as [UInt64])
-    func isWhatTheNodesAddUpTo(seed: UInt64) throws {
+    func equalsTheSumOfAllNodes(seed: UInt64) throws {
         var requests = RandomRequests(seed: seed)
         let store = Store()
         var views: [StoreImage] = []
@@ -31,7 +31,7 @@ import Testing
     }
 
     /// Existing snapshots contain these hashes, so they must not change.
-    @Test func goldenValues() throws {
+    @Test func keepsItsRecordedValues() throws {
         let store = Store()
         #expect(store.contentHash == 2_567_291_285_120_435_797)
         try store.set("/1/a", "hello")
@@ -41,7 +41,7 @@ import Testing
         #expect(store.image.nodeCount == 6)
     }
 
-    @Test func historyDoesNotMatterContentDoes() throws {
+    @Test func dependsOnContentAndNotOnHistory() throws {
         let (a, b) = (Store(), Store())
         for name in ["x", "y", "z"] { try a.set("/1/d/\(name)", name) }
         for name in ["x", "y", "z"] { try b.set("/1/d/\(name)", name) }
@@ -54,7 +54,7 @@ import Testing
     }
 
     /// Every single difference changes the hash.
-    @Test func everyPartCounts() throws {
+    @Test func everyFieldChangesTheHash() throws {
         func hash(
             _ path: String, _ value: String, _ created: UInt64 = 1, _ modified: UInt64 = 2,
             _ expiration: Int64 = 0, isDirectory: Bool = false
@@ -89,7 +89,7 @@ import Testing
         #expect(hashes.count > value.count * 7)
     }
 
-    @Test func deepTreesAndRemovedDirectories() throws {
+    @Test func followsDeepTreesAndRemovedDirectories() throws {
         let store = Store()
         let before = store.contentHash
         var path = "/1"

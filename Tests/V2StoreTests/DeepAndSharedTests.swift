@@ -20,7 +20,7 @@ import Testing
         if let failure { throw failure }
     }
 
-    @Test func aPathOfAHundredThousandNames() throws {
+    @Test func aPathOfAHundredThousandNamesNeedsLittleStack() throws {
         try onSmallStack {
             let deep = "/1" + String(repeating: "/d", count: 100_000)
             let store = Store()
@@ -54,9 +54,9 @@ import Testing
         item = try store.node("/1/big/7").item
         try store.delete("/1/big", recursive: true)
         #expect(store.hasRemovedContent && item != nil)
-        func letGo() { #expect(!store.takeRemovedContent().isEmpty) }
+        func releaseContent() { #expect(!store.takeRemovedContent().isEmpty) }
         // The item lives until the history drops the event that made it.
-        letGo()
+        releaseContent()
         #expect(item != nil)
         #expect(!store.hasRemovedContent)
     }
@@ -76,7 +76,7 @@ import Testing
 
     /// Readers on other threads see one version, whatever is written meanwhile. The thread
     /// sanitizer checks here that no shared memory is changed.
-    @Test func versionsAreReadWhileWritesGoOn() async throws {
+    @Test func versionsAreReadableDuringWrites() async throws {
         let store = Store()
         for number in 0..<2_000 { try store.set("/1/\(number % 40)/\(number)", "0") }
         var random = SplitMix64(seed: 1)

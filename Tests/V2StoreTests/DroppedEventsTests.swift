@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test(arguments: [UInt64(1), 2, 3])
-    func refusesWhoMissedSomethingAndNobodyElse(seed: UInt64) {
+    func refusesOnlyWatchersThatMissedAnEvent(seed: UInt64) {
         var (past, requests) = past(seed: seed, keysMax: DroppedEventIndex.keysMax)
         var counts = (missed: 0, free: 0)
         for _ in 0..<600 {
@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    @Test func deeperThanIsToldApart() throws {
+    @Test func pathsBeyondTheDepthLimitShareAnEntry() throws {
         var options = Store.Options()
         options.historyEventsMax = 10
         let store = Store(options: options)
@@ -125,7 +125,7 @@ import Testing
         #expect(try store.watch(deep + "/b", 1, since: 2).isRegistered)
     }
 
-    @Test func recordsAreTakenBack() throws {
+    @Test func recordsRoundTrip() throws {
         let (past, _) = past(seed: 4, keysMax: DroppedEventIndex.keysMax)
         let records = past.dropped.records
         let read = try #require(
@@ -140,7 +140,7 @@ import Testing
     /// The index is written and read many times while new keys come. Its size must stay bounded,
     /// and each start must be able to read it.
     @Test(arguments: [1, 2, 7, 64])
-    func restartsRememberNoMore(keysMax: Int) throws {
+    func sizeStaysBoundedAcrossRestarts(keysMax: Int) throws {
         let store = Store()
         for number in 0..<2000 { try store.set("/1/d\(number % 3)/n\(number)", "") }
         var past = Past(dropped: DroppedEventIndex(unknownThrough: 0, keysMax: keysMax))
@@ -169,7 +169,7 @@ import Testing
     }
 
     /// A member with a smaller limit reads the record of one with a larger limit.
-    @Test func aShorterMemoryKeepsWhatIsNewest() throws {
+    @Test func aSmallerLimitKeepsTheNewestKeys() throws {
         let (past, _) = past(seed: 4, keysMax: DroppedEventIndex.keysMax)
         let limited = past.dropped.limited(toKeys: 4)
         #expect(limited.levels.count == past.dropped.levels.count)

@@ -44,7 +44,7 @@ import Testing
     }
 
     /// Compares searches of every kind, from every index, with a search through all events.
-    @Test func findsWhatALookAtEachEventFinds() throws {
+    @Test func searchMatchesALinearScan() throws {
         let store = store(eventsMax: 700)
         var requests = RandomRequests(seed: 4)
         for _ in 0..<2_500 { _ = Seen.apply(requests.next(index: store.currentIndex), to: store) }
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func deepPathsAreFoundToo() throws {
+    @Test func findsDeepPaths() throws {
         let store = store()
         let deep = "/1" + String(repeating: "/d", count: 500)
         try store.set(deep + "/f", "1")
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func aWatcherOfWhatIsClearedIsToldTheBounds() throws {
+    @Test func clearedIndexErrorNamesTheBounds() throws {
         let store = store(eventsMax: 10)
         for _ in 0..<25 { try store.set("/1/k", "v") }
         let error = #expect(throws: StoreError.self) { try store.watch("/1/k", 1, since: 15) }

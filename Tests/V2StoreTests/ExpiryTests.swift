@@ -5,7 +5,7 @@ import Testing
 @Suite struct ExpiryTests {
     private let start = StoreText.start
 
-    @Test func anEntryForEachNodeThatExpires() throws {
+    @Test func eachExpiringNodeHasAnEntry() throws {
         let store = Store()
         for number in 0..<100 {
             try store.set("/1/d\(number % 10)/k\(number)", expiration: start + Int64(number))

@@ -15,7 +15,7 @@ import Testing
         var kept: [(tree: Tree, entries: [String: ReferenceStore.Entry])] = []
         for step in 0..<10_000 {
             let request = requests.next(index: reference.index)
-            let expected = reference.apply(request).map { $0.map(\.asTold) }
+            let expected = reference.apply(request).map { $0.map(\.asEvent) }
             let seen = Seen.apply(request, to: store)
             guard seen == expected else {
                 Issue.record("seed \(seed) step \(step): \(request): \(seen), not \(expected)")
@@ -36,11 +36,11 @@ import Testing
 
     /// Always with eight watchers, some of which start in the past.
     @Test(arguments: seeds)
-    func watchersAreToldAsTheReferenceSays(seed: UInt64) throws {
+    func notificationsMatchTheReference(seed: UInt64) throws {
         var requests = RandomRequests(seed: seed &+ 1_000)
         var reference = ReferenceStore()
         let store = Store()
-        var past: [ReferenceStore.Happening] = []
+        var past: [ReferenceStore.Change] = []
         var watchers: [WatcherID: ReferenceStore.Watcher] = [:]
         var nextID: UInt64 = 1
         for step in 0..<2_000 {
@@ -50,7 +50,7 @@ import Testing
                     since: UInt64(max(1, Int(reference.index) + 10 - requests.below(30))))
                 let id = WatcherID(nextID)
                 nextID += 1
-                let first = past.first { watcher.wouldHaveBeenTold($0) }
+                let first = past.first { watcher.matchesPast($0) }
                 let start = try start(watcher, id, store)
                 try #require(start.events.map(\.index) == (first.map { [$0.index] } ?? []))
                 try #require(start.isRegistered == (first == nil))
@@ -62,13 +62,13 @@ import Testing
                 watchers[id] = nil
             }
             let request = requests.next(index: reference.index)
-            let happenings = (try? reference.apply(request).get()) ?? []
+            let changes = (try? reference.apply(request).get()) ?? []
             _ = Seen.apply(request, to: store)
-            past += happenings
+            past += changes
             var expected: [WatcherID: UInt64] = [:]
-            for happening in happenings {
-                for (id, watcher) in watchers where watcher.isTold(happening) {
-                    expected[id] = happening.index
+            for change in changes {
+                for (id, watcher) in watchers where watcher.isNotified(change) {
+                    expected[id] = change.index
                     watchers[id] = nil
                 }
             }
@@ -109,7 +109,7 @@ import Testing
 
 /// The result of a request in the terms of `ReferenceStore`.
 enum Seen {
-    typealias Outcome = Result<[ReferenceStore.Happening], ReferenceStore.Refusal>
+    typealias Outcome = Result<[ReferenceStore.Change], ReferenceStore.Refusal>
 
     static func apply(_ request: ReferenceStore.Request, to store: Store) -> Outcome {
         request.withCommand { command in
@@ -117,12 +117,12 @@ enum Seen {
             do throws(StoreError) {
                 switch try store.apply(command, now: request.time) {
                 case .event(let event):
-                    return .success([happening(event)])
+                    return .success([change(event)])
                 case .node:
                     return .success([])
                 case .expired(let count):
                     let events = (0..<UInt64(count)).compactMap { store.history[before + $0 + 1] }
-                    return .success(events.map { happening($0) })
+                    return .success(events.map { change($0) })
                 }
             } catch {
                 precondition(error.index == store.currentIndex && before == error.index)
@@ -134,8 +134,8 @@ enum Seen {
     }
 
     /// Leaves out `removed`, which events do not have.
-    private static func happening(_ event: Event) -> ReferenceStore.Happening {
-        ReferenceStore.Happening(
+    private static func change(_ event: Event) -> ReferenceStore.Change {
+        ReferenceStore.Change(
             action: event.action, key: event.withKey { StoreText.string([UInt8]($0)) },
             index: event.index,
             node: event.withValue { seen(event.node, $0) },

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test(arguments: [true, false], [true, false])
-    func beginsBehindAnyNode(isRecursive: Bool, skipsHidden: Bool) throws {
+    func beginsAfterAnyNode(isRecursive: Bool, skipsHidden: Bool) throws {
         let root = try randomStore(seed: 7).node("/1")
         let all = steps(root.walk(isRecursive: isRecursive, skipsHidden: skipsHidden))
         for line in all where !line.hasSuffix(" close") {
@@ -68,7 +68,7 @@ import Testing
     }
 
     /// The walk continues as if the node still existed.
-    @Test func beginsWhereANodeWas() throws {
+    @Test func beginsAfterARemovedNode() throws {
         let store = try randomStore(seed: 8)
         let all = steps(try store.node("/1").walk(isRecursive: true, skipsHidden: true))
         var count = 0

@@ -28,7 +28,7 @@ struct ReferenceStore {
         }
     }
 
-    struct Happening: Equatable {
+    struct Change: Equatable {
         var action: Action
         var key: String
         var index: UInt64
@@ -39,7 +39,7 @@ struct ReferenceStore {
         var removed: [String] = []
 
         /// The fields of an event.
-        var asTold: Happening {
+        var asEvent: Change {
             var told = self
             told.removed = []
             return told
@@ -75,7 +75,7 @@ struct ReferenceStore {
 
     // MARK: - Requests
 
-    mutating func apply(_ request: Request) -> Result<[Happening], Refusal> {
+    mutating func apply(_ request: Request) -> Result<[Change], Refusal> {
         do throws(Refusal) {
             switch request.method {
             case .put: return .success([try put(request)])
@@ -101,7 +101,7 @@ struct ReferenceStore {
         }
     }
 
-    private mutating func put(_ request: Request) throws(Refusal) -> Happening {
+    private mutating func put(_ request: Request) throws(Refusal) -> Change {
         let compares = request.previousIndex > 0 || !request.previousValue.isEmpty
         if request.previousExists == false { return try place(request, request.path, .create) }
         if request.previousExists == true || compares {
@@ -125,7 +125,7 @@ struct ReferenceStore {
 
     private mutating func change(
         _ entry: Entry, _ request: Request, _ action: Action
-    ) -> Happening {
+    ) -> Change {
         index += 1
         var new = entry
         new.expiration = request.expiration
@@ -137,14 +137,14 @@ struct ReferenceStore {
             seen = new
         }
         entries[request.path] = new
-        return Happening(
+        return Change(
             action: action, key: request.path, index: index, node: Seen(seen),
             previous: Seen(entry), isRefresh: request.isRefresh)
     }
 
     private mutating func place(
         _ request: Request, _ path: String, _ action: Action
-    ) throws(Refusal) -> Happening {
+    ) throws(Refusal) -> Change {
         try checkWritable(path)
         let parents = Self.ancestors(of: path)
         for parent in parents where entries[parent]?.value != nil {
@@ -165,12 +165,12 @@ struct ReferenceStore {
             created: index, modified: index,
             expiration: request.expiration < 946_684_800_000_000_000 ? 0 : request.expiration)
         entries[path] = new
-        return Happening(
+        return Change(
             action: action, key: path, index: index, node: Seen(new),
             previous: old.map { Seen($0) }, isRefresh: keepsValue)
     }
 
-    private mutating func delete(_ request: Request) throws(Refusal) -> Happening {
+    private mutating func delete(_ request: Request) throws(Refusal) -> Change {
         try checkWritable(request.path)
         let entry = try find(request.path)
         if entry.value == nil, !request.isRecursive {
@@ -182,7 +182,7 @@ struct ReferenceStore {
         return remove(request.path, .delete)
     }
 
-    private mutating func remove(_ path: String, _ action: Action) -> Happening {
+    private mutating func remove(_ path: String, _ action: Action) -> Change {
         index += 1
         guard let entry = entries[path] else { preconditionFailure("the caller found it") }
         let removed = entry.value == nil ? below(path) : []
@@ -192,20 +192,20 @@ struct ReferenceStore {
         node.expiration = 0
         node.modified = index
         node.isDirectory = entry.value == nil && action == .delete
-        return Happening(
+        return Change(
             action: action, key: path, index: index, node: node, previous: Seen(entry),
             removed: removed.sorted())
     }
 
-    private mutating func expire(_ time: Int64) -> [Happening] {
-        var happenings: [Happening] = []
+    private mutating func expire(_ time: Int64) -> [Change] {
+        var changes: [Change] = []
         while true {
             let due = entries.filter { $0.value.expiration != 0 && $0.value.expiration <= time }
             let first = due.min {
                 ($0.value.expiration, $0.key) < ($1.value.expiration, $1.key)
             }
-            guard let first else { return happenings }
-            happenings.append(remove(first.key, .expire))
+            guard let first else { return changes }
+            changes.append(remove(first.key, .expire))
         }
     }
 
@@ -266,23 +266,23 @@ extension ReferenceStore {
         var isRecursive: Bool
         var since: UInt64
 
-        func isTold(_ happening: Happening) -> Bool {
-            if happening.isRefresh || happening.index < since { return false }
-            if happening.key == path || happening.removed.contains(path) { return true }
-            guard isRecursive, isBelow(happening.key, path) else { return false }
-            let rest = happening.key.dropFirst(path == "/" ? 0 : path.count)
+        func isNotified(_ change: Change) -> Bool {
+            if change.isRefresh || change.index < since { return false }
+            if change.key == path || change.removed.contains(path) { return true }
+            guard isRecursive, isBelow(change.key, path) else { return false }
+            let rest = change.key.dropFirst(path == "/" ? 0 : path.count)
             return !rest.split(separator: "/").contains { $0.hasPrefix("_") }
         }
 
         /// Whether a watcher gets a past event.
-        func wouldHaveBeenTold(_ happening: Happening) -> Bool {
-            if happening.isRefresh || happening.index < since { return false }
-            if happening.key == path { return true }
-            if isRecursive, isBelow(happening.key, path) { return true }
+        func matchesPast(_ change: Change) -> Bool {
+            if change.isRefresh || change.index < since { return false }
+            if change.key == path { return true }
+            if isRecursive, isBelow(change.key, path) { return true }
             let isRemovedDirectory =
-                (happening.action == .delete || happening.action == .expire)
-                && happening.previous?.value == nil
-            return isRemovedDirectory && isBelow(path, happening.key)
+                (change.action == .delete || change.action == .expire)
+                && change.previous?.value == nil
+            return isRemovedDirectory && isBelow(path, change.key)
         }
     }
 }

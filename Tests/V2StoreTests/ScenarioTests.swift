@@ -10,7 +10,7 @@ import Testing
         #expect(mismatches.isEmpty, "\(mismatches.joined(separator: "\n"))")
     }
 
-    @Test func thereAreScenarios() {
+    @Test func scenarioFilesAreFound() {
         #expect(Scenario.files().count >= 50)
     }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct StoreImageTests {
     /// Makes a store with every kind of content.
-    private func worn(seed: UInt64 = 11, steps: Int = 4_000) -> (Store, RandomRequests) {
+    private func populated(seed: UInt64 = 11, steps: Int = 4_000) -> (Store, RandomRequests) {
         var requests = RandomRequests(seed: seed)
         var options = Store.Options()
         options.historyEventsMax = 1_000
@@ -75,8 +75,8 @@ import Testing
     }
 
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
-    func aRestoredStoreGoesOnLikeTheOriginal(seed: UInt64) throws {
-        let (original, state) = worn(seed: seed)
+    func aRestoredStoreBehavesLikeTheOriginal(seed: UInt64) throws {
+        let (original, state) = populated(seed: seed)
         let restored = Store(restoring: try rebuilt(original.image), options: original.options)
         try restored.tree.checkInvariants()
         #expect(Seen.entries(of: restored.tree) == Seen.entries(of: original.tree))
@@ -113,7 +113,7 @@ import Testing
     }
 
     @Test func anImageDoesNotChange() throws {
-        let (store, state) = worn()
+        let (store, state) = populated()
         let image = store.image
         let before = Seen.entries(of: image.tree)
         var requests = state
@@ -192,7 +192,7 @@ import Testing
     }
 
     @Test func anotherStateCancelsAllWatchers() throws {
-        let (other, _) = worn()
+        let (other, _) = populated()
         let store = Store()
         _ = try store.watch("/1/none", 7)
         #expect(store.restore(other.image, isContinuation: false) == [WatcherID(7)])
@@ -203,7 +203,7 @@ import Testing
     }
 
     @Test func restoringForgetsTheOldState() throws {
-        let (other, _) = worn()
+        let (other, _) = populated()
         let store = Store()
         try store.set("/1/mine", "v", expiration: StoreText.start + 1)
         store.restore(other.image)
@@ -214,7 +214,7 @@ import Testing
     }
 
     /// If a snapshot has no history, watches cannot begin before its index.
-    @Test func withoutHistoryTheImageIsWhereItBegins() throws {
+    @Test func watchesCannotPrecedeAnImageWithoutHistory() throws {
         var builder = StoreImageBuilder()
         for name in ["0", "1"] {
             try withBytes(name) { name in
@@ -231,7 +231,7 @@ import Testing
         #expect(store.takeNotifications().map(\.event.index) == [501])
     }
 
-    @Test func whatIsNoStoreIsRefused() throws {
+    @Test func refusesInvalidImages() throws {
         func code(
             _ build: (inout StoreImageBuilder) throws -> Void, finishes: Bool = true
         ) -> StoreImageError.Code? {

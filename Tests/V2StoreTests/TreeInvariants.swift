@@ -37,11 +37,11 @@ extension TreeNode {
     }
 
     private func check(from low: [UInt8]?, to high: [UInt8]?, isRoot: Bool) throws {
-        try require(!facts.pointee.isHollow, "a node in use is whole")
+        try require(!fields.pointee.isHollow, "a node in use is whole")
         try require(count > 0 && count <= width, "a node has 1 ... width names")
         try require(isRoot || width == Self.widthMax, "only a root may be narrow")
         let names = (0..<count).map { [UInt8](items[$0].name) }
-        let prefix = Array(names[0].prefix(Int(facts.pointee.prefixCount)))
+        let prefix = Array(names[0].prefix(Int(fields.pointee.prefixCount)))
         for (index, name) in names.enumerated() {
             try require(name.starts(with: prefix), "all names have the prefix")
             var head: UInt64 = 0

@@ -47,7 +47,7 @@ import Testing
     }
 
     /// Inserts and removes five names in every order.
-    @Test func everyOrderOfFew() throws {
+    @Test func insertsAndRemovesInEveryOrder() throws {
         for order in permutations([0, 1, 2, 3, 4]) {
             for removal in permutations([0, 1, 2, 3, 4]) {
                 var root: TreeNode?

@@ -4,7 +4,7 @@ import Testing
 @testable import V2Store
 
 @Suite struct WatchTests {
-    @Test func allWatchersOfAnEventGetTheSameOne() throws {
+    @Test func allWatchersShareOneEvent() throws {
         let store = Store()
         for id in 1...100 as ClosedRange<UInt64> {
             _ = try store.watch(id % 2 == 0 ? "/1" : "/1/k", id, recursive: true)
@@ -17,7 +17,7 @@ import Testing
         #expect(store.statistics.watchers == 0)
     }
 
-    @Test func oneShotsGoAndStreamsStay() throws {
+    @Test func onlyStreamsStayRegisteredAfterAnEvent() throws {
         let store = Store()
         _ = try store.watch("/1/k", 1)
         _ = try store.watch("/1/k", 2, stream: true)
@@ -29,7 +29,7 @@ import Testing
         #expect(!store.hasNotifications)
     }
 
-    @Test func expiryTellsWatchersInsideTheDirectory() throws {
+    @Test func expiryNotifiesWatchersInsideTheDirectory() throws {
         let store = Store()
         try store.set("/1/d", dir: true, expiration: StoreText.start + 5)
         try store.set("/1/d/a/b", "v")
@@ -45,9 +45,9 @@ import Testing
     }
 
     /// After watchers came and went in random order, the trie is empty again.
-    @Test func placesAreFreed() throws {
+    @Test func trieNodesAreFreed() throws {
         var trie = WatchTrie()
-        var used: [WatchTrie.Place: Int] = [:]
+        var used: [WatchTrie.NodeID: Int] = [:]
         var random = SplitMix64(seed: 3)
         var paths: [String] = []
         for _ in 0..<4_000 {
@@ -55,24 +55,24 @@ import Testing
                 let depth = 1 + random.below(4)
                 let path = (0..<depth).map { _ in "/\(random.below(12))" }.joined()
                 paths.append(path)
-                used[withBytes(path) { trie.makePlace(for: $0) }, default: 0] += 1
+                used[withBytes(path) { trie.makeNode(for: $0) }, default: 0] += 1
             } else {
                 let path = paths.remove(at: random.below(paths.count))
-                let place = withBytes(path) { trie.makePlace(for: $0) }
-                used[place, default: 0] -= 1
-                trie.prune(place) { used[$0, default: 0] == 0 }
+                let node = withBytes(path) { trie.makeNode(for: $0) }
+                used[node, default: 0] -= 1
+                trie.prune(node) { used[$0, default: 0] == 0 }
             }
         }
         for path in paths {
-            let place = withBytes(path) { trie.makePlace(for: $0) }
-            used[place, default: 0] -= 1
-            trie.prune(place) { used[$0, default: 0] == 0 }
+            let node = withBytes(path) { trie.makeNode(for: $0) }
+            used[node, default: 0] -= 1
+            trie.prune(node) { used[$0, default: 0] == 0 }
         }
         #expect(used.values.allSatisfy { $0 == 0 })
         var left = 0
         trie.forEachChild(of: WatchTrie.root) { _, _ in left += 1 }
         #expect(left == 0)
-        #expect(trie.placesCount < 12 * 12 * 12 * 12)
+        #expect(trie.nodeCount < 12 * 12 * 12 * 12)
     }
 
     /// Late streams get past events in parts of random size, while writes go on. They must get the
@@ -102,9 +102,9 @@ import Testing
             guard late.isBehind, store.currentIndex >= 100, random.chance(percent: 20) else {
                 continue
             }
-            try late.goOn(store, bytesMax: 1 + random.below(2_000))
+            try late.resume(store, bytesMax: 1 + random.below(2_000))
         }
-        while late.isBehind { try late.goOn(store, bytesMax: 1) }
+        while late.isBehind { try late.resume(store, bytesMax: 1) }
         #expect(late.told == live.filter { $0 >= first })
         #expect(store.statistics.watchers == 2)
     }
@@ -118,7 +118,7 @@ import Testing
 
         init(id: UInt64, next: UInt64) { (self.id, self.next) = (id, next) }
 
-        mutating func goOn(_ store: Store, bytesMax: Int) throws {
+        mutating func resume(_ store: Store, bytesMax: Int) throws {
             store.cancelWatch(WatcherID(id))
             let start = try withBytes("/1/d") { path throws(StoreError) in
                 try store.watch(
@@ -132,7 +132,7 @@ import Testing
         }
     }
 
-    @Test func cancellingAllGivesEveryID() throws {
+    @Test func cancellingAllReturnsEveryID() throws {
         let store = Store()
         for id in 1...10 as ClosedRange<UInt64> { _ = try store.watch("/1/k\(id % 3)", id) }
         #expect(store.hub.cancelAll().map(\.rawValue) == Array(1...10))

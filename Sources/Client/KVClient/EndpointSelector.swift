@@ -8,7 +8,7 @@ final class EndpointSelector: Sendable {
     private struct State {
         var endpoints: [String]
         var preferred = 0
-        var askedAt: ContinuousClock.Instant?
+        var refreshedAt: ContinuousClock.Instant?
     }
 
     /// These endpoints are kept even if the cluster does not advertise them.
@@ -71,8 +71,8 @@ final class EndpointSelector: Sendable {
     func isDue(every interval: Duration) -> Bool {
         let now = ContinuousClock.now
         return state.withLock { state in
-            if let askedAt = state.askedAt, now - askedAt < interval { return false }
-            state.askedAt = now
+            if let refreshedAt = state.refreshedAt, now - refreshedAt < interval { return false }
+            state.refreshedAt = now
             return true
         }
     }

@@ -40,9 +40,9 @@ struct EntryChunks: Sendable {
                 chunk.reserveCapacity(Self.chunkEntries)
                 chunks.append(chunk)
             }
-            let place = chunks.count - 1
-            let end = min(entries.count, next + Self.chunkEntries - chunks[place].count)
-            chunks[place] += entries[next..<end]
+            let lastChunk = chunks.count - 1
+            let end = min(entries.count, next + Self.chunkEntries - chunks[lastChunk].count)
+            chunks[lastChunk] += entries[next..<end]
             next = end
         }
         count += entries.count

@@ -39,7 +39,7 @@ struct Progress: Sendable {
     var pendingSnapshot: UInt64 = 0
     /// The member's state machine is damaged, and a snapshot is requested for it. Its log is
     /// intact, so appends continue.
-    var isOwedState = false
+    var needsState = false
     var inFlight = InflightWindow()
 
     /// The member has responded since the last quorum check.
@@ -71,7 +71,7 @@ struct Progress: Sendable {
         isAppendDue = false
         readRound = 0
         rejoinsAt = 0
-        isOwedState = false
+        needsState = false
         become(.probe)
     }
 
@@ -105,10 +105,10 @@ struct Progress: Sendable {
 
     /// Whether the leader, whose log has this last and commit index, should send an append now.
     func wantsAppend(lastIndex: UInt64, commit: UInt64, limits: InflightWindow.Limits) -> Bool {
-        let hasNews = next <= lastIndex || commitSent < commit || isAppendDue
+        let hasUpdate = next <= lastIndex || commitSent < commit || isAppendDue
         return switch state {
-        case .probe: !isPaused && hasNews
-        case .replicate: hasNews && !inFlight.isFull(limits)
+        case .probe: !isPaused && hasUpdate
+        case .replicate: hasUpdate && !inFlight.isFull(limits)
         case .snapshot: false
         }
     }

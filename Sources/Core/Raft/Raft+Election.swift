@@ -159,7 +159,7 @@ extension Raft {
 
     /// Whether to ignore a candidate, because this member hears its leader (thesis, section 4.2.3).
     /// Otherwise a member that was cut off or removed could depose a good leader.
-    func isLeaderAlive(whenAskedBy message: Message) -> Bool {
+    func isLeaderAlive(for message: Message) -> Bool {
         features.checkQuorum && leader != .none && message.term > term
             && electionElapsedTicks < configuration.electionTicks
             && message.context != Self.transferContext

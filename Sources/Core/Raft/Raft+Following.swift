@@ -51,7 +51,7 @@ extension Raft {
             return acknowledge(commitIndex, to: message.from)  // an old append that was overtaken
         }
         guard log.term(at: message.index) == message.logTerm else { return refuse(message) }
-        take(message.entries)
+        acceptEntries(message.entries)
         let last = message.index + UInt64(message.entries.count)
         // Beyond the last new entry, this log may differ from the leader's.
         learnCommit(min(message.commit, last), from: message.from)
@@ -59,7 +59,7 @@ extension Raft {
     }
 
     /// Adds the leader's entries, and replaces those that differ.
-    private mutating func take(_ entries: [Entry]) {
+    private mutating func acceptEntries(_ entries: [Entry]) {
         guard let new = entries.firstIndex(where: { log.term(at: $0.index) != $0.term }) else {
             return
         }

@@ -59,11 +59,11 @@ extension Raft {
         case .follower: break
         case .preCandidate, .candidate: becomeFollower(term: term, leader: .none)
         case .leader:
-            guard let heir = members.all.filter(\.isVoter).max(by: { $0.match < $1.match }) else {
+            guard let target = members.all.filter(\.isVoter).max(by: { $0.match < $1.match }) else {
                 return becomeFollower(term: term, leader: .none)
             }
             electionElapsedTicks = 0
-            if features.leaderTransfer { startTransfer(to: heir.id) }
+            if features.leaderTransfer { startTransfer(to: target.id) }
             advanceCommit()
         }
     }

@@ -13,7 +13,7 @@ extension Raft {
             sendAppends()
         }
         var ready = Ready()
-        noteSoftState(&ready)
+        emitSoftState(&ready)
         ready.persist = takePersistBatch()
         ready.committed = takeCommitted()
         swap(&ready.messages, &outbox)
@@ -25,7 +25,7 @@ extension Raft {
         return ready.isEmpty ? nil : ready
     }
 
-    private mutating func noteSoftState(_ ready: inout Ready) {
+    private mutating func emitSoftState(_ ready: inout Ready) {
         let state = SoftState(leader: leader, role: role)
         guard state != emittedSoftState else { return }
         if leader != emittedSoftState.leader {

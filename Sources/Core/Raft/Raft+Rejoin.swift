@@ -56,12 +56,12 @@ extension Raft {
         guard !needsStateTransfer else { return }
         needsStateTransfer = true
         if role != .follower { becomeFollower(term: term, leader: .none) }
-        askForHelp()
+        requestRecovery()
     }
 
     /// Asks the leader for the rejoin goal or a snapshot. Called every few ticks, because messages
     /// can get lost.
-    mutating func askForHelp() {
+    mutating func requestRecovery() {
         guard !isEligible, leader != .none, leader != id else { return }
         // Only the leader has to understand this. A damaged log may not show the other members.
         guard features.readIndex || knownKvds.contains(leader) else { return }
@@ -149,15 +149,15 @@ extension Raft {
 
     /// Whether this leader has requested a snapshot for a member whose state is damaged.
     package func owesState(to member: MemberID) -> Bool {
-        role == .leader && members.position(of: member).map { members.all[$0].isOwedState } ?? false
+        role == .leader && members.position(of: member).map { members.all[$0].needsState } ?? false
     }
 
     /// Requests a snapshot for a member that reports a damaged state machine.
     mutating func sendState(_ request: Message) {
         guard let i = members.position(of: request.from), members.all[i].state != .snapshot,
-            !members.all[i].isOwedState
+            !members.all[i].needsState
         else { return }
-        (members.all[i].isRecentlyActive, members.all[i].isOwedState) = (true, true)
+        (members.all[i].isRecentlyActive, members.all[i].needsState) = (true, true)
         events.append(
             .snapshotNeeded(by: request.from, next: request.index + 1, firstIndex: log.firstIndex))
         // The member's own log continues after the snapshot, so the leader's log need not reach

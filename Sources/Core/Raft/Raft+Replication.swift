@@ -62,7 +62,7 @@ extension Raft {
         members.all[i].isRecentlyActive = true
         guard !message.reject else { return receiveRefusal(message, ofMemberAt: i) }
         guard message.index <= log.lastIndex else { return malformed(message) }
-        let isNews = members.all[i].acknowledged(message.index)
+        let isNewMatch = members.all[i].acknowledged(message.index)
         switch members.all[i].state {
         case .probe:
             if message.index >= members.all[i].match { members.all[i].becomeReplicate() }
@@ -74,7 +74,7 @@ extension Raft {
         case .replicate:
             members.all[i].inFlight.free(through: message.index)
         }
-        if isNews { advanceCommit() }
+        if isNewMatch { advanceCommit() }
         handOverIfCaughtUp(memberAt: i)
     }
 

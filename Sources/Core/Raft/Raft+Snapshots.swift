@@ -6,7 +6,7 @@ extension Raft {
 
     mutating func wantSnapshot(forMemberAt i: Int) {
         // A member is sent one snapshot at a time.
-        guard !members.all[i].isOwedState else { return }
+        guard !members.all[i].needsState else { return }
         // A snapshot for a member that is down would be wasted. The member's next response resumes
         // the transfer.
         guard members.all[i].isRecentlyActive else {
@@ -30,9 +30,9 @@ extension Raft {
     public mutating func sendSnapshot(_ snapshot: Snapshot, to member: MemberID) -> Message? {
         precondition(snapshot.metadata.index <= appliedIndex, "the snapshot is ahead of the state")
         guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot || members.all[i].isOwedState
+            members.all[i].state == .snapshot || members.all[i].needsState
         else { return nil }
-        if !members.all[i].isOwedState {
+        if !members.all[i].needsState {
             precondition(snapshot.metadata.index >= log.offset, "the log begins after the snapshot")
             members.all[i].pendingSnapshot = snapshot.metadata.index
         }
@@ -43,10 +43,10 @@ extension Raft {
     /// The owner reports whether a snapshot was delivered to `member`.
     public mutating func snapshotReported(for member: MemberID, succeeded: Bool) {
         guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot || members.all[i].isOwedState
+            members.all[i].state == .snapshot || members.all[i].needsState
         else { return }
         events.append(.snapshotReported(for: member, succeeded: succeeded))
-        guard !members.all[i].isOwedState else { return members.all[i].isOwedState = false }
+        guard !members.all[i].needsState else { return members.all[i].needsState = false }
         if !succeeded { members.all[i].pendingSnapshot = 0 }
         members.all[i].becomeProbe()
         // The next append or heartbeat response resumes replication.
@@ -105,13 +105,13 @@ extension Raft {
     public func compactionIndex(
         behind index: UInt64, keepingEntries entries: Int, bytes: Int
     ) -> UInt64 {
-        var (kept, size, place) = (0, 0, min(index, log.lastIndex))
-        while place > log.offset, kept < entries {
-            size += log.costBytes(at: place)
+        var (kept, size, cutoff) = (0, 0, min(index, log.lastIndex))
+        while cutoff > log.offset, kept < entries {
+            size += log.costBytes(at: cutoff)
             if size > bytes { break }
-            (kept, place) = (kept + 1, place - 1)
+            (kept, cutoff) = (kept + 1, cutoff - 1)
         }
-        return place
+        return cutoff
     }
 
     /// The last entry that all voters and learners are known to have; nil on a follower.

@@ -93,7 +93,7 @@ public struct Raft: Sendable {
     var electionTimeoutTicks = 0
     var electionElapsedTicks = 0
     var heartbeatElapsedTicks = 0
-    var helpElapsedTicks = 0
+    var recoveryElapsedTicks = 0
 
     // MARK: Leader state
 
@@ -171,10 +171,10 @@ public struct Raft: Sendable {
         expireBufferedProposals()
         electionElapsedTicks += 1
         if role == .leader { return tickAsLeader() }
-        helpElapsedTicks += 1
-        if helpElapsedTicks >= max(1, configuration.electionTicks / 2) {
-            helpElapsedTicks = 0
-            askForHelp()
+        recoveryElapsedTicks += 1
+        if recoveryElapsedTicks >= max(1, configuration.electionTicks / 2) {
+            recoveryElapsedTicks = 0
+            requestRecovery()
         }
         guard members.isVoter(id), electionElapsedTicks >= ticksUntilCampaign else { return }
         campaign()
@@ -234,7 +234,7 @@ public struct Raft: Sendable {
     /// Compares the message's term with this member's and adopts the higher one. Returns false if
     /// the message needs no further handling.
     private mutating func settleTerm(of message: Message) -> Bool {
-        if message.kind == .vote || message.kind == .preVote, isLeaderAlive(whenAskedBy: message) {
+        if message.kind == .vote || message.kind == .preVote, isLeaderAlive(for: message) {
             events.append(
                 .voteIgnored(candidate: message.from, kind: message.kind, term: message.term))
             return false
@@ -249,8 +249,8 @@ public struct Raft: Sendable {
         case .preVoteResponse where !message.reject: break  // repeats that term
         default:
             events.append(.higherTermSeen(message.kind, from: message.from, term: message.term))
-            let isLeaders = message.kind.isLeaders
-            becomeFollower(term: message.term, leader: isLeaders ? message.from : .none)
+            let isFromLeader = message.kind.isFromLeader
+            becomeFollower(term: message.term, leader: isFromLeader ? message.from : .none)
         }
         return true
     }
@@ -320,5 +320,5 @@ extension Message {
 
 extension Message.Kind {
     /// Whether only a term's leader sends this kind.
-    var isLeaders: Bool { self == .append || self == .heartbeat || self == .snapshot }
+    var isFromLeader: Bool { self == .append || self == .heartbeat || self == .snapshot }
 }

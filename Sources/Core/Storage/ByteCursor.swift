@@ -2,10 +2,10 @@ import ProtoWire
 
 /// Writes into reserved memory without bounds checks. The caller makes sure that the bytes fit.
 struct ByteCursor {
-    private(set) var place: UnsafeMutableRawPointer
+    private(set) var pointer: UnsafeMutableRawPointer
 
     @inline(__always)
-    init(_ place: UnsafeMutableRawPointer) { self.place = place }
+    init(_ pointer: UnsafeMutableRawPointer) { self.pointer = pointer }
 
     /// Size of a varint, like `WireSize.varint`, but faster for short ones.
     @inline(__always)
@@ -19,8 +19,8 @@ struct ByteCursor {
 
     @inline(__always)
     mutating func byte(_ value: UInt8) {
-        place.storeBytes(of: value, as: UInt8.self)
-        place += 1
+        pointer.storeBytes(of: value, as: UInt8.self)
+        pointer += 1
     }
 
     @inline(__always)
@@ -36,14 +36,14 @@ struct ByteCursor {
     @inline(__always)
     mutating func bytes(_ source: UnsafeRawBufferPointer) {
         guard let start = source.baseAddress else { return }
-        place.copyMemory(from: start, byteCount: source.count)
-        place += source.count
+        pointer.copyMemory(from: start, byteCount: source.count)
+        pointer += source.count
     }
 
     /// Returns the next `count` bytes, for another writer to fill.
     mutating func next(_ count: Int) -> UnsafeMutableRawBufferPointer {
-        defer { place += count }
-        return UnsafeMutableRawBufferPointer(start: place, count: count)
+        defer { pointer += count }
+        return UnsafeMutableRawBufferPointer(start: pointer, count: count)
     }
 
     /// Writes everything in front of a record's data.
@@ -51,8 +51,8 @@ struct ByteCursor {
     mutating func frameHeader(
         _ type: WALRecordType, crc: UInt32, dataBytes: Int, recordBytes: Int
     ) {
-        place.storeBytes(of: UInt64(recordBytes).littleEndian, as: UInt64.self)
-        place += WALFormat.lengthBytes
+        pointer.storeBytes(of: UInt64(recordBytes).littleEndian, as: UInt64.self)
+        pointer += WALFormat.lengthBytes
         byte(0x08)
         byte(type.rawValue)
         byte(0x10)
@@ -68,24 +68,24 @@ struct ByteCursor {
     mutating func usualFrameHeader(
         _ type: WALRecordType, crc: UInt64, dataBytes: UInt64, recordBytes: Int
     ) {
-        place.storeBytes(of: UInt64(recordBytes).littleEndian, as: UInt64.self)
-        place += WALFormat.lengthBytes
+        pointer.storeBytes(of: UInt64(recordBytes).littleEndian, as: UInt64.self)
+        pointer += WALFormat.lengthBytes
         // The crc overwrites the fourth byte.
         let fields = 0x10_0008 | UInt32(type.rawValue) << 8
-        place.storeBytes(of: fields.littleEndian, as: UInt32.self)
+        pointer.storeBytes(of: fields.littleEndian, as: UInt32.self)
         let low = Self.spread(crc) | 0x8080_8080
         let high = crc >> 28 | 0x1a << 8
         if dataBytes >= 1 << 7 {
             let word = low | high << 32 | Self.twoBytes(dataBytes) << 48
-            (place + 3).storeBytes(of: word.littleEndian, as: UInt64.self)
-            place += 11
+            (pointer + 3).storeBytes(of: word.littleEndian, as: UInt64.self)
+            pointer += 11
         } else {
             let end = UInt16(truncatingIfNeeded: high)
-            (place + 3).storeBytes(
+            (pointer + 3).storeBytes(
                 of: UInt32(truncatingIfNeeded: low).littleEndian, as: UInt32.self)
-            (place + 7).storeBytes(of: end.littleEndian, as: UInt16.self)
-            (place + 9).storeBytes(of: UInt8(truncatingIfNeeded: dataBytes), as: UInt8.self)
-            place += 10
+            (pointer + 7).storeBytes(of: end.littleEndian, as: UInt16.self)
+            (pointer + 9).storeBytes(of: UInt8(truncatingIfNeeded: dataBytes), as: UInt8.self)
+            pointer += 10
         }
     }
 

@@ -31,10 +31,10 @@ enum LockHolder {
         for line in text(of: "/proc/locks").split(separator: "\n") {
             let words = line.split(separator: " ")
             guard words.count > 5, let process = Int32(words[4]), process > 0 else { continue }
-            let place = words[5].split(separator: ":")
-            guard place.count == 3, UInt32(place[0], radix: 16) == major(file.st_dev),
-                UInt32(place[1], radix: 16) == minor(file.st_dev),
-                UInt64(place[2]) == UInt64(file.st_ino)
+            let fileID = words[5].split(separator: ":")
+            guard fileID.count == 3, UInt32(fileID[0], radix: 16) == major(file.st_dev),
+                UInt32(fileID[1], radix: 16) == minor(file.st_dev),
+                UInt64(fileID[2]) == UInt64(file.st_ino)
             else { continue }
             return process
         }

@@ -86,11 +86,11 @@ public struct PosixStorage: FileStorage {
     }
 
     public func freeBytes(in directory: String) -> Int? {
-        var facts = statvfs()
+        var volume = statvfs()
         // Some pseudo file systems report 0 for everything.
-        guard statvfs(directory, &facts) == 0, facts.f_blocks > 0 else { return nil }
-        let (bytes, isOverflow) = UInt64(facts.f_bavail)
-            .multipliedReportingOverflow(by: UInt64(facts.f_frsize))
+        guard statvfs(directory, &volume) == 0, volume.f_blocks > 0 else { return nil }
+        let (bytes, isOverflow) = UInt64(volume.f_bavail)
+            .multipliedReportingOverflow(by: UInt64(volume.f_frsize))
         return isOverflow ? .max : Int(clamping: bytes)
     }
 

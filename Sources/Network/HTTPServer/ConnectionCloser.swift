@@ -133,7 +133,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         timer = context?.eventLoop.assumeIsolated().scheduleTask(in: pause) { [self] in
             guard let context else { return }
             let now = context.eventLoop.now
-            noteProgress(context.channel, now: now)
+            recordProgress(context.channel, now: now)
             if isFinished(now: now) { return closeNow(resets: false) }
             switch limit {
             case .stall(let time) where now - since >= time:
@@ -145,7 +145,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         }
     }
 
-    private func noteProgress(_ channel: any Channel, now: NIODeadline) {
+    private func recordProgress(_ channel: any Channel, now: NIODeadline) {
         let left = channel.undeliveredBytes
         if case .stall = limit, left < undeliveredBytes { since = now }
         undeliveredBytes = left

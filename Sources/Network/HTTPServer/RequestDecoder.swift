@@ -75,12 +75,12 @@ package struct RequestDecoder: ByteToMessageDecoder {
             leftover.bytes = buffer
             guard error as? HTTPParserError == .invalidURL, leftover.partsCount == partsCount
             else { throw error }
-            return try beginAnew(context: context, buffer: &buffer, error)
+            return try restart(context: context, buffer: &buffer, error)
         }
     }
 
     /// Decodes the request from its beginning, with its line escaped.
-    private mutating func beginAnew(
+    private mutating func restart(
         context: ChannelHandlerContext, buffer: inout ByteBuffer, _ error: any Error
     ) throws -> DecodingState {
         headBegun.append(buffer)

@@ -74,10 +74,10 @@ final class AdmissionHandler: ChannelDuplexHandler {
     }
 
     private func objection(to caller: CallerAddress) -> String {
-        let wayOut =
+        let alternative =
             credentials.files.port == .peer ? ", or set --peer-skip-client-san-verification" : ""
         return "is not for \(caller.text), the address that it calls from, which etcd 3 demands: "
-            + "have it issued for that address\(wayOut)"
+            + "have it issued for that address\(alternative)"
     }
 
     private func admit(_ context: ChannelHandlerContext) {

@@ -9,7 +9,7 @@ struct CertificateFacts: Sendable {
         case server, client
     }
 
-    struct Illegible: Error, CustomStringConvertible {
+    struct UnreadableError: Error, CustomStringConvertible {
         var description: String { "it is no certificate that OpenSSL can read" }
     }
 
@@ -33,7 +33,7 @@ struct CertificateFacts: Sendable {
 
     init(_ certificate: NIOSSLCertificate) throws {
         der = try certificate.toDERBytes()
-        guard let facts = kvd_certificate_read(der, der.count) else { throw Illegible() }
+        guard let facts = kvd_certificate_read(der, der.count) else { throw UnreadableError() }
         defer { kvd_certificate_free(facts) }
         subject = Self.bounded(String(cString: facts.pointee.subject))
         issuer = Self.bounded(String(cString: facts.pointee.issuer))

@@ -25,10 +25,10 @@ struct Credentials: Sendable {
         let roots = files.trustedCAs.flatMap {
             reader.certificates($0, flag: files.flag("trusted-ca-file"))
         }
-        let isSystemAsked = files.makesCalls || files.requiresClientCertificate
+        let usesSystemTrust = files.makesCalls || files.requiresClientCertificate
         let trust: NIOSSLTrustRoots =
             !roots.isEmpty
-            ? .certificates(roots) : isSystemAsked ? reader.systemTrust() : .certificates([])
+            ? .certificates(roots) : usesSystemTrust ? reader.systemTrust() : .certificates([])
         trusted = reader.facts(
             roots, files.trustedCAs.first ?? "", flag: files.flag("trusted-ca-file"))
         guard reader.faults.isEmpty else { throw TLSErrors(list: reader.faults) }

@@ -60,7 +60,7 @@ package struct SelfSignedCertificate {
         return dates.faults.isEmpty && dates.warnings.isEmpty && hosts.allSatisfy(leaf.isFor)
     }
 
-    private struct Refused: Error, CustomStringConvertible {
+    private struct OpenSSLError: Error, CustomStringConvertible {
         var description: String { "OpenSSL refuses it" }
     }
 
@@ -80,7 +80,7 @@ package struct SelfSignedCertificate {
         var key: UnsafeMutablePointer<CChar>?
         let isMade = kvd_certificate_make(
             names.map { UnsafePointer($0) }, CInt(names.count), CInt(daysValid), &certificate, &key)
-        guard isMade == 1, let certificate, let key else { throw Refused() }
+        guard isMade == 1, let certificate, let key else { throw OpenSSLError() }
         defer {
             free(certificate)
             free(key)

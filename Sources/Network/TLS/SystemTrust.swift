@@ -28,7 +28,7 @@ enum SystemTrust {
     }
 
     /// The bundle's location, for messages.
-    static var place: String {
+    static var location: String {
         file.map { "\(variable)=\($0)" } ?? "package ca-certificates, or \(variable)"
     }
 }

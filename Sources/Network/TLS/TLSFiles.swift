@@ -86,7 +86,7 @@ package struct TLSFiles: Equatable, Sendable {
     /// The trusted authorities, for messages.
     var trustText: String {
         guard !trustedCAs.isEmpty else {
-            return "a certificate authority that this machine trusts (\(SystemTrust.place))"
+            return "a certificate authority that this machine trusts (\(SystemTrust.location))"
         }
         return "a CA in \(flag("trusted-ca-file")) \(trustedCAs.joined(separator: ", "))"
     }

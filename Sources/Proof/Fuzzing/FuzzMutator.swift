@@ -67,22 +67,22 @@ package struct FuzzMutator: Sendable {
             bytes = noise(1 + random.below(16))
             return
         }
-        let place = random.below(bytes.count)
+        let index = random.below(bytes.count)
         switch random.below(16) {
-        case 0: bytes[place] ^= 1 << UInt8(random.below(8))
-        case 1: bytes[place] = UInt8(truncatingIfNeeded: random.next())
-        case 2: bytes[place] &+= random.coin() ? 1 : 255
-        case 3: bytes.removeLast(bytes.count - place)
-        case 4: bytes.insert(contentsOf: noise(1 + random.below(12)), at: place)
-        case 5: bytes.insert(contentsOf: varint(), at: place)
-        case 6: bytes.removeSubrange(piece(of: bytes, at: place))
-        case 7: graft(&bytes, at: place)
-        case 8: splice(&bytes, at: place)
-        case 9, 10: putToken(&bytes, at: place)
-        case 11: multiply(&bytes, at: place)
-        case 12, 13: putNumber(&bytes, at: place)
-        case 14: putDecimal(&bytes, at: place)
-        default: swapPieces(&bytes, at: place)
+        case 0: bytes[index] ^= 1 << UInt8(random.below(8))
+        case 1: bytes[index] = UInt8(truncatingIfNeeded: random.next())
+        case 2: bytes[index] &+= random.coin() ? 1 : 255
+        case 3: bytes.removeLast(bytes.count - index)
+        case 4: bytes.insert(contentsOf: noise(1 + random.below(12)), at: index)
+        case 5: bytes.insert(contentsOf: varint(), at: index)
+        case 6: bytes.removeSubrange(piece(of: bytes, at: index))
+        case 7: graft(&bytes, at: index)
+        case 8: splice(&bytes, at: index)
+        case 9, 10: putToken(&bytes, at: index)
+        case 11: multiply(&bytes, at: index)
+        case 12, 13: putNumber(&bytes, at: index)
+        case 14: putDecimal(&bytes, at: index)
+        default: swapPieces(&bytes, at: index)
         }
     }
 
@@ -96,9 +96,9 @@ package struct FuzzMutator: Sendable {
         return (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) & mask }
     }
 
-    private mutating func piece(of bytes: [UInt8], at place: Int) -> Range<Int> {
+    private mutating func piece(of bytes: [UInt8], at index: Int) -> Range<Int> {
         let longest = random.coin() ? 8 : bytes.count
-        return place..<min(bytes.count, place + 1 + random.below(longest))
+        return index..<min(bytes.count, index + 1 + random.below(longest))
     }
 
     /// Returns a very large varint.
@@ -109,44 +109,44 @@ package struct FuzzMutator: Sendable {
     }
 
     /// Overwrites a part with a part of another sample.
-    private mutating func graft(_ bytes: inout [UInt8], at place: Int) {
+    private mutating func graft(_ bytes: inout [UInt8], at index: Int) {
         let other = sample()
         guard !other.isEmpty else { return }
         let from = piece(of: other, at: random.below(other.count))
-        let end = min(bytes.count, place + from.count)
-        bytes.replaceSubrange(place..<end, with: other[from])
+        let end = min(bytes.count, index + from.count)
+        bytes.replaceSubrange(index..<end, with: other[from])
     }
 
     /// Replaces the end by that of another sample.
-    private mutating func splice(_ bytes: inout [UInt8], at place: Int) {
+    private mutating func splice(_ bytes: inout [UInt8], at index: Int) {
         let other = sample()
-        bytes.removeLast(bytes.count - place)
+        bytes.removeLast(bytes.count - index)
         bytes += other[(other.isEmpty ? 0 : random.below(other.count))...]
     }
 
-    private mutating func putToken(_ bytes: inout [UInt8], at place: Int) {
-        guard !tokens.isEmpty else { return splice(&bytes, at: place) }
+    private mutating func putToken(_ bytes: inout [UInt8], at index: Int) {
+        guard !tokens.isEmpty else { return splice(&bytes, at: index) }
         let token = tokens[random.below(tokens.count)]
-        let end = random.coin() ? place : min(bytes.count, place + token.count)
-        bytes.replaceSubrange(place..<end, with: token)
+        let end = random.coin() ? index : min(bytes.count, index + token.count)
+        bytes.replaceSubrange(index..<end, with: token)
     }
 
     /// Repeats a part, which tests nesting and counts.
-    private mutating func multiply(_ bytes: inout [UInt8], at place: Int) {
-        let copied = Array(bytes[piece(of: bytes, at: place)])
+    private mutating func multiply(_ bytes: inout [UInt8], at index: Int) {
+        let copied = Array(bytes[piece(of: bytes, at: index)])
         let most = max(1, (bytesMax - bytes.count) / copied.count)
         let times = random.chance(percent: 10) ? most : min(most, 1 + random.below(8))
-        for _ in 0..<times { bytes.insert(contentsOf: copied, at: place) }
+        for _ in 0..<times { bytes.insert(contentsOf: copied, at: index) }
     }
 
     /// Changes an integer of 2, 4 or 8 bytes, in either byte order.
-    private mutating func putNumber(_ bytes: inout [UInt8], at place: Int) {
+    private mutating func putNumber(_ bytes: inout [UInt8], at index: Int) {
         let width = 1 << (1 + random.below(3))
-        guard place + width <= bytes.count else { return }
+        guard index + width <= bytes.count else { return }
         var number: UInt64 = 0
         let isLittle = random.coin()
         for offset in 0..<width {
-            let position = place + (isLittle ? width - 1 - offset : offset)
+            let position = index + (isLittle ? width - 1 - offset : offset)
             number = number << 8 | UInt64(bytes[position])
         }
         switch random.below(3) {
@@ -155,22 +155,22 @@ package struct FuzzMutator: Sendable {
         default: number &-= UInt64(1 + random.below(9))
         }
         for offset in 0..<width {
-            let position = place + (isLittle ? offset : width - 1 - offset)
+            let position = index + (isLittle ? offset : width - 1 - offset)
             bytes[position] = UInt8(truncatingIfNeeded: number >> UInt64(8 * offset))
         }
     }
 
     /// Replaces a decimal number.
-    private mutating func putDecimal(_ bytes: inout [UInt8], at place: Int) {
+    private mutating func putDecimal(_ bytes: inout [UInt8], at index: Int) {
         func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
-        guard let start = bytes[place...].firstIndex(where: isDigit) else { return }
+        guard let start = bytes[index...].firstIndex(where: isDigit) else { return }
         let end = bytes[start...].firstIndex { !isDigit($0) } ?? bytes.count
         let number = Self.decimals[random.below(Self.decimals.count)]
         bytes.replaceSubrange(start..<end, with: number)
     }
 
-    private mutating func swapPieces(_ bytes: inout [UInt8], at place: Int) {
-        let moved = piece(of: bytes, at: place)
+    private mutating func swapPieces(_ bytes: inout [UInt8], at index: Int) {
+        let moved = piece(of: bytes, at: index)
         let copy = Array(bytes[moved])
         bytes.removeSubrange(moved)
         bytes.insert(contentsOf: copy, at: random.below(bytes.count + 1))

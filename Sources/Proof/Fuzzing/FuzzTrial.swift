@@ -59,8 +59,8 @@ package final class FuzzTrial {
     /// Runs the target on `input`, truncated to the target's limit.
     package func run(_ input: UnsafeRawBufferPointer) throws {
         let input = UnsafeRawBufferPointer(rebasing: input.prefix(target.inputBytesMax))
-        note(input)
-        let placed = memory.place(input)
+        recordInput(input)
+        let placed = memory.copyToEnd(input)
         if !isWarm {
             // The first run allocates caches and other lasting data, which must not count.
             isWarm = true
@@ -92,7 +92,7 @@ package final class FuzzTrial {
         }
     }
 
-    private func note(_ input: UnsafeRawBufferPointer) {
+    private func recordInput(_ input: UnsafeRawBufferPointer) {
         if let record {
             record.bytes.storeBytes(of: UInt64(input.count), as: UInt64.self)
             UnsafeMutableRawBufferPointer(rebasing: record.bytes[8...]).copyMemory(from: input)

@@ -20,7 +20,7 @@ final class GuardedMemory {
     deinit { munmap(base, capacity + pageBytes) }
 
     /// Copies `bytes` to the end of the readable memory.
-    func place(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+    func copyToEnd(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         precondition(bytes.count <= capacity, "the input is longer than the memory")
         let start = base + (capacity - bytes.count)
         if let source = bytes.baseAddress {

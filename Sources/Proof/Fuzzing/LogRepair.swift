@@ -59,8 +59,8 @@ struct LogRepair {
             starts.append(offset)
             offset += frame.count
         }
-        for (place, frame) in markers.enumerated() {
-            let end = place + 1 < markers.count ? markers[place + 1] : frames.count
+        for (index, frame) in markers.enumerated() {
+            let end = index + 1 < markers.count ? markers[index + 1] : frames.count
             let data = frames[frame].count - WALMarker.sizeBytes
             let rest = frames[(frame + 1)..<end].flatMap { $0 }
             frames[frame].replaceSubrange(data..<(data + 8), with: Array("kvd mark".utf8))

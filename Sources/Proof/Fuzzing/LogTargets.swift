@@ -112,10 +112,10 @@ extension FuzzTarget {
                 var mark = try CommitMark.open("/mark", storage: storage, memberID: member)
                 let recalled = mark.recalled
                 mark.store(CommitMark.Values(commit: 77))
-                let sight = try CommitMark.look(at: "/mark", storage: storage)
-                try storing(sight?.values.commit == 77, "a mark was lost")
-                if let note = KnownKvdPeers(Array(input)) {
-                    try storing(note.encoded == Array(input), "a note's bytes changed")
+                let contents = try CommitMark.look(at: "/mark", storage: storage)
+                try storing(contents?.values.commit == 77, "a mark was lost")
+                if let peers = KnownKvdPeers(Array(input)) {
+                    try storing(peers.encoded == Array(input), "a note's bytes changed")
                     return true
                 }
                 if case .unknown = recalled { return isOurs }

@@ -19,7 +19,7 @@ extension FuzzTarget {
             while rest.count >= 3 {
                 let end = min(rest.count, 3 + (Int(rest[1]) << 8 | Int(rest[2])))
                 let bytes = UnsafeRawBufferPointer(rebasing: rest[3..<end])
-                if member.receive(bytes, manner: rest[0]) { delivered += 1 }
+                if member.receive(bytes, control: rest[0]) { delivered += 1 }
                 rest = UnsafeRawBufferPointer(rebasing: rest[end...])
             }
             try require(
@@ -55,19 +55,19 @@ private struct RaftUnderTest {
     }
 
     /// Returns false if the message does not reach Raft.
-    mutating func receive(_ bytes: UnsafeRawBufferPointer, manner: UInt8) -> Bool {
-        pass(ticks: [0, 1, 2, 3, 4, 5, 20, 100][Int(manner & 7)])
+    mutating func receive(_ bytes: UnsafeRawBufferPointer, control: UInt8) -> Bool {
+        pass(ticks: [0, 1, 2, 3, 4, 5, 20, 100][Int(control & 7)])
         guard var message = try? Message.decode(bytes) else { return false }
-        if manner & 8 == 0 {
+        if control & 8 == 0 {
             message.to = Self.local
-            message.from = manner & 16 == 0 ? Self.voters[1] : Self.voters[2]
+            message.from = control & 16 == 0 ? Self.voters[1] : Self.voters[2]
         }
-        if manner & 32 != 0 { message.term = raft.term }
-        if manner & 64 != 0 { message.term = raft.term &+ 1 }
+        if control & 32 != 0 { message.term = raft.term }
+        if control & 64 != 0 { message.term = raft.term &+ 1 }
         let result = PeerStreamBytes.check(message, local: Self.local, peer: message.from)
         guard result == .delivered else { return false }
         raft.step(message)
-        settle(reporting: manner & 128 == 0)
+        settle(reporting: control & 128 == 0)
         return true
     }
 

@@ -13,15 +13,15 @@ extension FuzzTarget {
         ) { input in
             let parts = SegmentList(input)
             let storage = SimulatedStorage(seed: 1)
-            guard !parts.all.isEmpty, try lay(parts, on: storage) else { return false }
+            guard !parts.all.isEmpty, try writeSegments(parts, on: storage) else { return false }
             let read = read(storage)
             try requireSameFromArchive(parts, read)
             let (scanned, damage) = try scan(storage)
-            let isWell = try dump(storage)
+            let isValid = try dump(storage)
             guard case .success(let read) = read else { return false }
             // Startup skips segments before the one that contains the first entry.
             guard read.report.segmentCount == parts.all.count else { return true }
-            try require(damage == 0 && isWell, "read, but a scan found \(damage) damages")
+            try require(damage == 0 && isValid, "read, but a scan found \(damage) damages")
             try require(
                 read.entries.allSatisfy { scanned.contains($0.index) },
                 "entries that a scan did not see: \(read.entries)")
@@ -34,9 +34,9 @@ extension FuzzTarget {
         target.repair = { bytes in
             var parts = bytes.withUnsafeBytes { SegmentList($0) }
             var repair = LogRepair()
-            for place in parts.all.indices {
-                let sequence = parts.all[place].name.sequence
-                repair.repair(&parts.all[place].bytes, sequence: sequence)
+            for index in parts.all.indices {
+                let sequence = parts.all[index].name.sequence
+                repair.repair(&parts.all[index].bytes, sequence: sequence)
             }
             bytes = parts.encoded
         }
@@ -45,7 +45,7 @@ extension FuzzTarget {
 
     private static let archiveDirectory = "/archive"
 
-    private static func lay(
+    private static func writeSegments(
         _ parts: SegmentList, on storage: SimulatedStorage
     ) throws(FuzzFinding) -> Bool {
         guard (try? storage.createDirectory(logDirectory)) != nil else { return false }
@@ -68,7 +68,7 @@ extension FuzzTarget {
         _ parts: SegmentList, _ plain: Result<RecoveredLog, WALError>
     ) throws(FuzzFinding) {
         let storage = SimulatedStorage(seed: 2)
-        guard try lay(parts, on: storage) else { return }
+        guard try writeSegments(parts, on: storage) else { return }
         let archive = LogArchive(archiveDirectory, storage: storage)
         for part in parts.all where part.isArchived {
             do {

@@ -22,7 +22,7 @@ extension FuzzTarget {
             while let field = try reader.nextField() { try reader.skip(field) }
             if !reader.isAtEnd { throw WireError(.truncated, at: -1) }
         } catch {
-            try requirePlace(of: error, in: input)
+            try requireOffset(of: error, in: input)
         }
         return accepted
     }
@@ -33,7 +33,7 @@ extension FuzzTarget {
     ) throws(FuzzFinding) -> Bool {
         let value: T
         do throws(WireError) { value = try T.decode(input) } catch {
-            try requirePlace(of: error, in: input)
+            try requireOffset(of: error, in: input)
             return false
         }
         let again = try? T.decode(value.encoded())
@@ -44,7 +44,7 @@ extension FuzzTarget {
         return true
     }
 
-    private static func requirePlace(
+    private static func requireOffset(
         of error: WireError, in input: UnsafeRawBufferPointer
     ) throws(FuzzFinding) {
         // The offset may be the one just past the end.

@@ -27,22 +27,22 @@ package struct KeyHistory: Sendable {
         return operations.count - 1
     }
 
-    package mutating func answer(_ place: Int, _ output: KeyOperation.Output, at step: UInt64) {
+    package mutating func answer(_ index: Int, _ output: KeyOperation.Output, at step: UInt64) {
         pendingCount -= 1
-        operations[place].output = output
-        operations[place].returnedAt = step
+        operations[index].output = output
+        operations[index].returnedAt = step
     }
 
     /// Records that the answer is lost: the operation may or may not have been applied.
-    package mutating func giveUp(_ place: Int) {
+    package mutating func giveUp(_ index: Int) {
         pendingCount -= 1
-        if operations[place].input != .read { openCount += 1 }
+        if operations[index].input != .read { openCount += 1 }
     }
 
     /// Records that the request was never sent, so it had no effect.
-    package mutating func takeBack(_ place: Int) {
+    package mutating func takeBack(_ index: Int) {
         pendingCount -= 1
-        operations[place].input = .read
+        operations[index].input = .read
     }
 
     /// Returns nil if the history is linearizable.

@@ -102,7 +102,7 @@ package enum Linearizability {
             while unanswered > 0 {
                 // The search has reached a return whose call was not taken, so this order fails.
                 guard entry != 0, isCall[entry] else {
-                    note(stuckAt: entry)
+                    recordDeadEnd(stuckAt: entry)
                     guard let back = undo() else { return failure }
                     entry = back
                     continue
@@ -152,7 +152,7 @@ package enum Linearizability {
             previous[next[entry]] = entry
         }
 
-        private mutating func note(stuckAt entry: Int) {
+        private mutating func recordDeadEnd(stuckAt entry: Int) {
             guard entry != 0, stack.count >= best?.order.count ?? 0 else { return }
             best = (stack.map(\.operation), owner[entry])
         }

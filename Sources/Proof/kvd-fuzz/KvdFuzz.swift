@@ -60,15 +60,15 @@ struct KvdFuzz: ParsableCommand {
         let targets = target.isEmpty ? FuzzTarget.all : target.compactMap(FuzzTarget.named)
         let seed = seed ?? UInt64.random(in: 0...UInt64(UInt32.max))
         if inProcess {
-            for target in targets { try Work(self, target, seed: seed).run() }
+            for target in targets { try TargetRun(self, target, seed: seed).run() }
             return
         }
         var hasFailed = false
         let shares = targets.reduce(0) { $0 + $1.weight }
         for target in targets {
             let share = seconds.map { max(1, $0 * target.weight / shares) }
-            let watch = Watch(self, target, seed: seed, seconds: share)
-            if try !watch.run() { hasFailed = true }
+            let child = ChildRun(self, target, seed: seed, seconds: share)
+            if try !child.run() { hasFailed = true }
         }
         if hasFailed { throw ExitCode(1) }
     }

@@ -38,12 +38,12 @@ enum LibFuzzer {
             argv.append(nil)
             argv.withUnsafeMutableBufferPointer { buffer in
                 var base = buffer.baseAddress
-                _ = runDriver(&argc, &base, { LibFuzzer.take($0, $1) })
+                _ = runDriver(&argc, &base, { LibFuzzer.testOneInput($0, $1) })
             }
         #endif
     }
 
-    fileprivate static func take(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
+    fileprivate static func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
         do {
             try session?.check(UnsafeRawBufferPointer(start: bytes, count: count))
         } catch {
@@ -59,38 +59,42 @@ enum LibFuzzer {
     /// repairs checksums in both cases.
     fileprivate static func mutate(
         _ bytes: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int, _ draw: UInt32,
-        _ mutateAsItsOwn: (UnsafeMutablePointer<UInt8>, Int, Int) -> Int
+        _ libFuzzerMutate: (UnsafeMutablePointer<UInt8>, Int, Int) -> Int
     ) -> Int {
-        let isItsOwn = draw & 1 == 0
-        let kept = isItsOwn ? mutateAsItsOwn(bytes, count, capacity) : count
+        let usesLibFuzzer = draw & 1 == 0
+        let kept = usesLibFuzzer ? libFuzzerMutate(bytes, count, capacity) : count
         var input = Array(UnsafeBufferPointer(start: bytes, count: kept))
-        if isItsOwn { session?.mutator.finish(&input) } else { session?.mutator.mutate(&input) }
+        if usesLibFuzzer {
+            session?.mutator.finish(&input)
+        } else {
+            session?.mutator.mutate(&input)
+        }
         let size = min(input.count, capacity)
-        for place in 0..<size { bytes[place] = input[place] }
+        for index in 0..<size { bytes[index] = input[index] }
         return size
     }
 }
 
 #if LIBFUZZER
-    private typealias TakeInput = @convention(c) (UnsafePointer<UInt8>?, Int) -> Int32
+    private typealias InputCallback = @convention(c) (UnsafePointer<UInt8>?, Int) -> Int32
 
     @_silgen_name("LLVMFuzzerRunDriver")
     private func runDriver(
         _ argc: UnsafeMutablePointer<Int32>,
         _ argv: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?>,
-        _ take: TakeInput
+        _ testOneInput: InputCallback
     ) -> Int32
 
     @_silgen_name("LLVMFuzzerMutate")
-    private func mutateAsItsOwn(
+    private func libFuzzerMutate(
         _ bytes: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int
     ) -> Int
 
     @_cdecl("LLVMFuzzerCustomMutator")
-    public func wound(
+    public func customMutator(
         _ bytes: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int, _ draw: UInt32
     ) -> Int {
-        LibFuzzer.mutate(bytes, count, capacity, draw) { mutateAsItsOwn($0, $1, $2) }
+        LibFuzzer.mutate(bytes, count, capacity, draw) { libFuzzerMutate($0, $1, $2) }
     }
 
     /// The executable uses libFuzzer's `main`, which calls this function first.
@@ -106,7 +110,7 @@ enum LibFuzzer {
 
     /// libFuzzer's `main` requires this symbol.
     @_cdecl("LLVMFuzzerTestOneInput")
-    public func take(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
-        LibFuzzer.take(bytes, count)
+    public func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
+        LibFuzzer.testOneInput(bytes, count)
     }
 #endif

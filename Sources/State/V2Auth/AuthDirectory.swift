@@ -26,11 +26,11 @@ package struct AuthDirectory {
 
     /// Whether auth is enabled. Throws if the entry is malformed: then all requests are denied.
     package func isEnabled(_ tree: Tree) throws(AuthError) -> Bool {
-        guard let node = Self.node(V2Auth.switchPath, tree) else { return false }
+        guard let node = Self.node(V2Auth.enabledPath, tree) else { return false }
         let text = node.withValue { Array($0) }
         switch try? JSONValue(parsing: text) {
         case .bool(let isEnabled): return isEnabled
-        default: throw .unreadable(V2Auth.switchPath, "it is neither true nor false")
+        default: throw .unreadable(V2Auth.enabledPath, "it is neither true nor false")
         }
     }
 
@@ -102,15 +102,15 @@ package struct AuthDirectory {
         guard let user = try user(name, tree)?.value, user.passwordHash == hash else {
             return false
         }
-        var fault: AuthError?
+        var readError: AuthError?
         for name in user.roles ?? [] {
             do throws(AuthError) {
                 if let role = try role(name, tree), Self.permits(role, access) { return true }
             } catch {
-                fault = error
+                readError = error
             }
         }
-        if let fault { throw fault }
+        if let readError { throw readError }
         return false
     }
 

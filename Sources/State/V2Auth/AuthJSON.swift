@@ -97,8 +97,8 @@ extension JSONText {
         string(name)
         if !roles.isEmpty {
             raw(",\"roles\":[")
-            for (place, role) in roles.enumerated() {
-                if place > 0 { raw(",") }
+            for (offset, role) in roles.enumerated() {
+                if offset > 0 { raw(",") }
                 self.role(role)
             }
             raw("]")
@@ -205,13 +205,13 @@ extension AuthDirectory {
         var json = JSONText()
         json.raw("{\"users\":")
         json.raw(names.isEmpty ? "null" : "[")
-        for (place, name) in names.enumerated() {
+        for (offset, name) in names.enumerated() {
             guard let user = try user(name, tree)?.value else { continue }
             var roles: [Role] = []
             for role in user.roles ?? [] {
                 if let found = try self.role(role, tree) { roles.append(found) }
             }
-            if place > 0 { json.raw(",") }
+            if offset > 0 { json.raw(",") }
             json.user(user.name, roles)
         }
         json.raw(names.isEmpty ? "}" : "]}")
@@ -230,9 +230,9 @@ extension AuthDirectory {
         names.sort { $0.lexicographicallyPrecedes($1) }
         var json = JSONText()
         json.raw("{\"roles\":[")
-        for (place, name) in names.enumerated() {
+        for (offset, name) in names.enumerated() {
             guard let role = try role(name, tree) else { continue }
-            if place > 0 { json.raw(",") }
+            if offset > 0 { json.raw(",") }
             json.role(role)
         }
         json.raw("]}")

@@ -175,20 +175,20 @@ private struct Planner {
             write(V2Auth.rolesPath, V2Auth.guestName, Role.guest.json, replacing: nil)
             steps[steps.count - 1].mayExist = true
         }
-        flip(to: true)
+        setEnabled(true)
         return AuthPlan(steps: steps)
     }
 
     private mutating func disable(_ directory: AuthDirectory) throws(AuthError) -> AuthPlan {
         guard try directory.isEnabled(tree) else { throw .alreadyDisabled }
-        flip(to: false)
+        setEnabled(false)
         return AuthPlan(steps: steps)
     }
 
-    private mutating func flip(to isEnabled: Bool) {
+    private mutating func setEnabled(_ isEnabled: Bool) {
         var command = Request(
-            method: .put, path: V2Auth.switchPath, value: Array("\(isEnabled)".utf8))
-        if let index = AuthDirectory.node(V2Auth.switchPath, tree)?.modifiedIndex {
+            method: .put, path: V2Auth.enabledPath, value: Array("\(isEnabled)".utf8))
+        if let index = AuthDirectory.node(V2Auth.enabledPath, tree)?.modifiedIndex {
             command.previousIndex = index
         } else {
             command.previousExists = true
@@ -206,8 +206,8 @@ private struct Planner {
             (command.isDirectory, command.previousExists) = (true, false)
             steps.append(AuthPlan.Step(command: command, mayExist: true))
         }
-        guard AuthDirectory.node(V2Auth.switchPath, tree) == nil else { return }
-        var command = Request(method: .put, path: V2Auth.switchPath, value: Array("false".utf8))
+        guard AuthDirectory.node(V2Auth.enabledPath, tree) == nil else { return }
+        var command = Request(method: .put, path: V2Auth.enabledPath, value: Array("false".utf8))
         command.previousExists = false
         steps.append(AuthPlan.Step(command: command, mayExist: true))
     }

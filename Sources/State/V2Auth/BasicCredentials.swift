@@ -22,8 +22,8 @@ package struct BasicCredentials: Equatable, Sendable {
     private static func decoded(_ header: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
         let scheme: StaticString = "basic "
         guard header.count > scheme.utf8CodeUnitCount else { return nil }
-        for place in 0..<scheme.utf8CodeUnitCount {
-            guard header[place] | 0x20 == scheme.utf8Start[place] else { return nil }
+        for offset in 0..<scheme.utf8CodeUnitCount {
+            guard header[offset] | 0x20 == scheme.utf8Start[offset] else { return nil }
         }
         return base64(header[scheme.utf8CodeUnitCount...])
     }

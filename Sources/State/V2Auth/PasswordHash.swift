@@ -93,7 +93,7 @@ enum ConstantTime {
     static func areEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool {
         guard one.count == other.count else { return false }
         var difference: UInt8 = 0
-        for place in one.indices { difference |= one[place] ^ other[place] }
+        for offset in one.indices { difference |= one[offset] ^ other[offset] }
         return difference == 0
     }
 }

@@ -29,7 +29,7 @@
 package enum V2Auth {
     /// The root of the auth entries in the store.
     package static let root = Array("/2".utf8)
-    static let switchPath = Array("/2/enabled".utf8)
+    static let enabledPath = Array("/2/enabled".utf8)
     static let usersPath = Array("/2/users".utf8)
     static let rolesPath = Array("/2/roles".utf8)
 

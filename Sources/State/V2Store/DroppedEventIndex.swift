@@ -37,7 +37,7 @@ package struct DroppedEventIndex: Sendable {
         let removes = event.removesDirectory
         PathHashes.visit(event.key, depthMax: Self.depthMax) { depth, hash, isEnd in
             if levels.count == depth { levels.append(DroppedLevel(keysMax: keysMax)) }
-            levels[depth].note(
+            levels[depth].add(
                 hash, event.index, isExact: isEnd, isRemoval: isEnd && removes)
         }
     }
@@ -101,8 +101,8 @@ struct DroppedLevel: Sendable {
             let newestFirst = entries.sorted {
                 ($0.value.below, $0.key) > ($1.value.below, $1.key)
             }
-            for (place, (key, entry)) in newestFirst.enumerated() {
-                switch place / keysMax {
+            for (position, (key, entry)) in newestFirst.enumerated() {
+                switch position / keysMax {
                 case 0: recent[key] = entry
                 case 1:
                     older[key] = entry
@@ -122,12 +122,12 @@ struct DroppedLevel: Sendable {
     var entries: [UInt64: Entry] { older.merging(recent) { _, new in new } }
 
     /// Records an event. Indices come in ascending order.
-    mutating func note(_ key: UInt64, _ index: UInt64, isExact: Bool, isRemoval: Bool) {
-        let noted = Entry(
+    mutating func add(_ key: UInt64, _ index: UInt64, isExact: Bool, isRemoval: Bool) {
+        let new = Entry(
             exact: isExact ? index : 0, below: index, removal: isRemoval ? index : 0)
-        last = last.joined(noted)
-        if let place = recent.index(forKey: key) {
-            recent.values[place] = recent.values[place].joined(noted)
+        last = last.joined(new)
+        if let position = recent.index(forKey: key) {
+            recent.values[position] = recent.values[position].joined(new)
             return
         }
         if recent.count == keysMax {
@@ -136,7 +136,7 @@ struct DroppedLevel: Sendable {
             swap(&recent, &older)
             recent.removeAll(keepingCapacity: true)
         }
-        recent[key] = (older[key] ?? floor).joined(noted)
+        recent[key] = (older[key] ?? floor).joined(new)
     }
 
     func entry(_ key: UInt64) -> Entry { recent[key] ?? older[key] ?? floor }

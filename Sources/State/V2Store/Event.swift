@@ -31,13 +31,13 @@ package enum Action: UInt8, Sendable, CaseIterable {
 /// `@unchecked Sendable`: nothing that it refers to changes.
 package struct Event: @unchecked Sendable {
     /// The event's fields, followed by the key's bytes.
-    final class Storage: ManagedBuffer<Facts, UInt8> {
+    final class Storage: ManagedBuffer<Fields, UInt8> {
         /// Unlike `header`, this is not checked for exclusive access.
         @inline(__always)
-        var facts: UnsafeMutablePointer<Facts> { withUnsafeMutablePointerToHeader { $0 } }
+        var fields: UnsafeMutablePointer<Fields> { withUnsafeMutablePointerToHeader { $0 } }
     }
 
-    struct Facts {
+    struct Fields {
         var index: UInt64
         var timeBase: Int64
         /// The node after the write; nil after a removal.
@@ -51,12 +51,12 @@ package struct Event: @unchecked Sendable {
 
     private let storage: Storage
 
-    var facts: Facts { storage.facts.pointee }
+    var fields: Fields { storage.fields.pointee }
 
-    init(_ facts: Facts, key: UnsafeRawBufferPointer) {
-        precondition(facts.action.isRemoval == (facts.node == nil))
-        precondition(!facts.action.isRemoval || facts.previous != nil)
-        let buffer = Storage.create(minimumCapacity: key.count) { _ in facts }
+    init(_ fields: Fields, key: UnsafeRawBufferPointer) {
+        precondition(fields.action.isRemoval == (fields.node == nil))
+        precondition(!fields.action.isRemoval || fields.previous != nil)
+        let buffer = Storage.create(minimumCapacity: key.count) { _ in fields }
         buffer.withUnsafeMutablePointers { header, tail in
             header.pointee.keyCount = UInt32(key.count)
             UnsafeMutableRawBufferPointer(start: tail, count: key.count).copyMemory(from: key)
@@ -65,11 +65,11 @@ package struct Event: @unchecked Sendable {
     }
 
     /// Whether the event has equal fields and the same key. The items may be other objects.
-    func isSame(_ facts: Facts, key: UnsafeRawBufferPointer) -> Bool {
-        let own = storage.facts.pointee
-        return own.index == facts.index && own.timeBase == facts.timeBase
-            && own.action == facts.action && own.isRefresh == facts.isRefresh
-            && Self.areSame(own.node, facts.node) && Self.areSame(own.previous, facts.previous)
+    func isSame(_ fields: Fields, key: UnsafeRawBufferPointer) -> Bool {
+        let own = storage.fields.pointee
+        return own.index == fields.index && own.timeBase == fields.timeBase
+            && own.action == fields.action && own.isRefresh == fields.isRefresh
+            && Self.areSame(own.node, fields.node) && Self.areSame(own.previous, fields.previous)
             && withKey { Bytes.equal($0, key) }
     }
 
@@ -83,13 +83,13 @@ package struct Event: @unchecked Sendable {
     }
 
     package var id: ObjectIdentifier { ObjectIdentifier(storage) }
-    package var action: Action { storage.facts.pointee.action }
+    package var action: Action { storage.fields.pointee.action }
     /// The store's index after the write, which is also the node's `modifiedIndex`.
-    package var index: UInt64 { storage.facts.pointee.index }
+    package var index: UInt64 { storage.fields.pointee.index }
     /// The time from which the `ttl` fields of the answer are counted, in unix nanoseconds.
-    package var timeBase: Int64 { storage.facts.pointee.timeBase }
+    package var timeBase: Int64 { storage.fields.pointee.timeBase }
     /// Whether a refresh made the event. Watchers do not get it.
-    package var isRefresh: Bool { storage.facts.pointee.isRefresh }
+    package var isRefresh: Bool { storage.fields.pointee.isRefresh }
 
     /// Calls `body` with the node's store path. The bytes are valid inside `body` only.
     package func withKey<R, E: Error>(
@@ -102,8 +102,8 @@ package struct Event: @unchecked Sendable {
     /// The node after the write. A removed node has no value and no expiration. `isDirectory` is
     /// set for a deleted directory, but not for an expired one, as in etcd.
     package var node: NodeAttributes {
-        if let node = storage.facts.pointee.node { return Node(item: node).attributes }
-        guard let previous = storage.facts.pointee.previous else {
+        if let node = storage.fields.pointee.node { return Node(item: node).attributes }
+        guard let previous = storage.fields.pointee.previous else {
             preconditionFailure("a removal has a previous node")
         }
         return NodeAttributes(
@@ -113,7 +113,7 @@ package struct Event: @unchecked Sendable {
 
     /// The node that was replaced or removed; nil if there was none.
     package var previousNode: NodeAttributes? {
-        storage.facts.pointee.previous.map { Node(item: $0).attributes }
+        storage.fields.pointee.previous.map { Node(item: $0).attributes }
     }
 
     /// Calls `body` with the value of `node`, which may be empty. The bytes are valid inside `body`
@@ -121,14 +121,14 @@ package struct Event: @unchecked Sendable {
     package func withValue<R, E: Error>(
         _ body: (UnsafeRawBufferPointer) throws(E) -> R
     ) throws(E) -> R {
-        try Self.withValue(of: storage.facts.pointee.node, body)
+        try Self.withValue(of: storage.fields.pointee.node, body)
     }
 
     /// Like `withValue`, for `previousNode`.
     package func withPreviousValue<R, E: Error>(
         _ body: (UnsafeRawBufferPointer) throws(E) -> R
     ) throws(E) -> R {
-        try Self.withValue(of: storage.facts.pointee.previous, body)
+        try Self.withValue(of: storage.fields.pointee.previous, body)
     }
 
     private static func withValue<R, E: Error>(
@@ -143,19 +143,19 @@ extension Event {
     /// Valid only while the event is alive.
     var key: UnsafeRawBufferPointer {
         let tail = storage.withUnsafeMutablePointerToElements { $0 }
-        return UnsafeRawBufferPointer(start: tail, count: Int(storage.facts.pointee.keyCount))
+        return UnsafeRawBufferPointer(start: tail, count: Int(storage.fields.pointee.keyCount))
     }
 
     /// Whether a directory was deleted or expired.
     var removesDirectory: Bool {
-        storage.facts.pointee.node == nil && storage.facts.pointee.previous?.isDirectory == true
+        storage.fields.pointee.node == nil && storage.fields.pointee.previous?.isDirectory == true
     }
 
     /// The memory that the event keeps alive, roughly. A value that one event made and another
     /// replaced counts for both.
     var footprintBytes: Int {
-        let node = storage.facts.pointee.node?.footprintBytes ?? 0
-        let previous = storage.facts.pointee.previous?.footprintBytes ?? 0
-        return 80 + Int(storage.facts.pointee.keyCount) + node + previous
+        let node = storage.fields.pointee.node?.footprintBytes ?? 0
+        let previous = storage.fields.pointee.previous?.footprintBytes ?? 0
+        return 80 + Int(storage.fields.pointee.keyCount) + node + previous
     }
 }

@@ -19,16 +19,16 @@ package struct EventSources {
     package init(_ image: StoreImage) { tree = image.tree }
 
     package mutating func next(_ event: Event) -> (node: Place, previous: Place) {
-        let facts = event.facts
+        let fields = event.fields
         // `previous` first, because an event cannot replace the file that it makes.
-        let previous = facts.previous.map { place(of: $0, event) } ?? .none
-        guard let node = facts.node else { return (.none, previous) }
-        let found = place(of: node, event)
+        let previous = fields.previous.map { location(of: $0, event) } ?? .none
+        guard let node = fields.node else { return (.none, previous) }
+        let found = location(of: node, event)
         if !node.isDirectory { files[ObjectIdentifier(node)] = event.index }
         return (found, previous)
     }
 
-    private func place(of item: Item, _ event: Event) -> Place {
+    private func location(of item: Item, _ event: Event) -> Place {
         if item.isDirectory { return .here }
         if let index = files[ObjectIdentifier(item)] { return .event(index) }
         guard case .found(let found) = tree.find(event.key),

@@ -109,19 +109,19 @@ final class Item: ManagedBuffer<Item.Header, UInt8> {
 extension Item {
     /// Unlike `header`, this is not checked for exclusive access.
     @inline(__always)
-    private var facts: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
+    private var fields: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
 
     /// A pointer to the reference to a directory's content.
     @inline(__always)
-    var childrenPlace: UnsafeMutablePointer<TreeNode?> {
+    var childrenPointer: UnsafeMutablePointer<TreeNode?> {
         assert(isDirectory)
-        return withUnsafeMutablePointer(to: &facts.pointee.children) { $0 }
+        return withUnsafeMutablePointer(to: &fields.pointee.children) { $0 }
     }
 
     @inline(__always)
     var children: TreeNode? {
-        get { facts.pointee.children }
-        set { facts.pointee.children = newValue }
+        get { fields.pointee.children }
+        set { fields.pointee.children = newValue }
     }
 
     /// The sum of everything below the directory.
@@ -129,28 +129,28 @@ extension Item {
     var sum: ContentSum {
         get {
             assert(isDirectory)
-            let place = tail + nameCount
+            let pointer = tail + nameCount
             return ContentSum(
-                hash: place.loadUnaligned(as: UInt64.self),
-                count: place.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
+                hash: pointer.loadUnaligned(as: UInt64.self),
+                count: pointer.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
         }
         set {
             assert(isDirectory)
-            let place = tail + nameCount
-            place.storeBytes(of: newValue.hash, as: UInt64.self)
-            place.storeBytes(of: newValue.count, toByteOffset: 8, as: UInt64.self)
+            let pointer = tail + nameCount
+            pointer.storeBytes(of: newValue.hash, as: UInt64.self)
+            pointer.storeBytes(of: newValue.count, toByteOffset: 8, as: UInt64.self)
         }
     }
 
     @inline(__always)
     var expiration: Int64 {
-        get { facts.pointee.expiration }
-        set { facts.pointee.expiration = newValue }
+        get { fields.pointee.expiration }
+        set { fields.pointee.expiration = newValue }
     }
 
-    @inline(__always) var createdIndex: UInt64 { facts.pointee.createdIndex }
-    @inline(__always) var modifiedIndex: UInt64 { facts.pointee.modifiedIndex }
-    @inline(__always) var valueCount: Int { Int(facts.pointee.valueCount) }
+    @inline(__always) var createdIndex: UInt64 { fields.pointee.createdIndex }
+    @inline(__always) var modifiedIndex: UInt64 { fields.pointee.modifiedIndex }
+    @inline(__always) var valueCount: Int { Int(fields.pointee.valueCount) }
 
     @inline(__always)
     private var tail: UnsafeMutableRawPointer {
@@ -158,10 +158,10 @@ extension Item {
     }
 
     @inline(__always)
-    var isDirectory: Bool { facts.pointee.shape & Self.directoryBit != 0 }
+    var isDirectory: Bool { fields.pointee.shape & Self.directoryBit != 0 }
 
     @inline(__always)
-    var nameCount: Int { Int(facts.pointee.shape & ~Self.directoryBit) }
+    var nameCount: Int { Int(fields.pointee.shape & ~Self.directoryBit) }
 
     /// Valid only while the item is alive.
     @inline(__always)

@@ -78,8 +78,7 @@ package struct Node: @unchecked Sendable {
     /// - Parameters:
     ///   - path: a clean path relative to this node: `/a/b` is `b` in its directory `a`.
     ///   - entered: gets the directories on the way, outermost first. The walk gives a `.close` for
-    ///     each,
-    ///     but no `.open`.
+    ///     each, but no `.open`.
     package func walk(
         isRecursive: Bool, skipsHidden: Bool, after path: UnsafeRawBufferPointer,
         entered: inout [Node]

@@ -57,7 +57,7 @@ package struct NodeWalk: @unchecked Sendable {
                 frames.append(Frame(node: children, isRoot: true))
                 return
             }
-            let item = goBehind(name, in: children)
+            let item = seek(name, in: children)
             guard let item, isRecursive, item.isDirectory else { return }
             if skipsHidden, item.name.first == StorePath.underscore { return }
             depth += 1
@@ -68,7 +68,7 @@ package struct NodeWalk: @unchecked Sendable {
     }
 
     /// Continues after `name` in a directory. Returns the item with this name.
-    private mutating func goBehind(_ name: UnsafeRawBufferPointer, in children: TreeNode) -> Item? {
+    private mutating func seek(_ name: UnsafeRawBufferPointer, in children: TreeNode) -> Item? {
         var node = children
         var isRoot = true
         while !node.isLeaf {

@@ -28,7 +28,7 @@ extension Store {
     ) throws(StoreError) -> Event {
         try onCleanPath(path) { path throws(StoreError) in
             do throws(StoreError) {
-                let event = try place(
+                let event = try insert(
                     path, update, isDirectory: isDirectory, action: .set, now: now)
                 counters.setsSuccess += 1
                 return event
@@ -55,7 +55,7 @@ extension Store {
                 let event =
                     isUnique
                     ? try createChild(of: path, update, isDirectory: isDirectory, now: now)
-                    : try place(path, update, isDirectory: isDirectory, action: .create, now: now)
+                    : try insert(path, update, isDirectory: isDirectory, action: .create, now: now)
                 counters.countCreate(true)
                 return event
             } catch {
@@ -74,12 +74,12 @@ extension Store {
         path.append(contentsOf: repeatElement(UInt8(ascii: "0"), count: 20 - digits.count))
         path.append(contentsOf: digits)
         return try path.withBytes { path throws(StoreError) in
-            try place(path, update, isDirectory: isDirectory, action: .create, now: now)
+            try insert(path, update, isDirectory: isDirectory, action: .create, now: now)
         }
     }
 
     /// The common part of `set` and `create`.
-    private func place(
+    private func insert(
         _ path: UnsafeRawBufferPointer, _ update: Update, isDirectory: Bool, action: Action,
         now: Int64
     ) throws(StoreError) -> Event {
@@ -94,8 +94,8 @@ extension Store {
                 ? .directory(name: name, stamp) : .file(name: name, value: value, stamp)
         }
         var (difference, changed) = (ContentSum.none, path)
-        let (new, old) = try tree.update(path) { place throws(StoreError) -> (Item, Item?) in
-            switch place {
+        let (new, old) = try tree.update(path) { position throws(StoreError) -> (Item, Item?) in
+            switch position {
             case .blocked(let end):
                 throw StoreError(.notDirectory, cause: path[..<end], index: index)
             case .missing(_, _, let end) where action == .set && update.isRefresh:
@@ -180,8 +180,8 @@ extension Store {
         try check(found)
         let index = currentIndex + 1
         var difference = ContentSum.none
-        let (new, old) = tree.update(path) { place in
-            guard case .found(let slot) = place else {
+        let (new, old) = tree.update(path) { position in
+            guard case .found(let slot) = position else {
                 preconditionFailure("a node just found is there")
             }
             let old = slot.pointee
@@ -262,10 +262,10 @@ extension Store {
         _ action: Action, _ path: UnsafeRawBufferPointer, node: Item?, previous: Item?,
         removed: Item? = nil, now: Int64, isRefresh: Bool = false
     ) -> Event {
-        let facts = Event.Facts(
+        let fields = Event.Fields(
             index: currentIndex + 1, timeBase: now, node: node, previous: previous, keyCount: 0,
             action: action, isRefresh: isRefresh)
-        let event = Event(facts, key: path)
+        let event = Event(fields, key: path)
         tree.index += 1
         history.append(event)
         if !isRefresh { hub.notify(event, removed: removed) }

@@ -160,14 +160,14 @@ package struct StoreImageBuilder: ~Copyable {
         if let indices, indices.last + 1 != index {
             throw StoreImageError(.historyGap, step: stepCount)
         }
-        let facts = Event.Facts(
+        let fields = Event.Fields(
             index: index, timeBase: timeBase,
             node: action.isRemoval ? nil : try item(node, key),
             previous: try item(previous, key), keyCount: 0, action: action,
             isRefresh: isRefresh)
         indices = (indices?.first ?? index, index)
-        guard let original else { return events.append(Event(facts, key: key)) }
-        guard let event = original.history[index], event.isSame(facts, key: key) else {
+        guard let original else { return events.append(Event(fields, key: key)) }
+        guard let event = original.history[index], event.isSame(fields, key: key) else {
             throw StoreImageError(.differs, step: stepCount)
         }
     }
@@ -190,7 +190,7 @@ package struct StoreImageBuilder: ~Copyable {
             else { throw StoreImageError(.badEvent, step: stepCount) }
             return item.takeUnretainedValue()
         case .event(let index):
-            guard let item = event(at: index)?.facts.node,
+            guard let item = event(at: index)?.fields.node,
                 Bytes.equal(item.name, StorePath.name(key))
             else { throw StoreImageError(.badEvent, step: stepCount) }
             return item

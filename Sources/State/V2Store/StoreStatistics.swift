@@ -24,7 +24,7 @@ package struct StoreStatistics: Equatable, Sendable {
     package init() {}
 
     /// The counters that snapshots contain, in their order.
-    private static var places: [WritableKeyPath<StoreStatistics, UInt64>] {
+    private static var keyPaths: [WritableKeyPath<StoreStatistics, UInt64>] {
         [
             \.getsSuccess, \.getsFail, \.setsSuccess, \.setsFail, \.deleteSuccess, \.deleteFail,
             \.updateSuccess, \.updateFail, \.createSuccess, \.createFail, \.compareAndSwapSuccess,
@@ -40,13 +40,13 @@ package struct StoreStatistics: Equatable, Sendable {
     ]
 
     /// The values for a snapshot. New counters must be added at the end.
-    package var counters: [UInt64] { Self.places.map { self[keyPath: $0] } }
+    package var counters: [UInt64] { Self.keyPaths.map { self[keyPath: $0] } }
 
     /// Restores the values of a snapshot. Ignores counters that a later version added, and limits
     /// values so that counting cannot overflow.
     package init(counters: [UInt64]) {
-        for (place, value) in zip(Self.places, counters) {
-            self[keyPath: place] = min(value, UInt64(Int64.max))
+        for (path, value) in zip(Self.keyPaths, counters) {
+            self[keyPath: path] = min(value, UInt64(Int64.max))
         }
     }
 

@@ -85,7 +85,7 @@ package struct Tree: @unchecked Sendable {
 
 extension Tree {
     /// The slot of a path's item, or how much of the path exists.
-    enum Place {
+    enum Position {
         case found(UnsafeMutablePointer<Item>)
         /// `directory` is the last one that exists. Its path is `path[..<parentEnd]`.
         case missing(directory: UnsafeMutablePointer<Item>, parentEnd: Int, end: Int)
@@ -96,16 +96,16 @@ extension Tree {
     /// pointers are valid until `body` changes the tree.
     @inline(__always)
     mutating func update<R, E: Error>(
-        _ path: UnsafeRawBufferPointer, _ body: (Place) throws(E) -> R
+        _ path: UnsafeRawBufferPointer, _ body: (Position) throws(E) -> R
     ) throws(E) -> R {
         try withUnsafeMutablePointer(to: &root) { root throws(E) in
-            try body(Self.place(of: path, from: root))
+            try body(Self.position(of: path, from: root))
         }
     }
 
-    private static func place(
+    private static func position(
         of path: UnsafeRawBufferPointer, from root: UnsafeMutablePointer<Item>
-    ) -> Place {
+    ) -> Position {
         var components = PathComponents(path)
         var slot = root
         while true {
@@ -135,7 +135,7 @@ extension Tree {
         if !isKnownUniquelyReferenced(&slot.pointee) {
             slot.pointee = slot.pointee.copiedDirectory()
         }
-        return slot.pointee.childrenPlace
+        return slot.pointee.childrenPointer
     }
 
     /// Adds `item` at `path`, and the missing directories between `directory`, which is at
@@ -158,7 +158,7 @@ extension Tree {
             while path[start - 1] != StorePath.slash { start -= 1 }
             let name = UnsafeRawBufferPointer(rebasing: path[start..<end])
             let parent = Item.directory(name: name, stamp)
-            TreeNode.insert(bottom, into: parent.childrenPlace)
+            TreeNode.insert(bottom, into: parent.childrenPointer)
             parent.sum = added
             added = .of(parent, at: UnsafeRawBufferPointer(rebasing: path[..<end]))
             addedEnd = end
@@ -174,8 +174,8 @@ extension Tree {
         let start = StorePath.nameStart(path)
         let name = UnsafeRawBufferPointer(rebasing: path[start...])
         let parentPath = UnsafeRawBufferPointer(rebasing: path[..<max(start - 1, 1)])
-        let removed = update(parentPath) { place in
-            guard case .found(let parent) = place,
+        let removed = update(parentPath) { position in
+            guard case .found(let parent) = position,
                 let item = TreeNode.remove(name, from: Self.children(of: parent))
             else { preconditionFailure("the caller has found this item") }
             return item

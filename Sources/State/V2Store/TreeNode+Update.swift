@@ -7,15 +7,15 @@ extension TreeNode {
     static func slot(
         of name: UnsafeRawBufferPointer, in root: UnsafeMutablePointer<TreeNode>
     ) -> UnsafeMutablePointer<Item>? {
-        var place = root
+        var pointer = root
         while true {
-            makeUnique(place)
-            let node = Unmanaged.passUnretained(place.pointee)
+            makeUnique(pointer)
+            let node = Unmanaged.passUnretained(pointer.pointee)
             let child: UnsafeMutablePointer<TreeNode>? = node._withUnsafeGuaranteedRef {
                 $0.isLeaf ? nil : $0.children + $0.childIndex(for: name)
             }
             if let child {
-                place = child
+                pointer = child
                 continue
             }
             return node._withUnsafeGuaranteedRef {
@@ -35,12 +35,12 @@ extension TreeNode {
             root.pointee = leaf
             return
         }
-        let place = UnsafeMutableRawPointer(root).assumingMemoryBound(to: TreeNode.self)
-        guard let split = insert(item, below: place, isRightmost: true) else { return }
-        let above = TreeNode.make(level: place.pointee.level + 1, width: widthMax)
-        (above.children).initialize(to: place.pointee)
+        let pointer = UnsafeMutableRawPointer(root).assumingMemoryBound(to: TreeNode.self)
+        guard let split = insert(item, below: pointer, isRightmost: true) else { return }
+        let above = TreeNode.make(level: pointer.pointee.level + 1, width: widthMax)
+        (above.children).initialize(to: pointer.pointee)
         above.insert(split.separator, at: 0, child: split.right)
-        place.pointee = above
+        pointer.pointee = above
     }
 
     private struct Split {
@@ -50,10 +50,10 @@ extension TreeNode {
 
     /// - Parameter isRightmost: whether the node is at the right edge of the tree.
     private static func insert(
-        _ item: Item, below place: UnsafeMutablePointer<TreeNode>, isRightmost: Bool
+        _ item: Item, below pointer: UnsafeMutablePointer<TreeNode>, isRightmost: Bool
     ) -> Split? {
-        makeUnique(place)
-        let node = place.pointee
+        makeUnique(pointer)
+        let node = pointer.pointee
         guard node.isLeaf else {
             let index = node.childIndex(for: item.name)
             let isLast = isRightmost && index == node.count
@@ -71,7 +71,7 @@ extension TreeNode {
         if node.width < widthMax {
             let larger = node.copied(width: node.width * 2)
             larger.insert(item, at: index)
-            place.pointee = larger
+            pointer.pointee = larger
             return nil
         }
         return node.splitLeaf(adding: item, at: index, isAppend: isRightmost && index == node.count)
@@ -138,26 +138,26 @@ extension TreeNode {
         _ name: UnsafeRawBufferPointer, from root: UnsafeMutablePointer<TreeNode?>
     ) -> Item? {
         guard root.pointee != nil else { return nil }
-        let place = UnsafeMutableRawPointer(root).assumingMemoryBound(to: TreeNode.self)
-        let removed = remove(name, below: place)
-        let node = place.pointee
+        let pointer = UnsafeMutableRawPointer(root).assumingMemoryBound(to: TreeNode.self)
+        let removed = remove(name, below: pointer)
+        let node = pointer.pointee
         if node.isLeaf {
             if node.count == 0 {
                 root.pointee = nil
             } else if node.width > widthMin, node.count <= node.width / 4 {
-                place.pointee = node.copied(width: max(widthMin, node.width / 2))
+                pointer.pointee = node.copied(width: max(widthMin, node.width / 2))
             }
         } else if node.count == 0 {
-            place.pointee = node.children[0]
+            pointer.pointee = node.children[0]
         }
         return removed
     }
 
     private static func remove(
-        _ name: UnsafeRawBufferPointer, below place: UnsafeMutablePointer<TreeNode>
+        _ name: UnsafeRawBufferPointer, below pointer: UnsafeMutablePointer<TreeNode>
     ) -> Item? {
-        makeUnique(place)
-        let node = place.pointee
+        makeUnique(pointer)
+        let node = pointer.pointee
         if node.isLeaf {
             let (index, isFound) = node.position(of: name)
             return isFound ? node.remove(at: index) : nil
@@ -196,7 +196,7 @@ extension TreeNode {
         }
         right.moveTail(from: 0, to: left)
         if !right.isLeaf { right.children.deinitialize(count: 1) }
-        right.facts.pointee.isHollow = true
+        right.fields.pointee.isHollow = true
         left.rebuildHeads()
     }
 

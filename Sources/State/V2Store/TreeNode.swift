@@ -52,9 +52,9 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
         precondition(width >= count)
         prefetchReferences()
         let copy = TreeNode.make(level: level, width: width)
-        copy.facts.pointee.count = facts.pointee.count
-        copy.facts.pointee.prefixCount = facts.pointee.prefixCount
-        copy.facts.pointee.prefix = facts.pointee.prefix
+        copy.fields.pointee.count = fields.pointee.count
+        copy.fields.pointee.prefixCount = fields.pointee.prefixCount
+        copy.fields.pointee.prefix = fields.pointee.prefix
         copy.heads.update(from: heads, count: count)
         // `initialize(from:count:)` would call the runtime twice for each item.
         for index in 0..<count { (copy.items + index).initialize(to: items[index]) }
@@ -70,20 +70,20 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
     }
 
     deinit {
-        if !facts.pointee.isHollow { Self.release(emptying: self) }
+        if !fields.pointee.isHollow { Self.release(emptying: self) }
     }
 }
 
 extension TreeNode {
     /// Unlike `header`, this is not checked for exclusive access.
     @inline(__always)
-    var facts: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
+    var fields: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
 
-    @inline(__always) var count: Int { Int(facts.pointee.count) }
-    @inline(__always) var width: Int { Int(facts.pointee.width) }
-    @inline(__always) var level: Int { Int(facts.pointee.level) }
-    @inline(__always) var isLeaf: Bool { facts.pointee.level == 0 }
-    @inline(__always) var isFull: Bool { facts.pointee.count == facts.pointee.width }
+    @inline(__always) var count: Int { Int(fields.pointee.count) }
+    @inline(__always) var width: Int { Int(fields.pointee.width) }
+    @inline(__always) var level: Int { Int(fields.pointee.level) }
+    @inline(__always) var isLeaf: Bool { fields.pointee.level == 0 }
+    @inline(__always) var isFull: Bool { fields.pointee.count == fields.pointee.width }
 
     @inline(__always)
     var heads: UnsafeMutablePointer<UInt64> { withUnsafeMutablePointerToElements { $0 } }
@@ -114,7 +114,7 @@ extension TreeNode {
     /// Returns the first position whose name is not before `name`, and whether it is `name`.
     @inline(__always)
     func position(of name: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
-        let prefixCount = Int(facts.pointee.prefixCount)
+        let prefixCount = Int(fields.pointee.prefixCount)
         if prefixCount > 0 {
             let order = compareToPrefix(name, prefixCount)
             if order != 0 { return (order < 0 ? 0 : count, false) }
@@ -172,7 +172,7 @@ extension TreeNode {
 
     @inline(__always)
     private func compareToPrefix(_ name: UnsafeRawBufferPointer, _ prefixCount: Int) -> Int {
-        let words = facts.pointee.prefix
+        let words = fields.pointee.prefix
         var order = Self.compareMasked(Bytes.word(name, at: 0), words.0, prefixCount)
         if order == 0, prefixCount > 8 {
             order = Self.compareMasked(Bytes.word(name, at: 8), words.1, prefixCount - 8)
@@ -207,7 +207,7 @@ extension TreeNode {
     /// Recomputes the prefix and the heads from the names.
     func rebuildHeads() {
         guard count > 0 else {
-            facts.pointee.prefixCount = 0
+            fields.pointee.prefixCount = 0
             return
         }
         setPrefix(
@@ -216,9 +216,9 @@ extension TreeNode {
     }
 
     private func setPrefix(_ prefixCount: Int) {
-        facts.pointee.prefixCount = UInt8(prefixCount)
+        fields.pointee.prefixCount = UInt8(prefixCount)
         let first = UnsafeRawBufferPointer(rebasing: items[0].name[..<prefixCount])
-        facts.pointee.prefix = (
+        fields.pointee.prefix = (
             Bytes.word(first, at: 0), Bytes.word(first, at: 8), Bytes.word(first, at: 16)
         )
         for index in 0..<count { heads[index] = Bytes.word(items[index].name, at: prefixCount) }
@@ -235,11 +235,11 @@ extension TreeNode {
         }
         (items + index).initialize(to: item)
         if let child {
-            let place = children + index + 1
-            (place + 1).moveInitialize(from: place, count: count - index)
-            place.initialize(to: child)
+            let pointer = children + index + 1
+            (pointer + 1).moveInitialize(from: pointer, count: count - index)
+            pointer.initialize(to: child)
         }
-        facts.pointee.count += 1
+        fields.pointee.count += 1
         adoptName(at: index)
     }
 
@@ -248,7 +248,7 @@ extension TreeNode {
         precondition(count < width)
         (items + count).initialize(to: item)
         if let child { (children + count + 1).initialize(to: child) }
-        facts.pointee.count += 1
+        fields.pointee.count += 1
     }
 
     func replaceSeparator(at index: Int, with separator: Item) {
@@ -263,8 +263,8 @@ extension TreeNode {
         if count == 1 { return rebuildHeads() }
         // All other names have the prefix, but the new one may not.
         let (name, other) = (items[index].name, items[index == 0 ? 1 : 0].name)
-        let shared = Bytes.sharedPrefixCount(name, other, limit: Int(facts.pointee.prefixCount))
-        if shared < Int(facts.pointee.prefixCount) { return setPrefix(shared) }
+        let shared = Bytes.sharedPrefixCount(name, other, limit: Int(fields.pointee.prefixCount))
+        if shared < Int(fields.pointee.prefixCount) { return setPrefix(shared) }
         heads[index] = Bytes.word(name, at: shared)
     }
 
@@ -276,9 +276,9 @@ extension TreeNode {
 
     func removeSeparator(at index: Int, childAt childIndex: Int) -> (Item, TreeNode) {
         precondition(index < count && (childIndex == index || childIndex == index + 1))
-        let place = children + childIndex
-        let child = place.move()
-        place.moveInitialize(from: place + 1, count: count - childIndex)
+        let pointer = children + childIndex
+        let child = pointer.move()
+        pointer.moveInitialize(from: pointer + 1, count: count - childIndex)
         return (removeName(at: index), child)
     }
 
@@ -287,7 +287,7 @@ extension TreeNode {
         let item = (items + index).move()
         (items + index).moveInitialize(from: items + index + 1, count: after)
         (heads + index).update(from: heads + index + 1, count: after)
-        facts.pointee.count -= 1
+        fields.pointee.count -= 1
         return item
     }
 
@@ -300,8 +300,8 @@ extension TreeNode {
             (other.children + other.count + 1).moveInitialize(
                 from: children + start + 1, count: moved)
         }
-        other.facts.pointee.count += UInt16(moved)
-        facts.pointee.count -= UInt16(moved)
+        other.fields.pointee.count += UInt16(moved)
+        fields.pointee.count -= UInt16(moved)
     }
 }
 
@@ -329,8 +329,8 @@ extension TreeNode {
 
     /// Releases the content, and appends the nodes in it to `pending`.
     private func hollow(into pending: inout [TreeNode]) {
-        precondition(!facts.pointee.isHollow)
-        facts.pointee.isHollow = true
+        precondition(!fields.pointee.isHollow)
+        fields.pointee.isHollow = true
         prefetchReferences()
         if isLeaf {
             for index in 0..<count where items[index].isDirectory {

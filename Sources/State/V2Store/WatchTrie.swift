@@ -4,13 +4,13 @@
 /// component) finds children. They are also linked, so that they can be enumerated. Free ids are
 /// reused.
 struct WatchTrie {
-    typealias Place = Int
+    typealias NodeID = Int
 
-    static let root: Place = 0
+    static let root: NodeID = 0
     private static let none = -1
 
     private struct Entry {
-        var parent: Place
+        var parent: NodeID
         var name: [UInt8]
         var hash: Int
         var firstChild = none
@@ -19,44 +19,44 @@ struct WatchTrie {
     }
 
     private var entries = [Entry(parent: none, name: [], hash: 0)]
-    private var free: [Place] = []
+    private var free: [NodeID] = []
     /// Open addressing with linear probing. The size is a power of two, and at most half is used.
-    private var table: [Place] = Array(repeating: none, count: 16)
+    private var table: [NodeID] = Array(repeating: none, count: 16)
     private var usedCount = 0
 
     /// All node ids are below this number.
-    var placesCount: Int { entries.count }
+    var nodeCount: Int { entries.count }
 
     // MARK: - Looking up
 
-    func child(_ name: UnsafeRawBufferPointer, of parent: Place) -> Place? {
+    func child(_ name: UnsafeRawBufferPointer, of parent: NodeID) -> NodeID? {
         if entries[parent].firstChild == Self.none { return nil }
-        let place = table[probe(name, parent, Self.hash(name, parent))]
-        return place == Self.none ? nil : place
+        let node = table[probe(name, parent, Self.hash(name, parent))]
+        return node == Self.none ? nil : node
     }
 
-    func forEachChild(of parent: Place, _ body: (Place, UnsafeRawBufferPointer) -> Void) {
-        var place = entries[parent].firstChild
-        while place != Self.none {
-            entries[place].name.withUnsafeBytes { body(place, $0) }
-            place = entries[place].nextSibling
+    func forEachChild(of parent: NodeID, _ body: (NodeID, UnsafeRawBufferPointer) -> Void) {
+        var node = entries[parent].firstChild
+        while node != Self.none {
+            entries[node].name.withUnsafeBytes { body(node, $0) }
+            node = entries[node].nextSibling
         }
     }
 
     /// Returns the path of a node.
-    func path(of place: Place) -> [UInt8] {
+    func path(of node: NodeID) -> [UInt8] {
         var names: [[UInt8]] = []
-        var place = place
-        while place != Self.root {
-            names.append(entries[place].name)
-            place = entries[place].parent
+        var node = node
+        while node != Self.root {
+            names.append(entries[node].name)
+            node = entries[node].parent
         }
         guard !names.isEmpty else { return [StorePath.slash] }
         return names.reversed().flatMap { [StorePath.slash] + $0 }
     }
 
     /// The hash differs between processes, but the order of notifications does not depend on it.
-    private static func hash(_ name: UnsafeRawBufferPointer, _ parent: Place) -> Int {
+    private static func hash(_ name: UnsafeRawBufferPointer, _ parent: NodeID) -> Int {
         var hasher = Hasher()
         hasher.combine(parent)
         hasher.combine(bytes: name)
@@ -64,7 +64,7 @@ struct WatchTrie {
     }
 
     /// Returns the position of (parent, name) in the table, or the free position for it.
-    private func probe(_ name: UnsafeRawBufferPointer, _ parent: Place, _ hash: Int) -> Int {
+    private func probe(_ name: UnsafeRawBufferPointer, _ parent: NodeID, _ hash: Int) -> Int {
         let mask = table.count - 1
         var position = hash & mask
         while table[position] != Self.none {
@@ -82,53 +82,53 @@ struct WatchTrie {
     // MARK: - Changing
 
     /// Returns the node of `path`. Adds it and its ancestors if necessary.
-    mutating func makePlace(for path: UnsafeRawBufferPointer) -> Place {
+    mutating func makeNode(for path: UnsafeRawBufferPointer) -> NodeID {
         var components = PathComponents(path)
-        var place = Self.root
+        var node = Self.root
         while let name = components.next() {
-            place = child(name, of: place) ?? addChild(name, of: place)
+            node = child(name, of: node) ?? addChild(name, of: node)
         }
-        return place
+        return node
     }
 
-    private mutating func addChild(_ name: UnsafeRawBufferPointer, of parent: Place) -> Place {
+    private mutating func addChild(_ name: UnsafeRawBufferPointer, of parent: NodeID) -> NodeID {
         if 2 * (usedCount + 1) > table.count { growTable() }
         let hash = Self.hash(name, parent)
         var entry = Entry(parent: parent, name: [UInt8](name), hash: hash)
         entry.nextSibling = entries[parent].firstChild
-        let place = free.popLast() ?? entries.count
-        if place == entries.count { entries.append(entry) } else { entries[place] = entry }
-        if entry.nextSibling != Self.none { entries[entry.nextSibling].previousSibling = place }
-        entries[parent].firstChild = place
-        table[probe(name, parent, hash)] = place
+        let node = free.popLast() ?? entries.count
+        if node == entries.count { entries.append(entry) } else { entries[node] = entry }
+        if entry.nextSibling != Self.none { entries[entry.nextSibling].previousSibling = node }
+        entries[parent].firstChild = node
+        table[probe(name, parent, hash)] = node
         usedCount += 1
-        return place
+        return node
     }
 
     private mutating func growTable() {
-        let places = table.filter { $0 != Self.none }
+        let nodes = table.filter { $0 != Self.none }
         table = Array(repeating: Self.none, count: table.count * 2)
         let mask = table.count - 1
-        for place in places {
-            var position = entries[place].hash & mask
+        for node in nodes {
+            var position = entries[node].hash & mask
             while table[position] != Self.none { position = (position + 1) & mask }
-            table[position] = place
+            table[position] = node
         }
     }
 
     /// Frees `node` if it is unused and has no children, and then its ancestors likewise.
-    mutating func prune(_ place: Place, isUnused: (Place) -> Bool) {
-        var place = place
-        while place != Self.root, entries[place].firstChild == Self.none, isUnused(place) {
-            let parent = entries[place].parent
+    mutating func prune(_ node: NodeID, isUnused: (NodeID) -> Bool) {
+        var node = node
+        while node != Self.root, entries[node].firstChild == Self.none, isUnused(node) {
+            let parent = entries[node].parent
             if parent == Self.none { return }  // is free already
-            unlink(place)
-            place = parent
+            unlink(node)
+            node = parent
         }
     }
 
-    private mutating func unlink(_ place: Place) {
-        let entry = entries[place]
+    private mutating func unlink(_ node: NodeID) {
+        let entry = entries[node]
         if entry.previousSibling == Self.none {
             entries[entry.parent].firstChild = entry.nextSibling
         } else {
@@ -137,17 +137,17 @@ struct WatchTrie {
         if entry.nextSibling != Self.none {
             entries[entry.nextSibling].previousSibling = entry.previousSibling
         }
-        removeFromTable(place)
-        entries[place] = Entry(parent: Self.none, name: [], hash: 0)
-        free.append(place)
+        removeFromTable(node)
+        entries[node] = Entry(parent: Self.none, name: [], hash: 0)
+        free.append(node)
         usedCount -= 1
     }
 
     /// Moves later entries into the gap, because probing stops at a free position.
-    private mutating func removeFromTable(_ place: Place) {
+    private mutating func removeFromTable(_ node: NodeID) {
         let mask = table.count - 1
-        var gap = entries[place].hash & mask
-        while table[gap] != place { gap = (gap + 1) & mask }
+        var gap = entries[node].hash & mask
+        while table[gap] != node { gap = (gap + 1) & mask }
         var position = (gap + 1) & mask
         while table[position] != Self.none {
             let home = entries[table[position]].hash & mask

@@ -25,7 +25,7 @@ struct WatcherHub {
     }
 
     private struct Location {
-        var place: WatchTrie.Place
+        var node: WatchTrie.NodeID
         /// The position in the node's list of watchers.
         var slot: Int
     }
@@ -44,20 +44,20 @@ struct WatcherHub {
         sinceIndex: UInt64
     ) {
         precondition(locations[id] == nil, "each watcher has its own id")
-        let place = trie.makePlace(for: path)
-        if watchers.count < trie.placesCount {
-            watchers += Array(repeating: [], count: trie.placesCount - watchers.count)
+        let node = trie.makeNode(for: path)
+        if watchers.count < trie.nodeCount {
+            watchers += Array(repeating: [], count: trie.nodeCount - watchers.count)
         }
-        locations[id] = Location(place: place, slot: watchers[place].count)
-        watchers[place].append(
+        locations[id] = Location(node: node, slot: watchers[node].count)
+        watchers[node].append(
             Watcher(id: id, isRecursive: isRecursive, isStream: isStream, sinceIndex: sinceIndex))
     }
 
     /// Returns false if there is no such watcher.
     mutating func cancel(_ id: WatcherID) -> Bool {
         guard let location = locations[id] else { return false }
-        remove(at: location.slot, of: location.place)
-        trie.prune(location.place) { [watchers] in watchers[$0].isEmpty }
+        remove(at: location.slot, of: location.node)
+        trie.prune(location.node) { [watchers] in watchers[$0].isEmpty }
         return true
     }
 
@@ -75,9 +75,9 @@ struct WatcherHub {
         where isLost: (_ path: UnsafeRawBufferPointer, _ isRecursive: Bool, _ since: UInt64) -> Bool
     ) -> [WatcherID] {
         var lost: [WatcherID] = []
-        for place in watchers.indices where !watchers[place].isEmpty {
-            trie.path(of: place).withUnsafeBytes { path in
-                for watcher in watchers[place]
+        for node in watchers.indices where !watchers[node].isEmpty {
+            trie.path(of: node).withUnsafeBytes { path in
+                for watcher in watchers[node]
                 where isLost(path, watcher.isRecursive, watcher.sinceIndex) {
                     lost.append(watcher.id)
                 }
@@ -88,13 +88,13 @@ struct WatcherHub {
     }
 
     /// Removes a watcher. The last one of the list moves into its slot.
-    private mutating func remove(at slot: Int, of place: WatchTrie.Place) {
-        let id = watchers[place][slot].id
+    private mutating func remove(at slot: Int, of node: WatchTrie.NodeID) {
+        let id = watchers[node][slot].id
         locations[id] = nil
-        let last = watchers[place].removeLast()
+        let last = watchers[node].removeLast()
         if last.id != id {
-            watchers[place][slot] = last
-            locations[last.id] = Location(place: place, slot: slot)
+            watchers[node][slot] = last
+            locations[last.id] = Location(node: node, slot: slot)
         }
     }
 
@@ -104,43 +104,43 @@ struct WatcherHub {
     ///
     /// - Parameter removed: the removed directory with its content.
     mutating func notify(_ event: Event, removed: Item?) {
-        notifyAll(event) { hub, place in
-            if let removed, event.removesDirectory { hub.notifyBelow(place, event, removed) }
+        notifyAll(event) { hub, node in
+            if let removed, event.removesDirectory { hub.notifyBelow(node, event, removed) }
         }
     }
 
     /// Finds the watchers of an event from the history. If it removed a directory, the content is
     /// unknown, so all watchers below the directory get the event.
     mutating func notifyOfPast(_ event: Event) {
-        notifyAll(event) { hub, place in
-            if event.removesDirectory { hub.notifyAllBelow(place, event) }
+        notifyAll(event) { hub, node in
+            if event.removesDirectory { hub.notifyAllBelow(node, event) }
         }
     }
 
     @inline(__always)
     private mutating func notifyAll(
-        _ event: Event, notifyBelow: (inout WatcherHub, WatchTrie.Place) -> Void
+        _ event: Event, notifyBelow: (inout WatcherHub, WatchTrie.NodeID) -> Void
     ) {
         if locations.isEmpty { return }
         let key = event.key
         let hiddenStart = Self.lastHiddenStart(key)
         var components = PathComponents(key)
-        var place = WatchTrie.root
+        var node = WatchTrie.root
         while true {
             let end = components.end
             guard let component = components.next() else { break }
             // Recursive watchers above the key get the event unless a component between is hidden.
             if hiddenStart <= end {
-                notifyWatchers(at: place, event) { $0.isRecursive }
+                notifyWatchers(at: node, event) { $0.isRecursive }
             }
-            let next = trie.child(component, of: place)
-            trie.prune(place) { [watchers] in watchers[$0].isEmpty }
+            let next = trie.child(component, of: node)
+            trie.prune(node) { [watchers] in watchers[$0].isEmpty }
             guard let next else { return }
-            place = next
+            node = next
         }
-        notifyBelow(&self, place)
-        notifyWatchers(at: place, event) { _ in true }
-        trie.prune(place) { [watchers] in watchers[$0].isEmpty }
+        notifyBelow(&self, node)
+        notifyWatchers(at: node, event) { _ in true }
+        trie.prune(node) { [watchers] in watchers[$0].isEmpty }
     }
 
     /// Whether `key` is hidden from a recursive watcher of `path`, because a component below `path`
@@ -163,11 +163,11 @@ struct WatcherHub {
 
     /// Notifies the interested watchers of `node`, and removes the one-shot ones.
     private mutating func notifyWatchers(
-        at place: WatchTrie.Place, _ event: Event, _ isInterested: (Watcher) -> Bool
+        at node: WatchTrie.NodeID, _ event: Event, _ isInterested: (Watcher) -> Bool
     ) {
         var slot = 0
-        while slot < watchers[place].count {
-            let watcher = watchers[place][slot]
+        while slot < watchers[node].count {
+            let watcher = watchers[node][slot]
             guard watcher.sinceIndex <= event.index, isInterested(watcher) else {
                 slot += 1
                 continue
@@ -176,18 +176,18 @@ struct WatcherHub {
             if watcher.isStream {
                 slot += 1
             } else {
-                remove(at: slot, of: place)
+                remove(at: slot, of: node)
             }
         }
     }
 
     /// Notifies the watchers of every node that was in the removed directory.
-    private mutating func notifyBelow(_ top: WatchTrie.Place, _ event: Event, _ removed: Item) {
-        var pending = [(place: top, directory: removed)]
-        var visited: [WatchTrie.Place] = []
-        while let (place, directory) = pending.popLast() {
+    private mutating func notifyBelow(_ top: WatchTrie.NodeID, _ event: Event, _ removed: Item) {
+        var pending = [(node: top, directory: removed)]
+        var visited: [WatchTrie.NodeID] = []
+        while let (node, directory) = pending.popLast() {
             guard let content = directory.children else { continue }
-            trie.forEachChild(of: place) { child, name in
+            trie.forEachChild(of: node) { child, name in
                 guard let item = content.item(named: name)?.takeUnretainedValue() else { return }
                 visited.append(child)
                 if item.isDirectory { pending.append((child, item)) }
@@ -196,8 +196,8 @@ struct WatcherHub {
         notify(visited, event)
     }
 
-    private mutating func notifyAllBelow(_ top: WatchTrie.Place, _ event: Event) {
-        var visited: [WatchTrie.Place] = []
+    private mutating func notifyAllBelow(_ top: WatchTrie.NodeID, _ event: Event) {
+        var visited: [WatchTrie.NodeID] = []
         trie.forEachChild(of: top) { child, _ in visited.append(child) }
         var next = 0
         while next < visited.count {
@@ -207,11 +207,11 @@ struct WatcherHub {
         notify(visited, event)
     }
 
-    private mutating func notify(_ visited: [WatchTrie.Place], _ event: Event) {
-        for place in visited { notifyWatchers(at: place, event) { _ in true } }
+    private mutating func notify(_ visited: [WatchTrie.NodeID], _ event: Event) {
+        for node in visited { notifyWatchers(at: node, event) { _ in true } }
         // Children come after their parents in `visited`, and must be freed first.
-        for place in visited.reversed() {
-            trie.prune(place) { [watchers] in watchers[$0].isEmpty }
+        for node in visited.reversed() {
+            trie.prune(node) { [watchers] in watchers[$0].isEmpty }
         }
     }
 }

@@ -48,7 +48,7 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
         _ walPath: String, _ storage: IO
     ) throws(StorageError) -> LockedSegment<IO>? {
         guard try storage.kind(of: walPath) == .directory else { return nil }
-        return try LockedSegment.take(in: walPath, storage: storage)
+        return try LockedSegment.acquire(in: walPath, storage: storage)
     }
 
     /// Creates missing parts, makes them durable, and checks that the dir is writable.

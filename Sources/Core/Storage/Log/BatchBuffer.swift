@@ -46,9 +46,9 @@ struct BatchBuffer: ~Copyable {
         let size = WALFormat.lengthBytes + record
         reserve(size)
         let start = memory.baseAddress.unsafelyUnwrapped  // never empty
-        var place = ByteCursor(start)
-        place.frameHeader(.crc, crc: crc, dataBytes: WALMarker.sizeBytes, recordBytes: record)
-        markerStart = place.place - start
+        var cursor = ByteCursor(start)
+        cursor.frameHeader(.crc, crc: crc, dataBytes: WALMarker.sizeBytes, recordBytes: record)
+        markerStart = cursor.pointer - start
         precondition(markerStart + WALMarker.sizeBytes == size)
         count = size
         self.marker = marker
@@ -71,11 +71,11 @@ struct BatchBuffer: ~Copyable {
                     prefix = EntryPrefix(kind, term: term)
                 }
                 let head = prefix.head(index: index, dataBytes: entries[i].data.count)
-                let place = place(for: head, dataBytes: head.count &+ entries[i].data.count)
+                let slot = reserveRecord(for: head, dataBytes: head.count &+ entries[i].data.count)
                 let before = rolling
                 let bytes = entries[i].data.span.bytes
-                let crc = bytes.withUnsafeBytes { Self.put(head, $0, at: place.data, before) }
-                finish(place, crc)
+                let crc = bytes.withUnsafeBytes { Self.put(head, $0, at: slot.data, before) }
+                finish(slot, crc)
             } else {
                 addSlowly(kind, term: term, index: index, entries[i].data)
             }
@@ -83,7 +83,7 @@ struct BatchBuffer: ~Copyable {
     }
 
     /// The location of a record's frame, and the sizes that are known before its crc.
-    private struct Place {
+    private struct RecordSlot {
         var frame: UnsafeMutableRawPointer
         /// Bytes of the header without the crc.
         var fixed: Int
@@ -94,21 +94,21 @@ struct BatchBuffer: ~Copyable {
 
     /// Makes room for a record.
     @inline(__always)
-    private mutating func place(dataBytes: Int) -> Place {
+    private mutating func reserveRecord(dataBytes: Int) -> RecordSlot {
         precondition(marker != nil && dataBytes > 0 && dataBytes <= WALFormat.recordBytesMax)
         let fixed = WALFormat.lengthBytes &+ 4 &+ ByteCursor.size(UInt64(dataBytes))
         reserve(fixed &+ 5 &+ dataBytes)
-        return Place(
+        return RecordSlot(
             frame: memory.baseAddress.unsafelyUnwrapped + count, fixed: fixed, dataBytes: dataBytes)
     }
 
     /// Makes room for an entry that `EntryPrefix` encodes. Its size takes at most two bytes.
     @inline(__always)
-    private mutating func place(for head: EntryPrefix.Head, dataBytes: Int) -> Place {
+    private mutating func reserveRecord(for head: EntryPrefix.Head, dataBytes: Int) -> RecordSlot {
         precondition(marker != nil)
         let fixed = WALFormat.lengthBytes &+ (dataBytes < 1 << 7 ? 5 : 6)
         reserve(fixed &+ 5 &+ dataBytes &+ EntryPrefix.slackBytes)
-        return Place(
+        return RecordSlot(
             frame: memory.baseAddress.unsafelyUnwrapped + count, fixed: fixed, dataBytes: dataBytes)
     }
 
@@ -134,75 +134,75 @@ struct BatchBuffer: ~Copyable {
     ) {
         var dataBytes = 4 &+ ByteCursor.size(term) &+ ByteCursor.size(index)
         if !bytes.isEmpty { dataBytes += 1 + ByteCursor.size(UInt64(bytes.count)) + bytes.count }
-        add(.entry, dataBytes: dataBytes) { place in
-            place.byte(0x08)
-            place.byte(kind.rawValue)
-            place.byte(0x10)
-            place.varint(term)
-            place.byte(0x18)
-            place.varint(index)
+        add(.entry, dataBytes: dataBytes) { cursor in
+            cursor.byte(0x08)
+            cursor.byte(kind.rawValue)
+            cursor.byte(0x10)
+            cursor.varint(term)
+            cursor.byte(0x18)
+            cursor.varint(index)
             guard !bytes.isEmpty else { return }
-            place.byte(0x22)
-            place.varint(UInt64(bytes.count))
-            bytes.withUnsafeBytes { place.bytes($0) }
+            cursor.byte(0x22)
+            cursor.varint(UInt64(bytes.count))
+            bytes.withUnsafeBytes { cursor.bytes($0) }
         }
     }
 
     mutating func add(_ state: HardState) {
         let size = state.encodedSize
-        add(.state, dataBytes: size) { place in
-            var writer = WireWriter(place.next(size))
+        add(.state, dataBytes: size) { cursor in
+            var writer = WireWriter(cursor.next(size))
             state.encode(into: &writer)
         }
     }
 
     mutating func add(_ type: WALRecordType, _ data: [UInt8]) {
-        add(type, dataBytes: data.count) { place in data.withUnsafeBytes { place.bytes($0) } }
+        add(type, dataBytes: data.count) { cursor in data.withUnsafeBytes { cursor.bytes($0) } }
     }
 
     @inline(__always)
     private mutating func add(
         _ type: WALRecordType, dataBytes: Int, encode: (inout ByteCursor) -> Void
     ) {
-        let place = place(dataBytes: dataBytes)
-        var end = ByteCursor(place.data)
+        let slot = reserveRecord(dataBytes: dataBytes)
+        var end = ByteCursor(slot.data)
         encode(&end)
-        precondition(end.place == place.data + dataBytes, "a wrong encodedSize")
+        precondition(end.pointer == slot.data + dataBytes, "a wrong encodedSize")
         var crc = rolling
-        crc.update(UnsafeRawBufferPointer(start: place.data, count: dataBytes))
-        finish(type, at: place, crc: crc)
+        crc.update(UnsafeRawBufferPointer(start: slot.data, count: dataBytes))
+        finish(type, at: slot, crc: crc)
     }
 
     /// Writes the header of an entry that `EntryPrefix` encodes.
     @inline(__always)
-    private mutating func finish(_ place: Place, _ crc: CRC32C) {
-        guard crc.value >= 1 << 28 else { return finish(.entry, at: place, crc: crc) }
+    private mutating func finish(_ slot: RecordSlot, _ crc: CRC32C) {
+        guard crc.value >= 1 << 28 else { return finish(.entry, at: slot, crc: crc) }
         rolling = crc
-        var header = ByteCursor(place.frame)
+        var header = ByteCursor(slot.frame)
         header.usualFrameHeader(
-            .entry, crc: UInt64(crc.value), dataBytes: UInt64(truncatingIfNeeded: place.dataBytes),
-            recordBytes: place.fixed &+ 5 &- WALFormat.lengthBytes &+ place.dataBytes)
-        assert(header.place == place.data)
-        count = count &+ place.fixed &+ 5 &+ place.dataBytes
+            .entry, crc: UInt64(crc.value), dataBytes: UInt64(truncatingIfNeeded: slot.dataBytes),
+            recordBytes: slot.fixed &+ 5 &- WALFormat.lengthBytes &+ slot.dataBytes)
+        assert(header.pointer == slot.data)
+        count = count &+ slot.fixed &+ 5 &+ slot.dataBytes
     }
 
     /// Writes the header of a record whose data are in place. If the crc takes fewer than five
     /// bytes, the data move.
     @inline(never)
-    private mutating func finish(_ type: WALRecordType, at place: Place, crc: CRC32C) {
-        let dataBytes = place.dataBytes
+    private mutating func finish(_ type: WALRecordType, at slot: RecordSlot, crc: CRC32C) {
+        let dataBytes = slot.dataBytes
         let before = rolling
         rolling = crc
         let crcBytes = ByteCursor.size(UInt64(crc.value))
-        let headerBytes = place.fixed &+ crcBytes
+        let headerBytes = slot.fixed &+ crcBytes
         if crcBytes < 5 {
-            (place.frame + headerBytes).copyMemory(from: place.data, byteCount: dataBytes)
+            (slot.frame + headerBytes).copyMemory(from: slot.data, byteCount: dataBytes)
         }
-        var header = ByteCursor(place.frame)
+        var header = ByteCursor(slot.frame)
         header.frameHeader(
             type, crc: crc.value, dataBytes: dataBytes,
             recordBytes: headerBytes &- WALFormat.lengthBytes &+ dataBytes)
-        precondition(header.place == place.frame + headerBytes)
+        precondition(header.pointer == slot.frame + headerBytes)
         let start = count &+ headerBytes
         if dataBytes >= Self.sharedCRCBytesMin {
             cover(upTo: start)

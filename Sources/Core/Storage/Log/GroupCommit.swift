@@ -26,7 +26,7 @@ package final class GroupCommit<IO: FileStorage> {
     /// cache.
     package func begin() throws(WALError) {
         if let last = voteRecord?.recalled { try store(last.term, last.vote) }
-        try promise(wal.hardState)
+        try recordVote(wal.hardState)
     }
 
     /// Writes the batches as one, with one sync if any of them needs it.
@@ -41,7 +41,7 @@ package final class GroupCommit<IO: FileStorage> {
             state = batch.hardState ?? state
         }
         summary.bytes = wal.bufferedBytes
-        if let state { try promise(state) }
+        if let state { try recordVote(state) }
         if summary.isSynced { try wal.sync() } else { try wal.write() }
         return summary
     }
@@ -51,7 +51,7 @@ package final class GroupCommit<IO: FileStorage> {
     ///
     /// After a power failure between the two writes the record is newer than the log. It must then
     /// stay, or this member could vote twice.
-    private func promise(_ state: HardState) throws(WALError) {
+    private func recordVote(_ state: HardState) throws(WALError) {
         guard let voteRecord, !state.isEmpty else { return }
         if let last = voteRecord.recalled {
             if last.term > state.term { return }

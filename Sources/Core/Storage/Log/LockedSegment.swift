@@ -11,7 +11,7 @@ struct LockedSegment<IO: FileStorage>: Sendable {
     ///
     /// A running server moves its lock to each new segment. So this function lists the segments
     /// again after it has the lock.
-    static func take(in directory: String, storage: IO) throws(StorageError) -> LockedSegment? {
+    static func acquire(in directory: String, storage: IO) throws(StorageError) -> LockedSegment? {
         var held: LockedSegment?
         while true {
             let names = try LogReader<IO>.segments(in: directory, storage: storage).segments

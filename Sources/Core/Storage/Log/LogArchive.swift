@@ -45,7 +45,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
             try storage.createDirectories(directory)
             return try storage.open("\(logDirectory)/\(segment)", for: .reading)
         }
-        if let size = try sizeIfThere(target, of: source) { return size }
+        if let size = try sizeIfIntact(target, of: source) { return size }
         let temporary = "\(target).tmp"
         do throws(ArchiveError) {
             let size = try compress(source, to: temporary)
@@ -63,7 +63,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
 
     /// Returns the size of the archived segment if it is whole. Returns nil if it is missing or
     /// damaged.
-    private func sizeIfThere(_ path: String, of source: IO.File) throws(ArchiveError) -> Int? {
+    private func sizeIfIntact(_ path: String, of source: IO.File) throws(ArchiveError) -> Int? {
         let kind = try ArchiveError.catching(path) { () throws(StorageError) in
             try storage.kind(of: path)
         }
@@ -129,7 +129,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
 
     /// Reads an archived segment in pieces, and verifies it.
     func decompress(
-        _ path: String, _ take: (UnsafeRawBufferPointer) throws(StorageError) -> Void
+        _ path: String, _ sink: (UnsafeRawBufferPointer) throws(StorageError) -> Void
     ) throws(ArchiveError) {
         let file = try ArchiveError.catching(path) { () throws(StorageError) in
             try storage.open(path, for: .reading)
@@ -145,7 +145,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
                 throw ArchiveError(.damaged("bytes after the frame"), file: path)
             }
             try piece.span.bytes.withUnsafeBytes { bytes throws(ArchiveError) in
-                try decompress(bytes, with: decompressor, of: path, take)
+                try decompress(bytes, with: decompressor, of: path, sink)
             }
             offset += piece.count
         }
@@ -160,7 +160,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
 
     private func decompress(
         _ bytes: UnsafeRawBufferPointer, with decompressor: LZ4Decompressor, of path: String,
-        _ take: (UnsafeRawBufferPointer) throws(StorageError) -> Void
+        _ sink: (UnsafeRawBufferPointer) throws(StorageError) -> Void
     ) throws(ArchiveError) {
         var rest = bytes
         var hasMore = true
@@ -182,7 +182,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
             }
             rest = UnsafeRawBufferPointer(rebasing: rest[used...])
             hasMore = !output.isEmpty
-            try ArchiveError.catching(path) { () throws(StorageError) in try take(output) }
+            try ArchiveError.catching(path) { () throws(StorageError) in try sink(output) }
         }
     }
 }

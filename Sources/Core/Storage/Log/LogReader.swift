@@ -63,7 +63,7 @@ public struct LogReader<IO: FileStorage> {
         let segments = try reader.segmentsToRead()
         if let progress {
             reader.progress = LogProgress(
-                total: try reader.sizeBytes(of: segments), tell: progress)
+                total: try reader.sizeBytes(of: segments), onProgress: progress)
         }
         var tail: Tail?
         for (i, segment) in segments.enumerated() {

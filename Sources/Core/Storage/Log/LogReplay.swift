@@ -43,7 +43,7 @@ package struct LogReplay: RecordReplay {
     /// Whether the log contains the snapshot's entry or names the snapshot.
     package var hasSnapshot: Bool { snapshotTerm == snapshot.term }
 
-    mutating func take(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code? {
+    mutating func apply(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code? {
         take(frame.type, frame.data)
     }
 
@@ -54,19 +54,19 @@ package struct LogReplay: RecordReplay {
         do throws(WireError) {
             switch type {
             case .crc: return nil
-            case .metadata: return try takeMetadata(data)
-            case .entry: return try takeEntry(data)
+            case .metadata: return try applyMetadata(data)
+            case .entry: return try applyEntry(data)
             case .state:
                 hardState = try HardState.decode(data)
                 return nil
-            case .snapshot: return try takeSnapshot(data)
+            case .snapshot: return try applySnapshot(data)
             }
         } catch {
             return .corrupt(.message)
         }
     }
 
-    private mutating func takeMetadata(
+    private mutating func applyMetadata(
         _ data: UnsafeRawBufferPointer
     ) throws(WireError) -> WALError.Code? {
         let found = try WALMetadata.decode(data)
@@ -81,7 +81,7 @@ package struct LogReplay: RecordReplay {
         return nil
     }
 
-    private mutating func takeSnapshot(
+    private mutating func applySnapshot(
         _ data: UnsafeRawBufferPointer
     ) throws(WireError) -> WALError.Code? {
         let record = try WALSnapshotRecord.decode(data)
@@ -125,7 +125,7 @@ package struct LogReplay: RecordReplay {
             index: snapshot.index, expectedTerm: snapshot.term, foundTerm: term)
     }
 
-    private mutating func takeEntry(
+    private mutating func applyEntry(
         _ data: UnsafeRawBufferPointer
     ) throws(WireError) -> WALError.Code? {
         let entry = try EntryView(data)

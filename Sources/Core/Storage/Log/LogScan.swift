@@ -201,7 +201,7 @@ struct ScanReplay: RecordReplay {
         return copy
     }
 
-    mutating func take(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code? {
+    mutating func apply(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code? {
         if frame.type == .entry {
             guard let entry = try? EntryView(frame.data) else { return .corrupt(.message) }
             indices = min(indices?.lowerBound ?? entry.index, entry.index)...entry.index

@@ -33,14 +33,14 @@ extension LogWriterLoop {
     }
 
     /// Processes the results of finished jobs, and the released index.
-    func takeUpdates() {
+    func processUpdates() {
         let (outcomes, released) = writer.queue.withLock { queue in
             queue.hasUpdates = false
             defer { queue.outcomes = [] }
             return (queue.outcomes, queue.releasedIndex)
         }
         wal.release(through: released)
-        for outcome in outcomes { take(outcome) }
+        for outcome in outcomes { handle(outcome) }
     }
 
     /// Reports that the disk has space again. Must not be called while a call waits for space.
@@ -50,20 +50,20 @@ extension LogWriterLoop {
         writer.onEvent(.spaceIsBack)
     }
 
-    private func take(_ outcome: SegmentWorker<IO>.Outcome) {
+    private func handle(_ outcome: SegmentWorker<IO>.Outcome) {
         switch outcome {
         case .prepared(let result, let preparation):
             wal.prepared(try? result.get(), by: preparation)
-            note(result)
+            handlePreparation(result)
         case .reserved(let result):
             wal.reserveMade((try? result.get()) != nil)
-            note(result)
-        case .released(let outcome): take(outcome)
-        case .archived(let result, let archiving): take(result, of: archiving)
+            handlePreparation(result)
+        case .released(let outcome): handle(outcome)
+        case .archived(let result, let archiving): handle(result, of: archiving)
         }
     }
 
-    private func take(_ result: Result<Int, ArchiveError>, of archiving: SegmentArchiving<IO>) {
+    private func handle(_ result: Result<Int, ArchiveError>, of archiving: SegmentArchiving<IO>) {
         wal.archived(result, by: archiving)
         switch result {
         case .success(let size):
@@ -78,20 +78,20 @@ extension LogWriterLoop {
     }
 
     /// Delays the retry of a failed preparation, which would otherwise repeat in a busy loop.
-    private func note(_ result: Result<PreparedSegment<IO>, StorageError>) {
+    private func handlePreparation(_ result: Result<PreparedSegment<IO>, StorageError>) {
         switch result {
         case .success: preparationFailure = nil
         case .failure(let error):
             postponeRetry()
-            let wasTold = preparationFailure.map { !$0.isOutOfSpace } ?? false
+            let wasReported = preparationFailure.map { !$0.isOutOfSpace } ?? false
             preparationFailure = error
             if error.isOutOfSpace { return wal.noteShortOfSpace() }
-            if !wasTold { writer.onEvent(.segmentNotPrepared(error)) }
+            if !wasReported { writer.onEvent(.segmentNotPrepared(error)) }
         }
     }
 
-    private func take(_ outcome: SegmentRelease<IO>.Outcome) {
-        noteUnarchived(outcome)
+    private func handle(_ outcome: SegmentRelease<IO>.Outcome) {
+        reportUnarchived(outcome)
         wal.released(outcome)
         let recycledCount = outcome.gone.count { $0.recycledPath != nil }
         writer.statistics.withLock { metrics in
@@ -106,7 +106,7 @@ extension LogWriterLoop {
     }
 
     /// Reports segments that were released without having been archived.
-    private func noteUnarchived(_ outcome: SegmentRelease<IO>.Outcome) {
+    private func reportUnarchived(_ outcome: SegmentRelease<IO>.Outcome) {
         guard let archive = wal.options.archiveDirectory else { return }
         for gone in outcome.gone where gone.segment.sequence >= wal.archivedEnd {
             writer.statistics.withLock { $0.archiveFailureCount += 1 }
@@ -118,7 +118,7 @@ extension LogWriterLoop {
         }
     }
 
-    func noteOutOfSpace(_ error: StorageError) {
+    func reportOutOfSpace(_ error: StorageError) {
         postponeRetry()
         wal.noteShortOfSpace()
         guard !isOutOfSpace else { return }
@@ -136,12 +136,12 @@ extension LogWriterLoop {
     func waitForSpace() -> Bool {
         hasWaited = true
         startJobs()
-        let goesOn = writer.queue.wait(upTo: wal.options.retryAfter, orElse: true) { queue in
+        let continues = writer.queue.wait(upTo: wal.options.retryAfter, orElse: true) { queue in
             if queue.isStopping { return false }
             return queue.hasUpdates ? true : nil
         }
-        takeUpdates()
+        processUpdates()
         startJobs()
-        return goesOn
+        return continues
     }
 }

@@ -49,7 +49,7 @@ final class LogWriterLoop<IO: FileStorage> {
     }
 
     func run() {
-        wal.noteOutOfSpace = { [unowned self] in noteOutOfSpace($0) }
+        wal.noteOutOfSpace = { [unowned self] in reportOutOfSpace($0) }
         wal.waitForSpace = { [unowned self] in waitForSpace() }
         do throws(WALError) {
             try group.begin()
@@ -86,7 +86,7 @@ final class LogWriterLoop<IO: FileStorage> {
         switch nextWork() {
         case .stop: return false
         case .timeout: try markIdle()
-        case .updates: takeUpdates()
+        case .updates: processUpdates()
         case .group(let batches, let bytes):
             let isSynced = try commit(batches)
             writer.queue.withLock { $0.bytes -= bytes }

@@ -4,7 +4,7 @@ import StorageIO
 protocol RecordReplay {
     /// Applies a record whose bytes are intact. Returns an error code if the record does not fit
     /// the log, or nil.
-    mutating func take(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code?
+    mutating func apply(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code?
 
     /// First and last index of the entries so far.
     var indices: ClosedRange<UInt64>? { get }
@@ -72,7 +72,7 @@ struct SegmentScanner {
             if let stop = try check(frame) { return stop }
             // The check of a marker reads its whole batch, which can move the window.
             if frame.type == .crc, case .frame(let moved) = try readFrame() { frame = moved }
-            if let code = replay.take(frame, at: offset, number: recordCount + 1) {
+            if let code = replay.apply(frame, at: offset, number: recordCount + 1) {
                 return .refused(code)
             }
             recordCount += 1
@@ -270,18 +270,20 @@ struct SegmentScanner {
         walk.recordCount += 1
         walk.isCovered = false
         while walk.offset < end {
-            let place = (walk.offset, walk.recordCount + 1)
+            let position = (walk.offset, walk.recordCount + 1)
             switch try walk.readFrame() {
             case .frame(let frame):
                 if case .bad(let reason)? = try walk.check(frame) {
-                    return (place.0, place.1, reason)
+                    return (position.0, position.1, reason)
                 }
-                guard replay.take(frame, at: place.0, number: place.1) == nil else { return nil }
+                guard replay.apply(frame, at: position.0, number: position.1) == nil else {
+                    return nil
+                }
                 walk.offset += frame.sizeBytes
                 walk.recordCount += 1
-            case .bad(let reason): return (place.0, place.1, reason)
-            case .zero: return (place.0, place.1, .zeros)
-            case .short: return (place.0, place.1, .shape)
+            case .bad(let reason): return (position.0, position.1, reason)
+            case .zero: return (position.0, position.1, .zeros)
+            case .short: return (position.0, position.1, .shape)
             }
         }
         return nil

@@ -14,7 +14,7 @@ extension WAL {
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
         let locked = try rethrowing(directory) { () throws(StorageError) in
-            try LockedSegment.take(in: directory, storage: storage)
+            try LockedSegment.acquire(in: directory, storage: storage)
         }
         guard let locked else { throw WALError(.noLog, file: directory) }
         return try recover(
@@ -59,7 +59,8 @@ extension WAL {
             try rewrite(tail.syncedBytes..<tail.position.endBytes, of: file)
             try clear(tail.position.endBytes..<tail.junkEndBytes, of: file)
             // The cleanup precedes the extension, because it frees space.
-            let hasReserve = try tidy(directory, storage, log.report.ignoredNames, options)
+            let hasReserve = try removeTemporaries(
+                directory, storage, log.report.ignoredNames, options)
             try extend(
                 file, used: tail.position.endBytes, free: storage.freeBytes(in: directory), options)
             try file.sync()
@@ -73,7 +74,7 @@ extension WAL {
             lastIndex: max(log.lastIndex, log.snapshots.map(\.index).max() ?? 0),
             hardState: log.hardState)
         wal.setCapacity(sizeBytes)
-        if hasReserve { wal.reserve = .there }
+        if hasReserve { wal.reserve = .ready }
         return (wal, log)
     }
 
@@ -114,7 +115,7 @@ extension WAL {
     }
 
     /// Removes files that an earlier run has prepared. Returns whether a reserve exists.
-    private static func tidy(
+    private static func removeTemporaries(
         _ directory: String, _ storage: IO, _ names: [String], _ options: WALOptions
     ) throws(StorageError) -> Bool {
         var hasReserve = false

@@ -6,7 +6,7 @@ import StorageIO
 enum ReserveState {
     case missing
     case beingMade
-    case there
+    case ready
 }
 
 extension WAL {
@@ -15,7 +15,7 @@ extension WAL {
 
     /// Whether the log has its reserve, and the next segment if it needs one.
     package var hasRoom: Bool {
-        guard !options.keepsReserve || reserve == .there else { return false }
+        guard !options.keepsReserve || reserve == .ready else { return false }
         if case .underWay = preparation { return false }
         return !wantsPreparation
     }
@@ -30,11 +30,11 @@ extension WAL {
             source: .fresh(writesZeros: false))
     }
 
-    public func reserveMade(_ isMade: Bool) { reserve = isMade ? .there : .missing }
+    public func reserveMade(_ isMade: Bool) { reserve = isMade ? .ready : .missing }
 
     /// Returns the reserve as the next segment, or nil if there is none.
     func takeReserve(_ error: StorageError) throws(WALError) -> PreparedSegment<IO>? {
-        guard reserve == .there else { return nil }
+        guard reserve == .ready else { return nil }
         reserve = .missing
         noteOutOfSpace?(error)
         return try attempt { () throws(StorageError) in

@@ -71,15 +71,15 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
 
     public var description: String {
         if case .storage(let error) = code { return error.description }
-        return "\(place): \(problem). \(good)\(advice)"
+        return "\(location): \(problem). \(intactEntries)\(advice)"
     }
 
-    private var place: String {
+    private var location: String {
         guard recordNumber > 0 else { return file }
         return "\(file) at byte \(offsetBytes) (record \(recordNumber))"
     }
 
-    private var good: String {
+    private var intactEntries: String {
         guard isDamage, recordNumber > 0 else { return "" }
         guard let goodIndices else { return "No entry in front of it was read. " }
         return "Entries \(goodIndices.lowerBound) to \(goodIndices.upperBound) in front of it "

@@ -61,11 +61,11 @@ public final class SnapshotReader<IO: FileStorage> {
     /// the whole file is intact.
     public func next() throws(SnapshotError) -> UnsafeRawBufferPointer? {
         while !isDone {
-            let memory = takeMemory()
+            let memory = inputBuffer()
             if waiting.isEmpty { try fill(memory) }
-            let place = offset - waiting.count
+            let inputOffset = offset - waiting.count
             let input = UnsafeRawBufferPointer(rebasing: memory[waiting])
-            let (output, used, isAtEnd) = try decompress(input, at: place)
+            let (output, used, isAtEnd) = try decompress(input, at: inputOffset)
             waiting.removeFirst(used)
             openedBytes += UInt64(output.count)
             if isAtEnd { try finish() }
@@ -93,7 +93,7 @@ public final class SnapshotReader<IO: FileStorage> {
 
     private var frameEnd: Int { fileBytes - SnapshotFormat.trailerBytes }
 
-    private func takeMemory() -> UnsafeMutableRawBufferPointer {
+    private func inputBuffer() -> UnsafeMutableRawBufferPointer {
         if let memory { return memory }
         let new = UnsafeMutableRawBufferPointer.allocate(
             byteCount: LZ4Frame.blockBytes, alignment: 4096)

@@ -65,7 +65,7 @@ public final class SnapshotReceiver<IO: FileStorage> {
     /// the file is damaged or `body` throws, the file is removed.
     public func finish(
         expecting metadata: SnapshotMetadata,
-        _ take: (SnapshotReader<IO>) throws -> Void
+        _ body: (SnapshotReader<IO>) throws -> Void
     ) throws -> SnapshotFile {
         do {
             try SnapshotError.catching(partPath) { () throws(StorageError) in try file.sync() }
@@ -76,7 +76,7 @@ public final class SnapshotReceiver<IO: FileStorage> {
                     .damaged(.otherSnapshot(term: header.term, index: header.index)),
                     file: partPath)
             }
-            try take(reader)
+            try body(reader)
             try reader.verify()
             return try settle(stateBytes: UInt64(reader.stateBytes))
         } catch {

@@ -40,13 +40,13 @@ public final class SnapshotWriter<IO: FileStorage> {
             try storage.open(path, for: .replacing)
         }
         buffer.reserveCapacity(SnapshotFormat.pieceBytes + LZ4Frame.blockBytes * 2)
-        try encoder.start { bytes throws(SnapshotError) in try take(bytes) }
+        try encoder.start { bytes throws(SnapshotError) in try appendEncoded(bytes) }
         try checkEncoder()
     }
 
     public func append(_ state: UnsafeRawBufferPointer) throws(SnapshotError) {
         precondition(!isOver)
-        try encoder.append(state) { bytes throws(SnapshotError) in try take(bytes) }
+        try encoder.append(state) { bytes throws(SnapshotError) in try appendEncoded(bytes) }
         try checkEncoder()
     }
 
@@ -59,7 +59,7 @@ public final class SnapshotWriter<IO: FileStorage> {
     /// Completes the file, and makes it durable under its temporary name.
     package func seal() throws(SnapshotError) {
         precondition(!isOver)
-        try encoder.finish { bytes throws(SnapshotError) in try take(bytes) }
+        try encoder.finish { bytes throws(SnapshotError) in try appendEncoded(bytes) }
         try checkEncoder()
         try flush(mustSync: true)
     }
@@ -95,7 +95,7 @@ public final class SnapshotWriter<IO: FileStorage> {
         if let error = encoder.failure { throw SnapshotError(.storage(error), file: temporaryPath) }
     }
 
-    private func take(_ bytes: UnsafeRawBufferPointer) throws(SnapshotError) {
+    private func appendEncoded(_ bytes: UnsafeRawBufferPointer) throws(SnapshotError) {
         buffer.append(contentsOf: bytes)
         if buffer.count >= SnapshotFormat.pieceBytes { try flush(mustSync: pace != .unlimited) }
     }

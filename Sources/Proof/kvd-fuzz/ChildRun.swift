@@ -4,7 +4,7 @@ import Glibc
 import StorageIO
 
 /// Runs a target in a child process, because a trap ends the process, and reports how it ended.
-struct Watch {
+struct ChildRun {
     private let command: KvdFuzz
     private let target: FuzzTarget
     private let seed: UInt64

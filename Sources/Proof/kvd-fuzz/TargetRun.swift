@@ -5,7 +5,7 @@ import Platform
 import StorageIO
 
 /// Runs the inputs of one target in this process.
-struct Work {
+struct TargetRun {
     private let command: KvdFuzz
     private let trial: FuzzTrial
     private let seed: UInt64
