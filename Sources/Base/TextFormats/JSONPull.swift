@@ -3,8 +3,7 @@
 ///
 /// No input traps. After the first fault, all reads return nothing.
 package struct JSONPull {
-    private let bytes: UnsafeRawBufferPointer
-    package private(set) var offset = 0
+    private var scanner: JSONScanner
     package private(set) var fault: Fault?
 
     package struct Fault: Error, Equatable {
@@ -16,7 +15,9 @@ package struct JSONPull {
         }
     }
 
-    package init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+    package init(_ bytes: UnsafeRawBufferPointer) { scanner = JSONScanner(bytes) }
+
+    package var offset: Int { scanner.offset }
 
     package var isFine: Bool { fault == nil }
 
@@ -26,19 +27,14 @@ package struct JSONPull {
 
     /// Returns the next byte that is no white space, or 0 at the end.
     package mutating func peek() -> UInt8 {
-        while offset < bytes.count {
-            switch bytes[offset] {
-            case 0x20, 0x09, 0x0a, 0x0d: offset += 1
-            default: return bytes[offset]
-            }
-        }
-        return 0
+        scanner.skipSpace()
+        return scanner.next ?? 0
     }
 
-    /// Takes `byte` if it is next.
+    /// Skips `byte` if it is next, and returns whether it was.
     package mutating func take(_ byte: Character) -> Bool {
         guard isFine, let wanted = byte.asciiValue, peek() == wanted else { return false }
-        offset += 1
+        scanner.offset += 1
         return true
     }
 
@@ -55,31 +51,29 @@ package struct JSONPull {
     }
 
     private mutating func takeWord(_ word: StaticString) -> Bool {
-        guard isFine, peek() != 0, bytes.count - offset >= word.utf8CodeUnitCount else {
-            return false
-        }
-        let text = UnsafeRawBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
-        guard bytes[offset..<(offset + text.count)].elementsEqual(text) else { return false }
-        offset += text.count
+        guard isFine, peek() != 0 else { return false }
+        var ahead = scanner
+        guard ahead.skip(word: word) else { return false }
+        scanner = ahead
         return true
     }
 
     /// Reads a whole number that is not negative.
     package mutating func unsigned() -> UInt64 {
-        guard isFine, (0x30...0x39).contains(peek()) else {
+        guard isFine, peek().isASCIIDigit else {
             fail("a number")
             return 0
         }
         var value: UInt64 = 0
-        while offset < bytes.count, (0x30...0x39).contains(bytes[offset]) {
+        while let digit = scanner.next, digit.isASCIIDigit {
             let (tens, over) = value.multipliedReportingOverflow(by: 10)
-            let (sum, more) = tens.addingReportingOverflow(UInt64(bytes[offset] - 0x30))
+            let (sum, more) = tens.addingReportingOverflow(UInt64(digit - 0x30))
             if over || more {
                 fail("a smaller number")
                 return 0
             }
             value = sum
-            offset += 1
+            scanner.offset += 1
         }
         return value
     }
@@ -96,25 +90,13 @@ package struct JSONPull {
     package mutating func string(into text: inout [UInt8]) {
         text.removeAll(keepingCapacity: true)
         expect("\"", "a string")
-        while isFine {
-            let start = offset
-            while offset < bytes.count, bytes[offset] != 0x22, bytes[offset] != 0x5c {
-                offset += 1
+        guard isFine else { return }
+        do { try scanner.string(into: &text, isStrict: false) } catch {
+            switch error {
+            case .end, .controlCharacter: fail("the end of a string")
+            case .unknownEscape: fail("an escape that JSON has")
+            case .badHexDigit: fail("four hex digits")
             }
-            text.append(contentsOf: bytes[start..<offset])
-            guard offset < bytes.count else { return fail("the end of a string") }
-            offset += 1
-            if bytes[offset - 1] == 0x22 { return }
-            escape(into: &text)
-        }
-    }
-
-    private mutating func escape(into text: inout [UInt8]) {
-        switch JSONEscape.decode(bytes, &offset, into: &text) {
-        case nil: return
-        case .end: fail("the end of a string")
-        case .unknownLetter: fail("an escape that JSON has")
-        case .badDigit: fail("four hex digits")
         }
     }
 
@@ -127,25 +109,23 @@ package struct JSONPull {
             switch peek() {
             case 0x7b, 0x5b:
                 depth += 1
-                offset += 1
+                scanner.offset += 1
             case 0x7d, 0x5d:
                 depth -= 1
-                offset += 1
+                scanner.offset += 1
             case 0x22: skipString()
             case 0x2c,
                 0x3a where depth > 0:
-                offset += 1
+                scanner.offset += 1
             case 0: return fail("a value")
             default:
-                let start = offset
-                while offset < bytes.count, isPlain(bytes[offset]) { offset += 1 }
-                if offset == start { return fail("a value") }
+                if scanner.skip(while: Self.isPlain).isEmpty { return fail("a value") }
             }
         } while isFine && depth > 0
         if depth < 0 { fail("a value") }
     }
 
-    private func isPlain(_ byte: UInt8) -> Bool {
+    private static func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
         case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2b, 0x2d, 0x2e: true
         default: false
@@ -153,14 +133,14 @@ package struct JSONPull {
     }
 
     private mutating func skipString() {
-        offset += 1
-        while offset < bytes.count {
-            switch bytes[offset] {
+        scanner.offset += 1
+        while let byte = scanner.next {
+            switch byte {
             case 0x22:
-                offset += 1
+                scanner.offset += 1
                 return
-            case 0x5c: offset += 2
-            default: offset += 1
+            case 0x5c: scanner.offset += 2
+            default: scanner.offset += 1
             }
         }
         fail("the end of a string")
@@ -169,7 +149,7 @@ package struct JSONPull {
     // MARK: Objects
 
     /// Reads the name of an open object's next field, with its comma and colon. Returns false at
-    /// the end of the object, which it takes.
+    /// the end of the object, and skips its brace.
     package mutating func nextField(_ name: inout [UInt8]) -> Bool {
         guard isFine else { return false }
         if take("}") { return false }

@@ -1,23 +1,36 @@
-/// Writes JSON with Go's escaping, byte for byte: `<`, `>`, `&`, U+2028 and U+2029 as `\u…`, short
-/// forms for newline, return and tab only. Source: `reference/client-api.md` §1.
-///
-/// Not for the keys API, which has its own, faster encoder.
+/// Builds a JSON document in an array, with the escapes of `JSONEscaping`.
 package struct JSONText: Sendable {
-    package private(set) var bytes: [UInt8] = []
+    private struct Buffer: JSONBuffer {
+        var bytes: [UInt8] = []
+
+        mutating func append(_ byte: UInt8) { bytes.append(byte) }
+        mutating func append(_ text: StaticString) { text.withUTF8Buffer { bytes += $0 } }
+        mutating func append(_ more: UnsafeRawBufferPointer) { bytes += more }
+    }
+
+    private var buffer = Buffer()
 
     package init() {}
 
-    /// Appends punctuation, keys and numbers, which need no escaping.
-    package mutating func raw(_ text: String) {
-        bytes.append(contentsOf: text.utf8)
+    package var bytes: [UInt8] { buffer.bytes }
+
+    /// Returns `text` as a JSON string, in quotes.
+    package static func quoted(_ text: String) -> String {
+        var json = JSONText()
+        json.string(text)
+        return String(decoding: json.bytes, as: UTF8.self)
     }
 
-    package mutating func raw(_ json: [UInt8]) { bytes += json }
+    /// Appends punctuation, keys and numbers, which need no escaping.
+    package mutating func raw(_ text: String) { buffer.bytes += text.utf8 }
+
+    package mutating func raw(_ json: [UInt8]) { buffer.bytes += json }
 
     package mutating func string(_ text: String) {
-        bytes.append(UInt8(ascii: "\""))
-        for scalar in text.unicodeScalars { append(scalar) }
-        bytes.append(UInt8(ascii: "\""))
+        var text = text
+        buffer.append(UInt8(ascii: "\""))
+        text.withUTF8 { JSONEscaping.write(UnsafeRawBufferPointer($0), to: &buffer) }
+        buffer.append(UInt8(ascii: "\""))
     }
 
     package mutating func strings(_ texts: [String]) {
@@ -27,19 +40,5 @@ package struct JSONText: Sendable {
             string(text)
         }
         raw("]")
-    }
-
-    private mutating func append(_ scalar: Unicode.Scalar) {
-        switch scalar {
-        case "\"": raw("\\\"")
-        case "\\": raw("\\\\")
-        case "\n": raw("\\n")
-        case "\r": raw("\\r")
-        case "\t": raw("\\t")
-        case "<", ">", "&", "\u{2028}", "\u{2029}", "\0"..<" ":
-            let digits = String(scalar.value, radix: 16)
-            raw("\\u" + String(repeating: "0", count: 4 - digits.count) + digits)
-        default: bytes.append(contentsOf: UTF8.encode(scalar).unsafelyUnwrapped)
-        }
     }
 }

@@ -19,14 +19,12 @@ package enum JSONValue: Equatable, Sendable {
 
     /// Parses a whole document. Only white space may surround it.
     package init(parsing bytes: [UInt8]) throws(JSONError) {
-        var parser = JSONParser(bytes)
-        self = try parser.document()
+        self = try JSONParser.parse(bytes, isWhole: true)
     }
 
     /// Parses the first document in `bytes` and ignores the rest.
     package init(parsingFirstOf bytes: [UInt8]) throws(JSONError) {
-        var parser = JSONParser(bytes)
-        self = try parser.first()
+        self = try JSONParser.parse(bytes, isWhole: false)
     }
 
     /// Returns an object's value for `key`, or nil if it is absent or null, or if this is no

@@ -3,6 +3,12 @@
 extension UInt8 {
     package var isASCIIDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
 
+    /// The value of a hexadecimal digit in either case, or nil for any other byte.
+    package var hexDigitValue: UInt8? {
+        if isASCIIDigit { return self & 15 }
+        return (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(self | 0x20) ? self & 15 + 9 : nil
+    }
+
     package var isASCIIAlphanumeric: Bool {
         isASCIIDigit || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20)
     }

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import KVClient
+internal import TextFormats
 
 extension ClusterClient {
     func listMembers(
@@ -95,7 +96,7 @@ extension ClusterRequest {
             urls.append(url.text)
         }
         contentType = "application/json"
-        body = "{\"peerURLs\":[\(urls.sorted().map(GoText.json).joined(separator: ","))]}"
+        body = "{\"peerURLs\":[\(urls.sorted().map(JSONText.quoted).joined(separator: ","))]}"
     }
 
     private static func hasPort(_ host: String) -> Bool {

@@ -1,4 +1,5 @@
 internal import KVClient
+internal import TextFormats
 
 extension KVClient.Node {
     /// etcd's answers give the root no key.
@@ -34,15 +35,15 @@ extension KeysAnswer {
 
     private var json: String {
         let previous = previousNode.map(Self.json) ?? "null"
-        return "{\"action\":\(GoText.json(action)),\"node\":\(Self.json(node)),"
+        return "{\"action\":\(JSONText.quoted(action)),\"node\":\(Self.json(node)),"
             + "\"prevNode\":\(previous)}"
     }
 
     /// Uses the fields and field order of the Go client, which differ from the server's.
     private static func json(_ node: Node) -> String {
-        var text = "{\"key\":\(GoText.json(node.printedKey))"
+        var text = "{\"key\":\(JSONText.quoted(node.printedKey))"
         if node.isDirectory { text += ",\"dir\":true" }
-        text += ",\"value\":\(GoText.json(node.value ?? ""))"
+        text += ",\"value\":\(JSONText.quoted(node.value ?? ""))"
         let children = node.children.map(json).joined(separator: ",")
         text += ",\"nodes\":\(children.isEmpty ? "null" : "[\(children)]")"
         text += ",\"createdIndex\":\(node.createdIndex),\"modifiedIndex\":\(node.modifiedIndex)"

@@ -1,4 +1,5 @@
 internal import KVClient
+internal import TextFormats
 
 /// `role add`, `get`, `grant` and `revoke`.
 enum RoleCommands {
@@ -13,7 +14,7 @@ enum RoleCommands {
     }
 
     private static func body(_ name: String) -> String {
-        "{\"role\":\(GoText.json(name)),\"permissions\":{\"kv\":{\"read\":null,\"write\":null}}"
+        "{\"role\":\(JSONText.quoted(name)),\"permissions\":{\"kv\":{\"read\":null,\"write\":null}}"
     }
 
     static func get(_ context: EtcdctlContext) async throws {
@@ -45,7 +46,7 @@ enum RoleCommands {
         let deadline = context.deadline
         let before = try await client.role(name, until: deadline)
 
-        let pattern = "[\(GoText.json(String(decoding: path, as: UTF8.self)))]"
+        let pattern = "[\(JSONText.quoted(String(decoding: path, as: UTF8.self)))]"
         let (read, write) = (writes ? "null" : pattern, reads ? "null" : pattern)
         let body = body(name) + ",\"\(way)\":{\"kv\":{\"read\":\(read),\"write\":\(write)}}}"
         let answer = try await client.auth("PUT", .roles, name, body, 200, until: deadline)

@@ -1,4 +1,5 @@
 internal import KVClient
+internal import TextFormats
 
 /// `user add`, `get`, `grant`, `revoke` and `passwd`.
 enum UserCommands {
@@ -35,13 +36,13 @@ enum UserCommands {
     }
 
     private static func body(_ name: String, password: String) -> String {
-        let field = password.isEmpty ? "" : ",\"password\":\(GoText.json(password))"
-        return "{\"user\":\(GoText.json(name))\(field),\"roles\":null}"
+        let field = password.isEmpty ? "" : ",\"password\":\(JSONText.quoted(password))"
+        return "{\"user\":\(JSONText.quoted(name))\(field),\"roles\":null}"
     }
 
     /// - Parameter way: `grant` or `revoke`.
     static func change(_ context: EtcdctlContext, _ way: String) async throws {
-        let roles = context.own.all("roles").map { GoText.json($0.text) }
+        let roles = context.own.all("roles").map { JSONText.quoted($0.text) }
         guard !roles.isEmpty else {
             throw context.fail("No roles specified; please use `-roles`")
         }
@@ -49,7 +50,7 @@ enum UserCommands {
         let (client, name) = try await AuthCommands.clientAndName(context, .users)
         _ = try await client.user(name, until: deadline)
         let list = "[\(roles.joined(separator: ","))]"
-        let body = "{\"user\":\(GoText.json(name)),\"roles\":null,\"\(way)\":\(list)}"
+        let body = "{\"user\":\(JSONText.quoted(name)),\"roles\":null,\"\(way)\":\(list)}"
         try await client.auth("PUT", .users, name, body, 200, until: deadline)
         Console.print("User \(name) updated")
     }
