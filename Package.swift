@@ -256,7 +256,10 @@ let swiftTargets: [Target] = [
         "KVClientTests", ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
     tests(
         "KVCommandsTests",
-        ["GoldenSupport", "KVClient", "KVCommands", "Platform", "ProcessSupport", "kvctl", "kvd"]),
+        [
+            "GoldenSupport", "KVClient", "KVCommands", "Platform", "ProcessSupport", "TextFormats",
+            "kvctl", "kvd",
+        ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", histogram]),
     tests("LogOutputTests", ["LogOutput", log]),
     tests(
@@ -283,7 +286,7 @@ let swiftTargets: [Target] = [
         ]),
     tests("RaftModelTests", ["Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
     tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
-    tests("ServerSettingsTests", ["Addresses", "Cluster", "ServerSettings"]),
+    tests("ServerSettingsTests", ["Addresses", "Cluster", "ServerSettings", "TextFormats"]),
     tests(
         "SimulationTests",
         [

@@ -1,6 +1,7 @@
 import KVClient
 import Platform
 import Testing
+import TextFormats
 
 @testable import KVCommands
 
@@ -27,30 +28,6 @@ import Testing
         #expect(parse("- x").arguments == ["-", "x"])
         for line in ["--nosuch", "--ttl", "--ttl x", "--=x", "---debug", "--debug=x", "-"] {
             #expect(parse(line).isBroken == (line != "-"), "\(line)")
-        }
-    }
-
-    @Test func numbers() {
-        for (text, value) in [
-            ("0", 0), ("-5", -5), ("+5", 5), ("010", 8), ("0x1F", 31), ("0b101", 5), ("0o17", 15),
-            ("1_000", 1000),
-            ("9223372036854775807", Int.max), ("-9223372036854775808", Int.min),
-        ] { #expect(GoValue.integer(text) == value, "\(text)") }
-        for text in [
-            "", "-", "x", "08", "1.5", "--5", "+-5", " 5", "9223372036854775808", "_1", "1__0",
-        ] {
-            #expect(GoValue.integer(text) == nil, "\(text)")
-        }
-    }
-
-    @Test func durations() {
-        for (text, value) in [
-            ("1s", Duration.seconds(1)), ("1m1.5s", .milliseconds(61_500)), ("0", .zero),
-            ("-1h", .seconds(-3600)), ("300ms", .milliseconds(300)), (".5s", .milliseconds(500)),
-            ("1.s", .seconds(1)), ("17µs", .microseconds(17)),
-        ] { #expect(GoValue.duration(text) == value, "\(text)") }
-        for text in ["", "1", "s", "1x", "1s2", ".s", "-", "1 s", "1..5s"] {
-            #expect(GoValue.duration(text) == nil, "\(text)")
         }
     }
 

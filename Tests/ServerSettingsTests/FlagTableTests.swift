@@ -1,4 +1,5 @@
 import Testing
+import TextFormats
 
 @testable import ServerSettings
 
@@ -82,7 +83,7 @@ import Testing
         ("18446744073709551615", UInt64.max),
     ])
     func parsesNumbersLikeGo(_ text: String, _ number: UInt64) throws {
-        #expect(try GoValues.unsigned(text) == number)
+        #expect(try GoValue.unsigned(text) == number)
     }
 
     @Test(arguments: [
@@ -91,7 +92,7 @@ import Testing
         ("18446744073709551616", "value out of range"),
     ])
     func badNumbers(_ text: String, _ reason: String) {
-        #expect(throws: ValueError(reason)) { try GoValues.unsigned(text) }
+        #expect(throws: ValueError(reason)) { try GoValue.unsigned(text) }
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import Glibc
+internal import TextFormats
 
 /// A child process. By default it inherits the standard streams and the process group, so it can
 /// use the terminal and receives its interrupts.

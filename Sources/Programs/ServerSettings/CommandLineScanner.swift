@@ -1,20 +1,13 @@
-/// Splits a command line by the rules of Go's flag package.
+internal import TextFormats
+
+/// Reads the server's flags from a command line.
 ///
-///     -flag  --flag  -flag=value  --flag=value  -flag value
-///
-/// Booleans take no following word. Scanning ends at the first word that is no flag, after `--`, or
-/// at a request for help. If a flag occurs twice, the last value counts. Source: `reference/cli.md`
-/// §1.
+/// Booleans have no following word. Scanning stops at a request for help. If a flag occurs twice,
+/// the last value counts. Source: `reference/cli.md` §1.
 enum CommandLineScanner {
     enum End: Equatable {
         case complete
         case help
-    }
-
-    /// A flag's name and the value after its `=`.
-    private struct Word {
-        let name: String
-        let value: String?
     }
 
     /// Reads all words. Go stops at the first fault, this scanner continues to find the others.
@@ -22,58 +15,41 @@ enum CommandLineScanner {
         _ arguments: [String], _ addresses: AddressPlaceholders, into values: inout FlagValues,
         faults: inout [ConfigurationError]
     ) -> End {
-        var rest = arguments[...]
+        var scanner = GoFlagScanner(arguments.map { Array($0.utf8) })
         var lastBoolean: String?
-        while let argument = rest.first, argument.hasPrefix("-"), argument != "-" {
-            rest = rest.dropFirst()
-            if argument == "--" { break }
+        while let token = scanner.next() {
             lastBoolean = nil
-            guard let word = split(argument) else {
-                faults.append(.badFlagSyntax(argument))
-                continue
-            }
-            guard let flag = FlagTable.flag(word.name) else {
-                if faults.isEmpty, word.name == "help" || word.name == "h" { return .help }
-                faults.append(.unknownFlag(word.name, nearest: NearestName.to(word.name)))
-                // The next word is most likely the unknown flag's value.
-                if word.value == nil, let next = rest.first, !next.hasPrefix("-") {
-                    rest = rest.dropFirst()
+            switch token {
+            case .malformed(let word): faults.append(.badFlagSyntax(word))
+            case .flag(let name, let given):
+                guard let flag = FlagTable.flag(name) else {
+                    if faults.isEmpty, name == "help" || name == "h" { return .help }
+                    faults.append(.unknownFlag(name, nearest: NearestName.to(name)))
+                    // The next word is most likely the unknown flag's value.
+                    if given == nil, scanner.rest.first?.first != UInt8(ascii: "-") {
+                        _ = scanner.nextWord()
+                    }
+                    continue
                 }
-                continue
+                if given == nil, flag.isBooleanLike { lastBoolean = flag.name }
+                let value = given ?? (flag.isBooleanLike ? Array("true".utf8) : scanner.nextWord())
+                guard let value else {
+                    faults.append(.missingArgument(flag.name))
+                    continue
+                }
+                set(flag, to: text(value), addresses, in: &values, faults: &faults)
             }
-            let value: String
-            if let given = word.value {
-                value = given
-            } else if flag.isBooleanLike {
-                value = "true"
-                lastBoolean = flag.name
-            } else if let next = rest.first {
-                value = next
-                rest = rest.dropFirst()
-            } else {
-                faults.append(.missingArgument(flag.name))
-                continue
-            }
-            take(value, for: flag, addresses, into: &values, faults: &faults)
         }
-        values.leftOverWords = Array(rest)
+        values.leftOverWords = scanner.rest.map(text)
         values.booleanBeforeLeftOver = lastBoolean
         return .complete
     }
 
-    private static func split(_ argument: String) -> Word? {
-        let text = argument.dropFirst(argument.hasPrefix("--") ? 2 : 1)
-        guard let first = text.first, first != "-", first != "=" else { return nil }
-        guard let equals = text.firstIndex(of: "=") else {
-            return Word(name: String(text), value: nil)
-        }
-        return Word(
-            name: String(text[..<equals]), value: String(text[text.index(after: equals)...]))
-    }
+    private static func text(_ word: [UInt8]) -> String { String(decoding: word, as: UTF8.self) }
 
-    private static func take(
-        _ value: String, for flag: FlagDefinition, _ addresses: AddressPlaceholders,
-        into values: inout FlagValues, faults: inout [ConfigurationError]
+    private static func set(
+        _ flag: FlagDefinition, to value: String, _ addresses: AddressPlaceholders,
+        in values: inout FlagValues, faults: inout [ConfigurationError]
     ) {
         do throws(ValueError) {
             let text = try flag.canonical(value, addresses, &values.notes)

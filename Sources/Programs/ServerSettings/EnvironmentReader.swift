@@ -1,3 +1,5 @@
+internal import TextFormats
+
 /// Reads flags from the environment. The command line takes precedence, then `KVD_…`, then
 /// `ETCD_…`.
 ///
@@ -18,7 +20,7 @@ enum EnvironmentReader {
                 guard let value = environment[key], !value.isEmpty else { continue }
                 // Container images and service links set this variable to a version number, which
                 // must not make the server print its version and exit.
-                if flag.name == "version", GoValues.boolean(value) == nil {
+                if flag.name == "version", GoValue.bool(value) == nil {
                     values.notes.append(.notForServer(key, value))
                     continue
                 }

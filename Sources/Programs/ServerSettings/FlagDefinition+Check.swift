@@ -1,4 +1,5 @@
 internal import Addresses
+internal import TextFormats
 
 extension FlagDefinition {
     /// As `canonical(_:)`, after replacing address placeholders. Adds a note for each replacement.
@@ -20,12 +21,12 @@ extension FlagDefinition {
         case .text, .ignored, .withoutEffect:
             return text
         case .boolean:
-            guard let value = GoValues.boolean(text) else {
+            guard let value = GoValue.bool(text) else {
                 throw ValueError("parse error", advice: "Write -\(name)=true or -\(name)=false.")
             }
             return String(value)
         case .unsigned(let range):
-            let number = try GoValues.unsigned(text)
+            let number = try GoValue.unsigned(text)
             guard range.contains(number) else {
                 throw ValueError(
                     "value out of range",

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import KVClient
+internal import TextFormats
 
 /// A request in etcdctl's exact form, which matters because `--debug` prints it.
 struct ClusterRequest: Sendable {

@@ -1,5 +1,6 @@
 internal import Glibc
 internal import KVClient
+internal import TextFormats
 
 /// An error with the same text as in etcd 2.3's Go client.
 struct ClusterError: Error, Equatable, CustomStringConvertible {

@@ -1,3 +1,5 @@
+internal import TextFormats
+
 /// A flag of etcdctl. Its names are as Go's `cli` package joins them: `output, o`.
 struct GoFlag: Sendable {
     enum Kind: Sendable {
@@ -44,10 +46,7 @@ struct GoFlag: Sendable {
     }
 }
 
-/// A command line parsed by the rules of Go's `flag` package.
-///
-/// One and two dashes are equivalent. Flags end at the first word that is not a flag, or at `--`,
-/// which is dropped.
+/// The values of a command line's flags, and the arguments after them.
 struct GoFlagSet {
     private let flags: [GoFlag]
     private var values: [String: [CommandWord]] = [:]
@@ -57,45 +56,25 @@ struct GoFlagSet {
 
     init(_ flags: [GoFlag], parsing words: [CommandWord]) {
         self.flags = flags
-        arguments = words
-        while takeFlag() {}
+        var scanner = GoFlagScanner(words.map(\.bytes))
+        while !isBroken, let token = scanner.next() { isBroken = !set(token, &scanner) }
+        arguments = scanner.rest.map { CommandWord(bytes: $0) }
     }
 
-    private mutating func takeFlag() -> Bool {
-        guard let word = arguments.first, word.bytes.count > 1, word.bytes[0] == Self.dash else {
+    /// Returns false if the flag is malformed or unknown, or if its value is invalid.
+    private mutating func set(_ token: GoFlagScanner.Token, _ scanner: inout GoFlagScanner) -> Bool
+    {
+        guard case .flag(let written, let given) = token,
+            let flag = flags.first(where: { $0.names.contains(written) || $0.laterName == written })
+        else { return false }
+        let name = flag.names.contains(written) ? written : flag.names[0]
+        let bytes =
+            if case .bool = flag.kind { given ?? Array("true".utf8) } else {
+                given ?? scanner.nextWord()
+            }
+        guard let value = bytes.map(CommandWord.init(bytes:)), flag.accepts(value.text) else {
             return false
         }
-        var name = word.bytes.dropFirst()
-        if name.first == Self.dash {
-            name = name.dropFirst()
-            if name.isEmpty {
-                arguments.removeFirst()
-                return false
-            }
-        }
-        guard let first = name.first, first != Self.dash, first != Self.equals else {
-            return fail()
-        }
-        arguments.removeFirst()
-        var value: CommandWord?
-        if let end = name.firstIndex(of: Self.equals) {
-            value = CommandWord(bytes: Array(name[(end + 1)...]))
-            name = name[..<end]
-        }
-        return set(String(decoding: name, as: UTF8.self), value)
-    }
-
-    private mutating func set(_ name: String, _ given: CommandWord?) -> Bool {
-        guard let flag = flags.first(where: { $0.names.contains(name) || $0.laterName == name })
-        else { return fail() }
-        let name = flag.names.contains(name) ? name : flag.names[0]
-        var value = given
-        if case .bool = flag.kind {
-            value = value ?? "true"
-        } else if value == nil, !arguments.isEmpty {
-            value = arguments.removeFirst()
-        }
-        guard let value, flag.accepts(value.text) else { return fail() }
         if case .list = flag.kind {
             values[name, default: []].append(value)
         } else {
@@ -103,14 +82,6 @@ struct GoFlagSet {
         }
         return true
     }
-
-    private mutating func fail() -> Bool {
-        isBroken = true
-        return false
-    }
-
-    private static let dash = UInt8(ascii: "-")
-    private static let equals = UInt8(ascii: "=")
 
     /// The two names of one flag that were both used; nil if there are none.
     var doubled: (String, String)? {

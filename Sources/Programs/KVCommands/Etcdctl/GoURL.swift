@@ -1,4 +1,5 @@
 internal import KVClient
+internal import TextFormats
 
 /// The subset of Go's `net/url` that is needed to parse and print endpoints.
 struct GoURL: Equatable, Sendable {

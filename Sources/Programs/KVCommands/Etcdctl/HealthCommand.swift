@@ -1,5 +1,6 @@
 internal import Foundation
 internal import KVClient
+internal import TextFormats
 
 /// `cluster-health`. Scripts take the third word of its last line.
 enum HealthCommand {

@@ -1,4 +1,5 @@
 internal import KVClient
+internal import TextFormats
 
 /// `member list`, `add`, `remove` and `update`. Scripts evaluate what `add` prints.
 enum MemberCommands {

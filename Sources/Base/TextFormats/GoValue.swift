@@ -1,6 +1,6 @@
-/// Values of flags, as Go's `strconv` and `time` read them.
-enum GoValue {
-    static func bool(_ text: String) -> Bool? {
+/// Parses flag values as Go's `strconv` and `time` do. Each function returns nil for invalid text.
+package enum GoValue {
+    package static func bool(_ text: String) -> Bool? {
         switch text {
         case "1", "t", "T", "true", "TRUE", "True": true
         case "0", "f", "F", "false", "FALSE", "False": false
@@ -9,18 +9,9 @@ enum GoValue {
     }
 
     /// Parses an integer in Go's literal syntax: `0x1f`, `0b1`, `0o17`, `017`, `1_000`.
-    static func integer(_ text: String) -> Int? {
-        var digits = text[...]
-        let isNegative = digits.hasPrefix("-")
-        if isNegative || digits.hasPrefix("+") { digits.removeFirst() }
-        var radix = 10
-        let lowered = digits.lowercased()
-        for (prefix, base) in [("0x", 16), ("0b", 2), ("0o", 8)] where lowered.hasPrefix(prefix) {
-            (radix, digits) = (base, digits.dropFirst(2))
-        }
-        if radix == 10, digits.count > 1, digits.hasPrefix("0") {
-            (radix, digits) = (8, digits.dropFirst())
-        }
+    package static func integer(_ text: String) -> Int? {
+        let isNegative = text.hasPrefix("-")
+        var (digits, radix) = splitRadix(text.dropFirst(isNegative || text.hasPrefix("+") ? 1 : 0))
         if digits.contains("_") {
             // An underscore is valid only between digits or after a prefix.
             guard !digits.hasSuffix("_"), !digits.contains("__"),
@@ -33,8 +24,18 @@ enum GoValue {
         return Int((isNegative ? "-" : "") + digits, radix: radix)
     }
 
+    /// Splits an unsigned literal after its prefix: `0x`, `0o`, `0b`, or `0` for octal.
+    package static func splitRadix(_ text: Substring) -> (digits: Substring, radix: Int) {
+        switch text.prefix(2).lowercased() {
+        case "0x": (text.dropFirst(2), 16)
+        case "0o": (text.dropFirst(2), 8)
+        case "0b": (text.dropFirst(2), 2)
+        default: text.count > 1 && text.hasPrefix("0") ? (text.dropFirst(), 8) : (text, 10)
+        }
+    }
+
     /// Parses durations such as `1h2m3.5s`, `300ms`, `-1s` and `0`.
-    static func duration(_ text: String) -> Duration? {
+    package static func duration(_ text: String) -> Duration? {
         var rest = text[...]
         let isNegative = rest.hasPrefix("-")
         if isNegative || rest.hasPrefix("+") { rest.removeFirst() }

@@ -1,31 +1,9 @@
 internal import TextFormats
 
-/// Parses flag values by Go's rules, with Go's error texts.
-enum GoValues {
-    /// Parses `1 t T TRUE true True` and their opposites. Returns nil for anything else.
-    static func boolean(_ text: String) -> Bool? {
-        switch text {
-        case "1", "t", "T", "TRUE", "true", "True": true
-        case "0", "f", "F", "FALSE", "false", "False": false
-        default: nil
-        }
-    }
-
-    /// Parses decimal, `0x…`, `0o…`, `0b…`, or octal after a leading zero.
+extension GoValue {
+    /// Parses decimal, `0x…`, `0o…`, `0b…`, or octal after a leading zero. Throws Go's error texts.
     static func unsigned(_ text: String) throws(ValueError) -> UInt64 {
-        let lower = text.lowercased()
-        let (digits, radix): (Substring, Int) =
-            if lower.hasPrefix("0x") {
-                (lower.dropFirst(2), 16)
-            } else if lower.hasPrefix("0o") {
-                (lower.dropFirst(2), 8)
-            } else if lower.hasPrefix("0b") {
-                (lower.dropFirst(2), 2)
-            } else if lower.hasPrefix("0"), lower.count > 1 {
-                (lower.dropFirst(1), 8)
-            } else {
-                (lower[...], 10)
-            }
+        let (digits, radix) = splitRadix(text[...])
         let areDigits = digits.allSatisfy { digit in
             guard let value = digit.hexDigitValue, digit.isASCII else { return false }
             return value < radix

@@ -1,11 +1,13 @@
-import TextFormats
+/// Formats text as Go's `fmt` does.
+package enum GoText {
+    /// Returns `%q` of the text. Unlike `quotedAsGo`, it also escapes invisible characters outside
+    /// ASCII.
+    package static func quoted(_ text: String) -> String { escapingInvisible(text.quotedAsGo) }
 
-/// Text as Go's `fmt` and `encoding/json` write it.
-enum GoText {
-    /// `%q`: a string in quotes that a shell and a Go program both read.
-    static func quoted(_ text: String) -> String {
+    /// Replaces each character that Go does not print by its `\u` escape.
+    package static func escapingInvisible(_ text: String) -> String {
         var result = ""
-        for scalar in text.quotedAsGo.unicodeScalars {
+        for scalar in text.unicodeScalars {
             if isPrintable(scalar) {
                 result.unicodeScalars.append(scalar)
             } else {
