@@ -167,8 +167,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KVCommands",
         [
-            "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings", "Storage",
-            "StorageIO", "TextFormats", arguments,
+            "Addresses", "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings",
+            "Storage", "StorageIO", "TextFormats", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",

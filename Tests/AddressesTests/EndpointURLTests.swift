@@ -72,6 +72,20 @@ import Testing
         #expect(throws: EndpointURLError.self) { try EndpointURL.list(["http://a:1", "x"]) }
     }
 
+    @Test(arguments: ["http://a%25b:1", "http://%C3%A9:1"])
+    func escapedNamesNeedTheOption(_ text: String) throws {
+        #expect(throws: EndpointURLError.self) { try URLSyntax(parsing: text) }
+        #expect(try URLSyntax(parsing: text, allowsEscapedNames: true).description == text)
+    }
+
+    @Test func decodesAPathOnRequest() throws {
+        let url = try URLSyntax(parsing: "http://h/a%20%fF?q=%#f")
+        #expect(try url.decodedPath() == Array("/a ".utf8) + [0xFF])
+        #expect(url.query == "q=%")
+        let invalid = try URLSyntax(parsing: "http://h/%4")
+        #expect(throws: EndpointURLError.self) { try invalid.decodedPath() }
+    }
+
     @Test func hostAndPort() throws {
         #expect(try EndpointURL("http://[::1]:1").hostAndPort == "[::1]:1")
         #expect(try EndpointURL("http://h:1").hostAndPort == "h:1")

@@ -46,7 +46,8 @@ import TextFormats
             ("http://a/%", #"invalid URL escape "%""#),
             ("http://a^", #"invalid character "^" in host name"#),
         ] {
-            #expect(throws: GoURL.Invalid(text, reason), "\(text)") { try GoURL(parsing: text) }
+            let error = #expect(throws: ClusterError.self) { try GoURL(parsing: text) }
+            #expect(error?.description == "parse \"\(text)\": \(reason)")
         }
         #expect(PercentEncoding.canonicalPath(Array("//a/./b/../c/".utf8)) == Array("/a/c/".utf8))
         #expect(PercentEncoding.canonicalPath([]) == Array("/".utf8))

@@ -24,25 +24,7 @@ package struct HTTPProxy: Equatable, Sendable, CustomStringConvertible {
     private static func credentials(_ userInfo: String) -> [UInt8] {
         let parts = userInfo.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         let password = parts.count > 1 ? parts[1] : ""
-        return unescaped(parts[0]) + [UInt8(ascii: ":")] + unescaped(password)
-    }
-
-    /// Decodes `%XX`. Any other `%` is kept.
-    private static func unescaped(_ text: Substring) -> [UInt8] {
-        var result: [UInt8] = []
-        var rest = text.utf8[...]
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            guard byte == UInt8(ascii: "%"), digits.utf8.count == 2,
-                digits.allSatisfy(\.isHexDigit), let escaped = UInt8(digits, radix: 16)
-            else {
-                result.append(byte)
-                continue
-            }
-            result.append(escaped)
-            rest = rest.dropFirst(2)
-        }
-        return result
+        return URLSyntax.unescaped(parts[0]) + [UInt8(ascii: ":")] + URLSyntax.unescaped(password)
     }
 }
 

@@ -4,14 +4,18 @@ import TextFormats
 ///
 ///     scheme ":" "//" [ userinfo "@" ] host [ ":" port ] [ path ] [ "?" query ] [ "#" fragment ]
 ///
-/// Validates only what matters for a member's URL. The path is not decoded, because member URLs
-/// must not have one.
-struct URLSyntax {
-    private(set) var scheme = ""
-    private(set) var userInfo: String?
+/// The path is not decoded or validated, because a member's URL must not have one.
+package struct URLSyntax {
+    package private(set) var scheme = ""
+    /// The text after `scheme:`, unless it begins with a slash. For example, `localhost:2379` has
+    /// the scheme `localhost` and no host.
+    package private(set) var opaque = ""
+    package private(set) var userInfo: String?
     /// Host and port as written: `127.0.0.1:2379`, `[::1]:2379`, `:2379`.
-    private(set) var authority = ""
-    private(set) var path = ""
+    package private(set) var authority = ""
+    package private(set) var path = ""
+    package private(set) var query = ""
+    /// The query and the fragment, with their `?` and `#`.
     private var suffix = ""
     private let url: String
 
@@ -21,7 +25,9 @@ struct URLSyntax {
         return "\(scheme)://\(user)\(authority)\(path)\(suffix)"
     }
 
-    init(parsing url: String) throws(EndpointURLError) {
+    /// - Parameter allowsEscapedNames: whether a host name may contain `%25` and escaped bytes
+    ///   outside ASCII, as in Go. Otherwise the only escape is the `%25` before an IPv6 zone.
+    package init(parsing url: String, allowsEscapedNames: Bool = false) throws(EndpointURLError) {
         self.url = url
         guard !url.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
             throw EndpointURLError(
@@ -32,14 +38,17 @@ struct URLSyntax {
             suffix = String(rest[mark...])
             rest = rest[..<mark]
         }
-        rest = try takeScheme(rest)
+        rest = try readScheme(rest)
         if let mark = rest.firstIndex(of: "?") {
+            query = String(rest[mark...].dropFirst())
             suffix = rest[mark...] + suffix
             rest = rest[..<mark]
         }
         guard rest.hasPrefix("/") else {
-            // In "http:host" Go finds no host: it parses the rest as opaque.
-            guard scheme.isEmpty else { return }
+            guard scheme.isEmpty else {
+                opaque = String(rest)
+                return
+            }
             let segment = rest.prefix { $0 != "/" }
             guard !segment.contains(":") else {
                 throw malformed("first path segment in URL cannot contain colon")
@@ -47,14 +56,15 @@ struct URLSyntax {
             path = String(rest)
             return
         }
-        guard !scheme.isEmpty || !rest.hasPrefix("///"), rest.hasPrefix("//") else {
+        guard rest.hasPrefix("//") else {
             path = String(rest)
             return
         }
         let afterSlashes = rest.dropFirst(2)
         let end = afterSlashes.firstIndex(of: "/") ?? afterSlashes.endIndex
         path = String(afterSlashes[end...])
-        try takeAuthority(afterSlashes[..<end])
+        try readAuthority(afterSlashes[..<end])
+        try checkHost(allowsEscapedNames: allowsEscapedNames)
     }
 
     /// The parts of `authority` by the rules of Go's `SplitHostPort`, or nil if it is not
@@ -79,7 +89,7 @@ struct URLSyntax {
     }
 
     /// Removes a leading `scheme:`, if there is one, and returns the rest.
-    private mutating func takeScheme(_ text: Substring) throws(EndpointURLError) -> Substring {
+    private mutating func readScheme(_ text: Substring) throws(EndpointURLError) -> Substring {
         for index in text.utf8.indices {
             switch text.utf8[index] {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"):
@@ -98,7 +108,7 @@ struct URLSyntax {
         return text
     }
 
-    private mutating func takeAuthority(_ text: Substring) throws(EndpointURLError) {
+    private mutating func readAuthority(_ text: Substring) throws(EndpointURLError) {
         var host = text
         if let at = text.lastIndex(of: "@") {
             userInfo = String(text[..<at])
@@ -122,27 +132,60 @@ struct URLSyntax {
                 throw malformed("invalid port \(String(port).quotedAsGo) after host")
             }
         }
-        try checkHost(host)
         authority = String(host)
     }
 
-    private func checkHost(_ host: Substring) throws(EndpointURLError) {
-        // Characters that Go leaves unescaped in a host, besides letters, digits and non-ASCII
-        // ones.
-        let allowed = Set("-_.~!$&'()*+,;=:[]<>\"%".utf8)
-        for byte in host.utf8 where byte < 0x80 && !byte.isASCIIAlphanumeric {
-            guard !allowed.contains(byte) else { continue }
-            let character = String(decoding: [byte], as: UTF8.self)
-            throw malformed("invalid character \(character.quotedAsGo) in host name")
-        }
-        for index in host.utf8.indices where host.utf8[index] == UInt8(ascii: "%") {
-            let escape = host.utf8[index...].prefix(3)
-            // "%25" begins an IPv6 zone. Go refuses any other escape of an ASCII character.
-            let isAllowed = escape.elementsEqual("%25".utf8) && host.hasPrefix("[")
-            guard isAllowed else {
-                let text = String(decoding: escape, as: UTF8.self)
-                throw malformed("invalid URL escape \(text.quotedAsGo)")
+    private func checkHost(allowsEscapedNames: Bool) throws(EndpointURLError) {
+        // Go leaves these unescaped in a host, besides letters, digits and bytes outside ASCII.
+        let allowed = "-_.~!$&'()*+,;=:[]<>\"".utf8
+        let host = authority.utf8
+        for (index, byte) in zip(host.indices, host) where byte < 0x80 && !byte.isASCIIAlphanumeric
+        {
+            if byte == UInt8(ascii: "%") {
+                let escaped = Self.escapedByte(host[index...]) ?? 0
+                let isZone = escaped == byte && authority.hasPrefix("[")
+                guard isZone || allowsEscapedNames && (escaped == byte || escaped >= 0x80) else {
+                    throw malformed(Self.invalidEscape(host[index...]))
+                }
+            } else if !allowed.contains(byte) {
+                let character = String(decoding: [byte], as: UTF8.self)
+                throw malformed("invalid character \(character.quotedAsGo) in host name")
             }
         }
+    }
+
+    /// Returns the path without percent escapes. Throws if one is invalid.
+    package func decodedPath() throws(EndpointURLError) -> [UInt8] {
+        let bytes = path.utf8
+        for index in bytes.indices where bytes[index] == UInt8(ascii: "%") {
+            guard Self.escapedByte(bytes[index...]) != nil else {
+                throw malformed(Self.invalidEscape(bytes[index...]))
+            }
+        }
+        return Self.unescaped(path[...])
+    }
+
+    /// Decodes `%XX`. Any other `%` is kept.
+    static func unescaped(_ text: Substring) -> [UInt8] {
+        var result: [UInt8] = []
+        var rest = text.utf8
+        while let byte = rest.first {
+            let escaped = escapedByte(rest)
+            result.append(escaped ?? byte)
+            rest = rest.dropFirst(escaped == nil ? 1 : 3)
+        }
+        return result
+    }
+
+    /// Returns the byte of a leading `%XX`, or nil if `text` does not start with one.
+    private static func escapedByte(_ text: Substring.UTF8View) -> UInt8? {
+        guard text.first == UInt8(ascii: "%"), let high = text.dropFirst().first?.hexDigitValue,
+            let low = text.dropFirst(2).first?.hexDigitValue
+        else { return nil }
+        return high << 4 | low
+    }
+
+    private static func invalidEscape(_ text: Substring.UTF8View) -> String {
+        "invalid URL escape \(String(decoding: text.prefix(3), as: UTF8.self).quotedAsGo)"
     }
 }

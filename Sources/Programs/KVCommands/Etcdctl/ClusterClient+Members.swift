@@ -79,10 +79,7 @@ extension ClusterRequest {
     mutating func setPeerURLs(_ texts: [String]) throws(ClusterError) {
         var urls: [String] = []
         for text in texts.map({ $0.trimmingCharacters(in: .whitespacesAndNewlines) }) {
-            let url: GoURL
-            do throws(GoURL.Invalid) { url = try GoURL(parsing: text) } catch {
-                throw ClusterError(error.description)
-            }
+            let url = try GoURL(parsing: text)
             guard url.scheme == "http" || url.scheme == "https" else {
                 throw ClusterError("URL scheme must be http or https: \(text)")
             }

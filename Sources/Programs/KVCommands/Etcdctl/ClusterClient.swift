@@ -52,7 +52,7 @@ final class ClusterClient {
         guard !texts.isEmpty else { throw .noEndpoints }
         var urls: [GoURL] = []
         for text in texts {
-            do throws(GoURL.Invalid) { urls.append(try GoURL(parsing: text)) } catch {
+            do throws(ClusterError) { urls.append(try GoURL(parsing: text)) } catch {
                 throw ClusterError(error.description)
             }
         }

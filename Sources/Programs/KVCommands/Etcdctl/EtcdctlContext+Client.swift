@@ -120,13 +120,9 @@ extension EtcdctlContext {
         for text in texts {
             // Go 1.8 and later reject `127.0.0.1:2379`, but the released etcdctl accepts it.
             let isAddress = text.first?.isNumber ?? false
-            do throws(GoURL.Invalid) {
-                var url = try GoURL(parsing: isAddress ? "http://" + text : text)
-                if url.scheme.isEmpty { url.scheme = "http" }
-                urls.append(try GoURL(parsing: url.text))
-            } catch {
-                throw ClusterError(error.description)
-            }
+            var url = try GoURL(parsing: isAddress ? "http://" + text : text)
+            if url.scheme.isEmpty { url.scheme = "http" }
+            urls.append(try GoURL(parsing: url.text))
         }
         return urls
     }
