@@ -70,6 +70,7 @@ let otherTargets: [Target] = [
 
 let swiftTargets: [Target] = [
     module("Sources/Base/Addresses", ["TextFormats"]),
+    module("Sources/Base/DNSWire", ["TextFormats"]),
     module("Sources/Base/LogOutput", [log]),
     module("Sources/Base/Metrics"),
     module("Sources/Base/Platform", ["CKvd"]),
@@ -128,8 +129,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/Discovery",
         [
-            "Addresses", "Cluster", "LogOutput", "MemberEngine", "Platform", "RaftModel", "Sockets",
-            "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "Addresses", "Cluster", "DNSWire", "LogOutput", "MemberEngine", "Platform", "RaftModel",
+            "Sockets", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/Proxy",
@@ -167,8 +168,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KVCommands",
         [
-            "Addresses", "DataDirTools", "KVClient", "ProtoWire", "RaftModel", "ServerSettings",
-            "Storage", "StorageIO", "TextFormats", arguments,
+            "Addresses", "DNSWire", "DataDirTools", "KVClient", "ProtoWire", "RaftModel",
+            "ServerSettings", "Storage", "StorageIO", "TextFormats", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",
@@ -231,8 +232,8 @@ let swiftTargets: [Target] = [
     tests(
         "DiscoveryTests",
         [
-            "Addresses", "Cluster", "Discovery", "ProcessSupport", "RaftModel", nioCore, nioHTTP,
-            nioPosix,
+            "Addresses", "Cluster", "DNSWire", "Discovery", "ProcessSupport", "RaftModel", nioCore,
+            nioHTTP, nioPosix,
         ]),
     tests(
         "DocsTests", ["ProcessSupport", "ServerSettings", "kvd", "kvd-dump"],

@@ -1,6 +1,7 @@
 import NIOCore
 import Testing
 
+@testable import DNSWire
 @testable import Discovery
 
 @Suite struct DNSMessageTests {

@@ -5,6 +5,7 @@ import NIOPosix
 import ProcessSupport
 import Testing
 
+@testable import DNSWire
 @testable import Discovery
 
 /// Discovery from SRV records: `reference/discovery.md` §4.

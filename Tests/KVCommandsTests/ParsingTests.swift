@@ -147,6 +147,12 @@ import TextFormats
         #expect(ServiceAnswer.question("a b", id: 1) == nil)
     }
 
+    @Test func usesTheRecordsOfATruncatedAnswer() throws {
+        var bytes = try answer
+        bytes[2] |= 0x02
+        #expect(ServiceAnswer(bytes, id: 7)?.targets.count == 2)
+    }
+
     @Test func anyBytes() throws {
         let whole = try answer
         var random = SplitMix64(seed: 9)

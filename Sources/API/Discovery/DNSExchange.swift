@@ -1,3 +1,4 @@
+internal import DNSWire
 internal import NIOCore
 
 /// A DNS question and the check of its answer.

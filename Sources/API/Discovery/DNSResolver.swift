@@ -1,3 +1,4 @@
+internal import DNSWire
 package import NIOCore
 internal import NIOPosix
 

@@ -1,3 +1,5 @@
+internal import DNSWire
+
 /// Cluster discovery: how the members of a new cluster find each other, and a service for it.
 ///
 ///     --discovery URL       DiscoveryClient ── HTTP ──▶ the token's keys on some other cluster

@@ -1,4 +1,5 @@
 package import Addresses
+internal import DNSWire
 package import NIOCore
 
 #if canImport(Glibc)

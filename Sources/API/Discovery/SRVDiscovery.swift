@@ -1,5 +1,6 @@
 package import Addresses
 package import Cluster
+internal import DNSWire
 internal import Logging
 internal import LogOutput
 package import NIOCore

@@ -14,19 +14,19 @@
 ///                11oooooo oooooooo: continue at offset o
 ///
 /// Big-endian throughout. Source: RFC 1035 §4, RFC 2782.
-struct DNSMessage: Equatable, Sendable {
-    enum Kind: UInt16, Sendable {
+package struct DNSMessage: Equatable, Sendable {
+    package enum Kind: UInt16, Sendable {
         case a = 1
         case cname = 5
         case aaaa = 28
         case srv = 33
     }
 
-    struct Record: Equatable, Sendable {
-        var name: DNSName
-        var content: Content
+    package struct Record: Equatable, Sendable {
+        package var name: DNSName
+        package var content: Content
 
-        enum Content: Equatable, Sendable {
+        package enum Content: Equatable, Sendable {
             /// 4 or 16 bytes.
             case address([UInt8])
             case alias(DNSName)
@@ -35,20 +35,23 @@ struct DNSMessage: Equatable, Sendable {
         }
     }
 
-    var id: UInt16
-    var isAnswer: Bool
-    var isTruncated: Bool
+    package var id: UInt16
+    package var isAnswer: Bool
+    package var isTruncated: Bool
     /// 0: no error; 2: the server failed; 3: no such name.
-    var responseCode: UInt8
-    var question: DNSQuestion
-    var answers: [Record]
+    package var responseCode: UInt8
+    package var question: DNSQuestion
+    package var answers: [Record]
 
     /// The most records accepted in one answer, more than any cluster needs.
     static let recordsMax = 1024
 
     /// Parses a message with exactly one question. Returns nil if it is malformed. The sections
     /// after the answers are ignored.
-    init?(parsing bytes: [UInt8]) {
+    ///
+    /// - Parameter readsTruncated: whether to parse the records of a truncated answer, for a caller
+    ///   that does not repeat the question over TCP.
+    package init?(parsing bytes: [UInt8], readsTruncated: Bool = false) {
         var reader = DNSReader(bytes)
         guard let id = reader.u16(), let flags = reader.u16(), reader.u16() == 1,
             let answersCount = reader.u16(), answersCount <= Self.recordsMax,
@@ -62,8 +65,8 @@ struct DNSMessage: Equatable, Sendable {
         responseCode = UInt8(flags & 0xF)
         question = DNSQuestion(name: name, type: kind)
         answers = []
-        // A truncated answer may end anywhere. The question is then repeated over TCP.
-        guard !isTruncated else { return }
+        // A truncated answer may end anywhere.
+        guard !isTruncated || readsTruncated else { return }
         for _ in 0..<answersCount {
             guard let record = Self.record(&reader) else { return nil }
             answers.append(record)
@@ -83,7 +86,7 @@ struct DNSMessage: Equatable, Sendable {
         let content: Record.Content
         switch kind {
         case .a, .aaaa:
-            guard length == (kind == .a ? 4 : 16), let bytes = reader.take(Int(length)) else {
+            guard length == (kind == .a ? 4 : 16), let bytes = reader.read(Int(length)) else {
                 return nil
             }
             content = .address(bytes)
@@ -100,7 +103,7 @@ struct DNSMessage: Equatable, Sendable {
     }
 
     /// The records that answer the question, after following aliases.
-    var records: [Record.Content] {
+    package var records: [Record.Content] {
         var name = question.name
         for _ in 0..<8 {
             let found = answers.filter { $0.name == name }.map(\.content)
@@ -114,13 +117,15 @@ struct DNSMessage: Equatable, Sendable {
 }
 
 /// The name and record type of a question.
-struct DNSQuestion: Equatable, Sendable {
-    var name: DNSName
-    var type: UInt16
+package struct DNSQuestion: Equatable, Sendable {
+    package var name: DNSName
+    package var type: UInt16
 
-    init(name: DNSName, type: UInt16) { (self.name, self.type) = (name, type) }
+    package init(name: DNSName, type: UInt16) { (self.name, self.type) = (name, type) }
 
-    init(_ kind: DNSMessage.Kind, _ name: DNSName) { self.init(name: name, type: kind.rawValue) }
+    package init(_ kind: DNSMessage.Kind, _ name: DNSName) {
+        self.init(name: name, type: kind.rawValue)
+    }
 
     fileprivate func asks(for content: DNSMessage.Record.Content) -> Bool {
         switch content {
@@ -133,7 +138,7 @@ struct DNSQuestion: Equatable, Sendable {
     }
 
     /// Returns a whole message with this question, which asks for recursion.
-    func encoded(id: UInt16) -> [UInt8] {
+    package func encoded(id: UInt16) -> [UInt8] {
         var bytes: [UInt8] = []
         for word in [id, 0x0100, 1, 0, 0, 0] as [UInt16] { bytes.append(bigEndian: word) }
         for label in name.labels {

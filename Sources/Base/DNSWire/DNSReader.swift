@@ -1,48 +1,3 @@
-internal import TextFormats
-
-/// A host or service name: labels of letters, digits, `-` and `_`. Comparison ignores letter case.
-///
-/// DNS allows any byte in a label. Other names are refused here: no host has them, and a dot or
-/// slash inside a label would change the meaning of the printed name.
-struct DNSName: Sendable, CustomStringConvertible {
-    let labels: [String]
-
-    static let labelBytesMax = 63
-    /// The limit of the encoded name, with length bytes and the final zero.
-    static let bytesMax = 255
-
-    /// Returns nil if the name is invalid. A trailing dot is allowed.
-    init?(_ text: String) {
-        var parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        if parts.count > 1, parts.last == "" { parts.removeLast() }
-        self.init(labels: parts.map(String.init))
-    }
-
-    init?(labels: [String]) {
-        let lengths = labels.map(\.utf8.count)
-        let isFine = labels.allSatisfy { label in
-            label.utf8.allSatisfy {
-                $0.isASCIIAlphanumeric || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_")
-            }
-        }
-        guard isFine, lengths.allSatisfy({ 1...Self.labelBytesMax ~= $0 }),
-            lengths.reduce(1, { $0 + $1 + 1 }) <= Self.bytesMax
-        else { return nil }
-        self.labels = labels
-    }
-
-    var isRoot: Bool { labels.isEmpty }
-
-    /// The name without a trailing dot.
-    var description: String { labels.joined(separator: ".") }
-}
-
-extension DNSName: Equatable {
-    static func == (a: DNSName, b: DNSName) -> Bool {
-        a.description.lowercased() == b.description.lowercased()
-    }
-}
-
 /// Reads a message from its start. Methods return nil if it ends too early or is malformed.
 struct DNSReader {
     private let bytes: [UInt8]
@@ -61,13 +16,13 @@ struct DNSReader {
         return UInt16(high) << 8 | UInt16(low)
     }
 
-    mutating func take(_ count: Int) -> [UInt8]? {
+    mutating func read(_ count: Int) -> [UInt8]? {
         guard let end = end(after: count) else { return nil }
         defer { position = end }
         return Array(bytes[position..<end])
     }
 
-    mutating func skip(_ count: Int) -> Bool { take(count) != nil }
+    mutating func skip(_ count: Int) -> Bool { read(count) != nil }
 
     /// Returns the position `count` bytes from here, or nil if it is past the end.
     func end(after count: Int) -> Int? {
@@ -87,7 +42,7 @@ struct DNSReader {
                 position = end ?? position
                 return DNSName(labels: labels)
             case 1...63:
-                guard let label = take(Int(first)) else { return nil }
+                guard let label = read(Int(first)) else { return nil }
                 length += label.count + 1
                 guard length <= DNSName.bytesMax else { return nil }
                 labels.append(String(decoding: label, as: UTF8.self))
