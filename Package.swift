@@ -168,8 +168,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KVCommands",
         [
-            "Addresses", "DNSWire", "DataDirTools", "KVClient", "ProtoWire", "RaftModel",
-            "ServerSettings", "Storage", "StorageIO", "TextFormats", arguments,
+            "Addresses", "DNSWire", "DataDirTools", "KVClient", "RaftModel", "ServerSettings",
+            "Storage", "StorageIO", "TextFormats", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",

@@ -2,7 +2,7 @@ import EtcdFiles
 import V2Store
 import RaftModel
 import StateMachine
-import Storage
+package import Storage
 package import StorageIO
 
 /// `export`: converts a member's data dir for etcd 2.3.
@@ -16,6 +16,8 @@ package struct EtcdExport {
     package var directory = ""
     package var walDirectory: String?
     package var target = ""
+    /// The member and cluster ids of the copy, or nil to keep those of the source.
+    package var metadata: WALMetadata?
 
     package init() {}
 
@@ -34,7 +36,7 @@ package struct EtcdExport {
         // The log comes last, because etcd takes a dir without a log for empty.
         try write(snapshot, to: "\(target)/member/snap", "\(name)", storage)
         try write(
-            Self.log(source, image), to: "\(target)/member/wal", "\(EtcdLog.segment)", storage)
+            log(source, image), to: "\(target)/member/wal", "\(EtcdLog.segment)", storage)
         progress.end()
         output.line(
             "\(target): member \(source.metadata.memberID) of cluster "
@@ -44,10 +46,12 @@ package struct EtcdExport {
         return true
     }
 
-    private static func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {
-        var log = EtcdLog(source.metadata)
+    private func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {
+        var log = EtcdLog(metadata ?? source.metadata)
         log.append(WALSnapshotRecord(index: image.index, term: image.term))
-        for entry in source.tail { log.append(shifted(entry, by: source.state.clock.wallOffset)) }
+        for entry in source.tail {
+            log.append(Self.shifted(entry, by: source.state.clock.wallOffset))
+        }
         var state = source.hardState
         state.term = max(state.term, image.term)
         state.commit = image.index

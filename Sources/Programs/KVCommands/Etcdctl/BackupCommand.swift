@@ -34,11 +34,14 @@ enum BackupCommand {
             var export = EtcdExport()
             (export.directory, export.target) = (source.isEmpty ? "." : source, new)
             export.walDirectory = givenWAL.isEmpty ? nil : givenWAL
+            export.metadata = WALMetadata(
+                memberID: MemberID(.random(in: 1...UInt64(Int64.max))),
+                clusterID: ClusterID(.random(in: 1...UInt64(Int64.max))))
             _ = try export.run(PosixStorage(), Output { _ in .written }, Progress(nil))
             // The log comes last, because etcd treats a dir without a log as empty.
             try move(path(new, "member/snap"), to: snap)
             try makeDirectories(targetWAL)
-            try BackupLog(PosixStorage(), exported: path(new, "member/wal")).finish(in: targetWAL)
+            try copy(path(new, "member/wal"), to: targetWAL)
         } catch {
             throw fail("\(error)")
         }
@@ -49,6 +52,23 @@ enum BackupCommand {
         do throws(StorageError) {
             for name in try storage.list(files) {
                 try storage.rename("\(files)/\(name)", to: "\(target)/\(name)")
+            }
+            try storage.syncDirectory(target)
+        } catch {
+            throw DumpError("\(error)")
+        }
+    }
+
+    /// Copies instead of renaming, because `--backup-wal-dir` may be on another file system.
+    private static func copy(_ files: String, to target: String) throws(DumpError) {
+        let storage = PosixStorage()
+        do throws(StorageError) {
+            for name in try storage.list(files) {
+                let bytes = try storage.open("\(files)/\(name)", for: .reading).readAll()
+                let file = try storage.open("\(target)/\(name).tmp", for: .replacing)
+                try file.write(bytes, at: 0)
+                try file.sync()
+                try storage.rename("\(target)/\(name).tmp", to: "\(target)/\(name)")
             }
             try storage.syncDirectory(target)
         } catch {
