@@ -99,8 +99,6 @@ extension Request {
 }
 
 extension ConfChange {
-    var isPromotion: Bool { kind == .add && MemberJSON.isPromotion(context) }
-
     var name: String {
         switch kind {
         case .add: isLearner ? "add-learner" : isPromotion ? "promote" : "add"

@@ -29,3 +29,8 @@ package enum Learner: Equatable, Sendable {
         }
     }
 }
+
+extension ConfChange {
+    /// Whether this is etcd 3's promotion of a learner, which the log records as a second addition.
+    package var isPromotion: Bool { kind == .add && MemberJSON.isPromotion(context) }
+}

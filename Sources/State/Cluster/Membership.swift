@@ -113,7 +113,7 @@ package struct Membership: Equatable, Sendable {
     /// allowed, it throws the error for the proposer and changes nothing.
     package mutating func apply(_ change: ConfChange) throws(MembershipError) -> Effect {
         let context = try Self.context(of: change)
-        if change.kind == .add, MemberJSON.isPromotion(change.context) {
+        if change.isPromotion {
             return .updated(try promote(change.member))
         }
         try validate(change.kind, change.member, context: context)

@@ -51,11 +51,7 @@ final class ClusterClient {
     func use(_ texts: [String]) throws(ClusterError) {
         guard !texts.isEmpty else { throw .noEndpoints }
         var urls: [GoURL] = []
-        for text in texts {
-            do throws(ClusterError) { urls.append(try GoURL(parsing: text)) } catch {
-                throw ClusterError(error.description)
-            }
-        }
+        for text in texts { urls.append(try GoURL(parsing: text)) }
         (endpoints, pinned) = (urls.shuffled(), 0)
     }
 
