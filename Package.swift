@@ -150,6 +150,7 @@ let swiftTargets: [Target] = [
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module("Sources/Client/KVClient", ["Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
 
+    module("Sources/Programs/CommandSupport", ["TextFormats"]),
     module(
         "Sources/Programs/Daemon",
         [
@@ -166,15 +167,18 @@ let swiftTargets: [Target] = [
             "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
         ]),
     module(
-        "Sources/Programs/KVCommands",
+        "Sources/Programs/EtcdctlCommands",
         [
-            "Addresses", "DNSWire", "DataDirTools", "KVClient", "RaftModel", "ServerSettings",
-            "Storage", "StorageIO", "TextFormats", arguments,
+            "Addresses", "CommandSupport", "DNSWire", "DataDirTools", "KVClient", "RaftModel",
+            "Storage", "StorageIO", "TextFormats",
         ]),
+    module(
+        "Sources/Programs/KvctlCommands",
+        ["CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO", arguments]),
     module(
         "Sources/Programs/ServerSettings",
         ["Addresses", "Cluster", "Platform", "TextFormats", "WebPage", arguments]),
-    program("Sources/Programs/kvctl", ["KVCommands"]),
+    program("Sources/Programs/kvctl", ["CommandSupport", "EtcdctlCommands", "KvctlCommands"]),
     program("Sources/Programs/kvd", ["Daemon"]),
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
 
@@ -256,10 +260,10 @@ let swiftTargets: [Target] = [
     tests(
         "KVClientTests", ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
     tests(
-        "KVCommandsTests",
+        "KvctlTests",
         [
-            "GoldenSupport", "KVClient", "KVCommands", "Platform", "ProcessSupport", "TextFormats",
-            "kvctl", "kvd",
+            "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands", "Platform",
+            "ProcessSupport", "TextFormats", "kvctl", "kvd",
         ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", histogram]),
     tests("LogOutputTests", ["LogOutput", log]),

@@ -12,7 +12,7 @@ conditions=()
 conditions_text=
 
 # Suites that take minutes each. Only Scripts/prove runs them.
-long_suites='SimulationTests|FuzzingTests|ChaosTests|AbuseTests|SoakTests|DifferentialTests|KVCommandsTests'
+long_suites='SimulationTests|FuzzingTests|ChaosTests|AbuseTests|SoakTests|DifferentialTests|KvctlTests'
 # Tests of the parts that take as long as all others together: the step `thorough` of Scripts/prove.
 long_tests='aPathOfAHundredThousandNames|realSmallDisk|hostileBytesNeverTrap|hostileJSONNeverTraps'
 long_tests+='|noStorm|crashesBeforeEveryCall|holdsWhatASortedArrayHolds|answersAsTheReference|thereAndBack'
@@ -141,7 +141,7 @@ run_chaos() {
 # All tests of whole processes that need no browser, and chaos.
 run_all_processes() {
     run_tests "running the tests of whole processes" --filter '^EndToEndTests\.' --skip BrowserTests
-    run_tests "running the tests of kvctl and the manual" --filter '^(DocsTests|KVCommandsTests)\.'
+    run_tests "running the tests of kvctl and the manual" --filter '^(DocsTests|KvctlTests)\.'
     run_chaos 12
 }
 

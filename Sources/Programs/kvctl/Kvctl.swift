@@ -1,16 +1,32 @@
+internal import CommandSupport
+internal import EtcdctlCommands
 internal import Glibc
-internal import KVCommands
+internal import KvctlCommands
 
-/// `kvctl`, and etcdctl 2.3.8 when it is called `etcdctl`. Hands its command line over as it is.
+/// `kvctl`, and etcdctl 2.3.8 when it is called `etcdctl`.
 @main
 enum Kvctl {
     static func main() async {
-        let words = CommandLine.unsafeArgv
-        let arguments = (0..<Int(CommandLine.argc)).compactMap { index in
-            words[index].map { word in
+        // `write` reports a closed pipe with EPIPE.
+        Console.ignoreBrokenPipes()
+        let program = arguments.first?.text ?? "kvctl"
+        let words = Array(arguments.dropFirst())
+        let code =
+            if EtcdctlCommands.isSelected(byProgram: program) {
+                await EtcdctlCommands.run(words, program: program)
+            } else {
+                await KvctlCommands.run(words.map(\.text))
+            }
+        Console.finish()
+        exit(code)
+    }
+
+    /// The command line as bytes, because `CommandLine.arguments` replaces invalid UTF-8.
+    private static var arguments: [CommandWord] {
+        (0..<Int(CommandLine.argc)).compactMap { index in
+            CommandLine.unsafeArgv[index].map { word in
                 CommandWord(bytes: Array(UnsafeRawBufferPointer(start: word, count: strlen(word))))
             }
         }
-        exit(await KVCommands.run(arguments))
     }
 }

@@ -1,0 +1,89 @@
+internal import Foundation
+internal import Glibc
+internal import TextFormats
+
+/// A child process. By default it inherits the standard streams and the process group, so it can
+/// use the terminal and receives its interrupts.
+package struct ChildProcess: Sendable {
+    package struct StartError: Error, CustomStringConvertible {
+        let program: String
+        let errno: Int32
+
+        package init(program: String, errno: Int32) {
+            (self.program, self.errno) = (program, errno)
+        }
+
+        package var description: String {
+            if program.isEmpty { return "exec: no command" }
+            return errno == ENOENT && !program.contains("/")
+                ? "exec: \(GoText.quoted(program)): executable file not found in $PATH"
+                : "fork/exec \(program): \(String(cString: strerror(errno)).lowercased())"
+        }
+    }
+
+    package let id: Int32
+
+    /// - Parameters:
+    ///   - command: the program, found on `PATH`, and its arguments.
+    ///   - adding: environment variables, which override inherited ones of the same name.
+    ///   - leadsGroup: whether it gets a process group of its own, whose id is its own.
+    ///   - input: a descriptor for its standard input; nil to inherit that.
+    package static func start(
+        _ command: [String], adding: [(name: String, value: String)] = [],
+        leadsGroup: Bool = false, input: Int32? = nil
+    ) throws(StartError) -> ChildProcess {
+        guard let program = command.first else { throw StartError(program: "", errno: ENOENT) }
+        let arguments = command.map { strdup($0) } + [nil]
+        let environment = Self.environment(adding: adding).map { strdup($0) } + [nil]
+        defer { for pointer in arguments + environment { free(pointer) } }
+
+        var attributes = posix_spawnattr_t()
+        posix_spawnattr_init(&attributes)
+        defer { posix_spawnattr_destroy(&attributes) }
+        // The child must not inherit ignored signals.
+        var defaults = sigset_t()
+        sigemptyset(&defaults)
+        for signal in [SIGPIPE, SIGINT, SIGQUIT, SIGTERM] { sigaddset(&defaults, signal) }
+        posix_spawnattr_setsigdefault(&attributes, &defaults)
+        var none = sigset_t()
+        sigemptyset(&none)
+        posix_spawnattr_setsigmask(&attributes, &none)
+        let group = leadsGroup ? POSIX_SPAWN_SETPGROUP : 0
+        posix_spawnattr_setflags(
+            &attributes, Int16(POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | group))
+
+        var actions = posix_spawn_file_actions_t()
+        posix_spawn_file_actions_init(&actions)
+        defer { posix_spawn_file_actions_destroy(&actions) }
+        if let input { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
+
+        var id = pid_t()
+        let status = posix_spawnp(&id, program, &actions, &attributes, arguments, environment)
+        guard status == 0 else { throw StartError(program: program, errno: status) }
+        return ChildProcess(id: id)
+    }
+
+    private static func environment(adding: [(name: String, value: String)]) -> [String] {
+        let added = Dictionary(adding.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
+        return ProcessInfo.processInfo.environment.merging(added) { $1 }
+            .map { "\($0.key)=\($0.value)" }
+    }
+
+    /// Waits for the child to exit. Returns its exit code, or 128 plus the signal number, as a
+    /// shell does.
+    @discardableResult
+    package func wait() -> Int32 {
+        var status: Int32 = 0
+        while waitpid(id, &status, 0) < 0, errno == EINTR {}
+        return Self.exitCode(status)
+    }
+
+    /// Converts the status that `waitpid` reports for a child that has exited.
+    package static func exitCode(_ status: Int32) -> Int32 {
+        let signal = status & 0x7f
+        return signal == 0 ? (status >> 8) & 0xff : 128 + signal
+    }
+
+    /// Waits on a separate thread, so that other tasks keep running.
+    package func end() async -> Int32 { await Threads.run { wait() } }
+}

@@ -1,0 +1,82 @@
+internal import ArgumentParser
+internal import CommandSupport
+internal import DataDirTools
+internal import KVClient
+internal import StorageIO
+
+extension Kvctl {
+    struct Backup: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Write the whole store of a running kvd into a file.",
+            discussion: """
+                kvctl restore makes a new cluster of it, kvd-dump verify checks it. For the data \
+                dir of a stopped member, or of an etcd 2, see kvd-dump backup and etcdctl backup.
+                """)
+        @OptionGroup var connection: ConnectionOptions
+        @Argument(help: "The file. One that is there is replaced when the new one is complete.")
+        var file: String
+
+        func run() async throws {
+            let (storage, temporary) = (PosixStorage(), "\(file).part")
+            // The rename would replace a device or a pipe.
+            guard try storage.kind(of: file) ?? .file == .file else {
+                throw Failure.usage("\(file) is no regular file. Give the name of one.")
+            }
+            let stream = try await connection.client().download("/v2/admin/backup")
+            let output = try storage.open(temporary, for: .replacing)
+            var count = 0
+            do {
+                while let chunk = try await stream.next() {
+                    try output.write(chunk, at: count)
+                    count += chunk.count
+                }
+                try output.sync()
+                try storage.rename(temporary, to: file)
+                try storage.syncDirectory(parentPath(of: file))
+            } catch {
+                try? storage.remove(temporary)
+                throw error
+            }
+            Console.error("\(file): \(count) bytes")
+        }
+    }
+
+    struct Restore: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Make the data dir of a new cluster's member from a backup.",
+            discussion: """
+                Run it for each member, with the same --initial-cluster and its own --name, and \
+                then start kvd with that --name and --data-dir. TTLs go on from the moment of the \
+                backup.
+                """)
+        @Argument(help: "The backup.", completion: .file())
+        var file: String
+        @Option(help: "The new data dir; it must not be there yet.", completion: .directory)
+        var dataDir: String
+        @Option(help: "This member's name in --initial-cluster.")
+        var name = "default"
+        @Option(help: "All members of the new cluster: NAME=PEERURL,NAME=PEERURL,….")
+        var initialCluster = "default=http://localhost:2380"
+        @Option(help: "Makes the ids of one new cluster differ from another's.")
+        var initialClusterToken = "etcd-cluster"
+
+        func run() async throws {
+            var restoration = Restoration()
+            (restoration.source, restoration.target) = (file, dataDir)
+            (restoration.name, restoration.initialCluster) = (name, initialCluster)
+            (restoration.token, restoration.now) = (initialClusterToken, Console.unixNanoseconds)
+            let output = Output { bytes in
+                Console.write(bytes)
+                return .written
+            }
+            do throws(DumpError) {
+                _ = try restoration.run(PosixStorage(), output, Progress(nil))
+            } catch {
+                // kvd-dump has another name for the same option.
+                let text = "\(error)".replacing("--to ", with: "--data-dir ")
+                throw error.isUsage ? Failure.usage(text) : Failure(text)
+            }
+            output.flush()
+        }
+    }
+}

@@ -1,0 +1,124 @@
+internal import ArgumentParser
+internal import CommandSupport
+internal import KVClient
+
+extension Kvctl {
+    struct AuthGroup: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "auth", abstract: "Turn auth on and off.",
+            subcommands: [AuthStatus.self, AuthEnable.self, AuthDisable.self],
+            defaultSubcommand: AuthStatus.self)
+    }
+
+    struct AuthStatus: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "status", abstract: "Say whether auth is on.")
+        @OptionGroup var connection: ConnectionOptions
+
+        func run() async throws {
+            let isEnabled = try await connection.client().isAuthEnabled()
+            if connection.output == .json { return try JSONOutput.show(["enabled": isEnabled]) }
+            Console.print("auth is \(isEnabled ? "on" : "off")")
+        }
+    }
+
+    struct AuthEnable: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "enable", abstract: "Turn auth on. There must be a user root.")
+        @OptionGroup var connection: ConnectionOptions
+
+        func run() async throws { try await connection.client().enableAuth() }
+    }
+
+    struct AuthDisable: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "disable", abstract: "Turn auth off.")
+        @OptionGroup var connection: ConnectionOptions
+
+        func run() async throws { try await connection.client().disableAuth() }
+    }
+
+    struct UserGroup: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "user", abstract: "List, add, remove and change users.",
+            subcommands: [
+                UserList.self, UserAdd.self, UserRemove.self, UserPassword.self, UserGrant.self,
+                UserRevoke.self,
+            ], defaultSubcommand: UserList.self)
+    }
+
+    struct UserList: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the users and their roles.", aliases: ["get"])
+        @OptionGroup var connection: ConnectionOptions
+        @Argument(help: "Only this one.")
+        var name: String?
+
+        func run() async throws {
+            let client = try connection.client()
+            let users =
+                if let name { [try await client.user(name)] } else { try await client.listUsers() }
+            if connection.output == .json {
+                for user in users {
+                    try JSONOutput.show(UserOutput(user: user.name, roles: user.roles))
+                }
+                return
+            }
+            var table = Table("USER", "ROLES")
+            for user in users { table.add(user.name, user.roles.joined(separator: ",")) }
+            table.show()
+        }
+
+        private struct UserOutput: Encodable { var user: String; var roles: [String] }
+    }
+
+    struct UserAdd: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "add", abstract: "Add a user: NAME, or NAME:PASSWORD.")
+        @OptionGroup var user: NameArguments
+
+        func run() async throws {
+            guard let new = ConnectionOptions.credentials(user.name) else { return }
+            try await user.client().createUser(new.user, password: new.password)
+        }
+    }
+
+    struct UserRemove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove", abstract: "Remove a user.")
+        @OptionGroup var user: NameArguments
+
+        func run() async throws { try await user.client().deleteUser(user.name) }
+    }
+
+    struct UserPassword: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "passwd", abstract: "Change a password, which is asked for.")
+        @OptionGroup var user: NameArguments
+
+        func run() async throws {
+            let client = try user.client()
+            try await client.setPassword(Password.askQuietly("New password: "), of: user.name)
+        }
+    }
+
+    struct UserGrant: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "grant", abstract: "Give a user roles.")
+        @OptionGroup var user: NameArguments
+        @Argument(help: "The roles.")
+        var roles: [String]
+
+        func run() async throws { try await user.client().grant(roles, to: user.name) }
+    }
+
+    struct UserRevoke: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "revoke", abstract: "Take roles from a user.")
+        @OptionGroup var user: NameArguments
+        @Argument(help: "The roles.")
+        var roles: [String]
+
+        func run() async throws { try await user.client().revoke(roles, from: user.name) }
+    }
+}

@@ -1,0 +1,114 @@
+internal import ArgumentParser
+internal import CommandSupport
+internal import KVClient
+internal import ServerSettings
+
+/// The root command when the program is invoked as `kvctl`.
+struct Kvctl: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "kvctl",
+        abstract: "Read, write, watch and look after kvd and etcd 2.",
+        discussion: """
+            Without a command on a terminal it is a shell. Called etcdctl, it is etcdctl 2.3.8.
+
+            Exit codes: 0 all went well; 1 it did not; 2 the command makes no sense.
+            """,
+        version: "kvctl \(ProductVersion.own)",
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Keys",
+                subcommands: [
+                    Get.self, List.self, Tree.self, Set.self, Make.self, Update.self, Edit.self,
+                    Remove.self, Watch.self, ExecWatch.self, Lock.self,
+                ]),
+            CommandGroup(
+                name: "Directories",
+                subcommands: [
+                    MakeDirectory.self, SetDirectory.self, UpdateDirectory.self,
+                    RemoveDirectory.self,
+                ]),
+            CommandGroup(
+                name: "Copies",
+                subcommands: [
+                    Export.self, Import.self, Mirror.self, Backup.self, Restore.self,
+                ]),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [
+                    StatusCommand.self, Ping.self, MemberGroup.self, UserGroup.self,
+                    RoleGroup.self, AuthGroup.self, Check.self,
+                ]),
+            CommandGroup(name: "Help", subcommands: [Completion.self, Manual.self]),
+        ])
+
+    static let commandNames =
+        ["help"]
+        + configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
+
+    /// Moves options for the connection behind the command. Users of etcdctl write them before it.
+    private static func commandFirst(_ words: [String]) -> [String] {
+        let start = words.indices.first {
+            commandNames.contains(words[$0])
+                && ($0 == 0 || (try? ConnectionOptions.parse(Array(words[..<$0]))) != nil)
+        }
+        guard let start, start > 0 else { return words }
+        let isGroup = configuration.subcommands.contains {
+            $0._commandName == words[start] && !$0.configuration.subcommands.isEmpty
+        }
+        let command = words[start...].prefix(isGroup ? 2 : 1)
+        return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
+    }
+
+    /// Runs one command line, and returns the exit code.
+    ///
+    /// Runs on the main actor, because completions block their thread while they wait for a task.
+    @MainActor static func run(_ words: [String]) async -> Int32 {
+        if words.isEmpty, Console.isTerminal { return await Shell().run() }
+        do {
+            if let name = words.first, !name.hasPrefix("-"), !commandNames.contains(name) {
+                throw Failure.usage("there is no command \(name). See kvctl --help")
+            }
+            var command = try parseAsRoot(commandFirst(words))
+            if var command = command as? any AsyncParsableCommand {
+                try await command.run()
+            } else {
+                try command.run()
+            }
+            return 0
+        } catch let exit as Exit {
+            return exit.code
+        } catch let error as KVClientError {
+            Console.error("kvctl: \(error)")
+            return 1
+        } catch let error as Failure {
+            Console.error("kvctl: \(error)")
+            return error.isUsage ? 2 : 1
+        } catch {
+            let code = exitCode(for: error)
+            var message = fullMessage(for: error)
+                .replacing(ConnectionOptions.usage, with: "[options]")
+            guard code != .success else {
+                Console.print(message)
+                return 0
+            }
+            if message.hasPrefix("Error: ") { message = "kvctl: " + message.dropFirst(7) }
+            Console.error(message)
+            // The parser's own status for wrong usage is sysexits' 64.
+            return code == .validationFailure ? 2 : 1
+        }
+    }
+}
+
+/// A command's error, with advice on how to fix it.
+struct Failure: Error, Equatable, CustomStringConvertible {
+    var description: String
+    var isUsage = false
+
+    init(_ description: String) { self.description = description }
+
+    static func usage(_ description: String) -> Failure {
+        var failure = Failure(description)
+        failure.isUsage = true
+        return failure
+    }
+}

@@ -1,0 +1,12 @@
+/// Implements the program `kvctl` when it is called by that name.
+///
+///     Kvctl        the root command, and the exit codes
+///     Commands/    the subcommands, by topic
+///     Shell/       the interactive shell and its line editor
+///     Mirror/      `kvctl mirror`, which copies keys to another cluster and follows their changes
+///
+/// It shares the transport of `KVClient` with `EtcdctlCommands`, but no syntax or output.
+package enum KvctlCommands {
+    /// Runs a command line without the program's name, and returns the exit code.
+    package static func run(_ words: [String]) async -> Int32 { await Kvctl.run(words) }
+}

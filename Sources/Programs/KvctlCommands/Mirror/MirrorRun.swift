@@ -1,0 +1,212 @@
+internal import CommandSupport
+internal import KVClient
+internal import Synchronization
+
+/// Copies a directory of a live store, and follows its changes.
+///
+///     source ──▶ changes, kept while the copy is made
+///            ──▶ tree at index S ──▶ differences ──▶ target
+///                changes after S ──▶ batches     ──▶ target
+///            ──▶ TTLs that were renewed there    ──▶ target
+///
+/// The copy and the watch meet at S, so nothing is missing between them. When the watch has missed
+/// something the copy is made anew.
+struct MirrorRun: Sendable {
+    let source: KVClient
+    let target: any MirrorTarget
+    let scope: MirrorScope
+    /// Whether to remove keys that exist only on the target.
+    let prunes: Bool
+
+    private var directory: String { scope.directory }
+    private var writer: MirrorWriter { MirrorWriter(target: target) }
+
+    /// - Parameter follows: whether to keep mirroring changes after the copy.
+    func run(follows: Bool) async throws {
+        var mirrored: Set<String> = []
+        let sessions = MirroredSessions()
+        guard follows else {
+            _ = try await copy(&mirrored, sessions)
+            return
+        }
+        while !Task.isCancelled {
+            let pending = PendingChanges()
+            // Start the watch first, because a busy etcd's history may not cover the duration of
+            // the copy. Read it independently of the target, because a slow reader loses events.
+            let watch = source.watch(directory, recursive: true, after: try await index())
+            let reading = Task {
+                defer { pending.finish() }
+                for try await event in watch {
+                    guard case .change(let change) = event else { return }
+                    if let change = scope.part(of: change) { pending.add(change) }
+                }
+            }
+            defer { reading.cancel() }
+            let index = try await copy(&mirrored, sessions)
+            pending.skip(through: index)
+            Console.error("\(directory): following the changes after index \(index)")
+            try await write(pending, &mirrored, sessions)
+            try await reading.value
+            Console.error("\(directory): changes were missed; copying again")
+        }
+    }
+
+    /// Returns the source's current index. Reads a key that is unlikely to exist, to keep the
+    /// answer small.
+    private func index() async throws -> UInt64 {
+        let path = directory + (directory.hasSuffix("/") ? "" : "/") + "_kvctl"
+        do throws(KVClientError) {
+            return try await source.get(path, quorum: true).storeIndex
+        } catch {
+            guard case .etcd(let refusal) = error, refusal.index > 0 else { throw error }
+            return refusal.index
+        }
+    }
+
+    // MARK: - The copy
+
+    private func copy(
+        _ mirrored: inout Set<String>, _ sessions: MirroredSessions
+    ) async throws -> UInt64 {
+        let tree = try await patientTree(directory)
+        let there = try await targetContents()
+        var wanted: [String: MirroredNode] = [:]
+        for node in tree.node.descendants where target.hasDirectories || !node.isDirectory {
+            wanted[node.key] = MirroredNode(node)
+        }
+
+        let extra = there.keys.filter { wanted[$0] == nil }
+        let removed = extra.filter { prunes || mirrored.contains($0) }
+        let different = wanted.filter { key, node in
+            // Nodes with a TTL are always written, because their remaining times never match.
+            node.ttl != nil || there[key] != node
+        }
+        // Removals come first: they are recursive, and a key may replace a removed directory.
+        for key in removed.sorted() {
+            let isDirectory = there[key]?.value == nil
+            try await writer.write([(key, .remove(isDirectory: isDirectory))])
+        }
+        try await put(different)
+
+        mirrored = Set(wanted.keys)
+        sessions.replace(with: wanted.filter { $0.value.ttl != nil })
+        report(wanted.count, different.count, removed.count, extra.count - removed.count)
+        return tree.storeIndex
+    }
+
+    private func put(_ nodes: [String: MirroredNode]) async throws {
+        let directories = nodes.filter { $0.value.value == nil }.sorted { $0.key < $1.key }
+        for (key, node) in directories { try await writer.write([(key, .put(node))]) }
+        let keys = nodes.filter { $0.value.value != nil }
+        try await writer.write(keys.map { ($0.key, MirrorBatch.Change.put($0.value)) })
+    }
+
+    /// etcd 3 lists hidden keys, too. The source does not, so they would pass for extra ones.
+    private func targetContents() async throws(MirrorError) -> [String: MirroredNode] {
+        try await target.contents(of: directory).filter { scope.contains($0.key) }
+    }
+
+    /// Treats a missing directory as empty.
+    private func tree(_ directory: String) async throws(KVClientError) -> KeysResponse {
+        do throws(KVClientError) { return try await source.tree(directory, quorum: true) } catch {
+            guard error.code == .keyNotFound, case .etcd(let refusal) = error else { throw error }
+            return KeysResponse(
+                action: .get, node: Node(key: directory, isDirectory: true),
+                storeIndex: refusal.index)
+        }
+    }
+
+    private func report(_ all: Int, _ written: Int, _ removed: Int, _ extra: Int) {
+        var text = "\(directory): \(all) keys and directories, \(written) of them written"
+        if removed > 0 { text += ", \(removed) removed that the source does not have" }
+        Console.error(text)
+        if extra > 0 {
+            Console.error(
+                "\(directory): the target has \(extra) more that the source does not have. "
+                    + "--prune removes them.")
+        }
+    }
+
+    // MARK: - The changes
+
+    /// Writes pending changes until `pending` is finished.
+    private func write(
+        _ pending: PendingChanges, _ mirrored: inout Set<String>, _ sessions: MirroredSessions
+    ) async throws {
+        let renewing = Task { await renew(sessions, pending) }
+        defer { renewing.cancel() }
+        let writer = MirrorWriter(target: target, noteExpired: { sessions.noteExpired($0) })
+        while var batch = await pending.next() {
+            batch.dropRenewals(unless: sessions.contains)
+            for (key, change) in batch.changes {
+                switch change {
+                case .put(let node):
+                    mirrored.insert(key)
+                    sessions.note(key, node)
+                case .renew(let node): sessions.note(key, node)
+                case .remove: sessions.forget(key)
+                }
+            }
+            try await writer.write(batch)
+            for key in sessions.takeExpired() { try await copyAgain(key, sessions) }
+        }
+    }
+
+    /// Copies a node that has expired on the target only, with everything below it.
+    ///
+    /// It is read anew, because changes since its renewal was read may have been written already.
+    private func copyAgain(_ key: String, _ sessions: MirroredSessions) async throws {
+        let root = try await patientTree(key).node
+        // The source has lost it, too, or a pending change replaces it.
+        guard root.secondsToLive != nil else { return }
+        let nodes = ([root] + root.descendants).map { ($0.key, MirroredNode($0)) }
+        try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
+        for (key, node) in nodes { sessions.note(key, node) }
+    }
+
+    /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
+    private func renew(_ sessions: MirroredSessions, _ pending: PendingChanges) async {
+        while !Task.isCancelled {
+            for key in sessions.due() {
+                guard let node = try? await source.get(key, quorum: true).node,
+                    node.secondsToLive != nil
+                else { continue }
+                pending.renew(key, MirroredNode(node))
+            }
+            try? await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    /// Reads the tree, retrying while the source is unreachable.
+    private func patientTree(_ directory: String) async throws -> KeysResponse {
+        while true {
+            do throws(KVClientError) { return try await tree(directory) } catch {
+                guard case .unreachable = error else { throw error }
+                Console.error("kvctl: waiting for the source: \(error)")
+                try await Task.sleep(for: .seconds(1))
+            }
+        }
+    }
+}
+
+extension MirrorRun {
+    /// The differences, one on each line: `-` only the source has the key, `+` only the target has
+    /// it, `~` the values differ.
+    func differences() async throws -> [String] {
+        let nodes = try await source.tree(directory, quorum: true).node.descendants
+        let wanted = Dictionary(
+            nodes.filter { target.hasDirectories || !$0.isDirectory }
+                .map { ($0.key, MirroredNode($0)) }, uniquingKeysWith: { $1 })
+        let there = try await targetContents()
+        return Set(wanted.keys).union(there.keys).sorted().compactMap { key in
+            switch (wanted[key], there[key]) {
+            case (_?, nil): "- \(key)"
+            case (nil, _?): "+ \(key)"
+            case (let left?, let right?):
+                left.value == right.value && (left.ttl == nil) == (right.ttl == nil)
+                    ? nil : "~ \(key)"
+            case (nil, nil): nil
+            }
+        }
+    }
+}

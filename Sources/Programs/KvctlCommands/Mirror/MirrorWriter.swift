@@ -1,0 +1,82 @@
+internal import CommandSupport
+internal import KVClient
+
+/// Applies changes to the target concurrently, and retries each until it succeeds.
+struct MirrorWriter: Sendable {
+    let target: any MirrorTarget
+    /// Is called with each key that could not be renewed, because it has expired on the target.
+    var noteExpired: @Sendable (String) -> Void = { _ in }
+
+    private static let parallelMax = 64
+
+    func write(_ batch: MirrorBatch) async throws { try await write(Array(batch.changes)) }
+
+    func write(_ changes: [(key: String, value: MirrorBatch.Change)]) async throws {
+        var (left, attempt) = (changes, 0)
+        while !left.isEmpty {
+            attempt += 1
+            let obstructed = try await writeOnce(left)
+            // If all changes come from one source, this pass has resolved the conflicts.
+            guard obstructed.count < left.count || attempt < 3 else {
+                throw Failure("\(obstructed[0].change.key): \(obstructed[0].reason)")
+            }
+            left = obstructed.map(\.change)
+        }
+    }
+
+    private typealias Obstructed = (
+        change: (key: String, value: MirrorBatch.Change), reason: String
+    )
+
+    private func writeOnce(
+        _ changes: [(key: String, value: MirrorBatch.Change)]
+    ) async throws -> [Obstructed] {
+        try await withThrowingTaskGroup(of: Obstructed?.self) { group in
+            var obstructed: [Obstructed] = []
+            for (count, change) in changes.enumerated() {
+                if count >= Self.parallelMax, let done = try await group.next() {
+                    if let done { obstructed.append(done) }
+                }
+                group.addTask { try await write(change) }
+            }
+            for try await done in group { if let done { obstructed.append(done) } }
+            return obstructed
+        }
+    }
+
+    /// Returns nil if the change was applied, or else the conflict that blocks it.
+    private func write(
+        _ change: (key: String, value: MirrorBatch.Change)
+    ) async throws -> Obstructed? {
+        var pause = Duration.milliseconds(50)
+        while true {
+            do throws(MirrorError) {
+                switch change.value {
+                case .put(let node): try await target.put(change.key, node)
+                case .renew(let node): try await renew(change.key, node)
+                case .remove(let isDirectory):
+                    try await target.remove(change.key, isDirectory: isDirectory)
+                }
+                return nil
+            } catch {
+                switch error {
+                case .obstructed(let reason): return (change, reason)
+                case .refused(let reason): throw Failure("\(change.key): \(reason)")
+                case .unavailable(let reason):
+                    if pause > .seconds(1) {
+                        Console.error("kvctl: waiting for the target: \(reason)")
+                    }
+                    try await Task.sleep(for: pause)
+                    pause = min(pause * 2, .seconds(5))
+                }
+            }
+        }
+    }
+
+    private func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
+        do throws(MirrorError) { try await target.renew(key, node) } catch {
+            if case .unavailable = error { throw error }
+            noteExpired(key)
+        }
+    }
+}

@@ -1,0 +1,77 @@
+internal import ArgumentParser
+internal import CommandSupport
+internal import KVClient
+
+struct KeyArguments: ParsableArguments {
+    @OptionGroup var connection: ConnectionOptions
+    @Argument(help: "The key.", completion: KeyCompletion.kind)
+    var key: String
+}
+
+struct WriteArguments: ParsableArguments {
+    @OptionGroup var connection: ConnectionOptions
+    @Argument(help: "The key.", completion: KeyCompletion.kind)
+    var key: String
+    @Argument(help: "The value. Without it standard input is read to its end.")
+    var value: String?
+    @OptionGroup var ttl: TTLOption
+
+    func text() throws -> String {
+        if let value { return value }
+        let bytes = Console.readAll()
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            throw Failure("standard input is not UTF-8. Values that are not come back changed.")
+        }
+        return text
+    }
+}
+
+struct DirectoryArguments: ParsableArguments {
+    @OptionGroup var connection: ConnectionOptions
+    @Argument(help: "The directory.", completion: KeyCompletion.kind)
+    var path: String
+}
+
+/// The arguments of a command about one user or role.
+struct NameArguments: ParsableArguments {
+    @OptionGroup var connection: ConnectionOptions
+    @Argument(help: "The name.")
+    var name: String
+
+    func client() throws -> KVClient { try connection.client() }
+}
+
+struct TTLOption: ParsableArguments {
+    @Option(help: ArgumentHelp("Delete it after so many seconds.", valueName: "seconds"))
+    var ttl: Int64?
+
+    var duration: Duration? { ttl.map { .seconds($0) } }
+
+    func validate() throws {
+        if let ttl, ttl <= 0 { throw ValidationError("--ttl counts seconds, from 1 on.") }
+    }
+}
+
+/// The condition that a key must meet for a write to succeed.
+struct ComparisonOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("Only if it has this value.", valueName: "value"))
+    var ifValue: String?
+    @Option(help: ArgumentHelp("Only if it was last written at this index.", valueName: "index"))
+    var ifIndex: UInt64?
+
+    var comparison: KVClient.Comparison? {
+        ifIndex.map { .modifiedIndex($0) } ?? ifValue.map { .value($0) }
+    }
+
+    func validate() throws {
+        if ifValue != nil, ifIndex != nil {
+            throw ValidationError("Give --if-value or --if-index, not both.")
+        }
+        if ifIndex == 0 {
+            throw ValidationError("No key has the index 0. mk writes a key that is not there yet.")
+        }
+        if ifValue == "" {
+            throw ValidationError("The API cannot compare with an empty value. Use --if-index.")
+        }
+    }
+}
