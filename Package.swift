@@ -184,9 +184,18 @@ let swiftTargets: [Target] = [
 
     module(
         "Sources/Proof/Abuse",
-        ["FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport", "RaftModel"]),
-    module("Sources/Proof/Chaos", ["Linearizability", "Platform", "ProcessSupport", "StorageIO"]),
-    module("Sources/Proof/FixtureSupport"),
+        [
+            "BlockingHTTP", "FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport",
+            "Processes", "RaftModel",
+        ]),
+    module("Sources/Proof/BlockingHTTP"),
+    module(
+        "Sources/Proof/Chaos",
+        [
+            "BlockingHTTP", "Linearizability", "Platform", "ProcessSupport", "Processes",
+            "StorageIO",
+        ]),
+    module("Sources/Proof/FixtureSupport", ["Processes"]),
     module(
         "Sources/Proof/Fuzzing",
         [
@@ -196,15 +205,18 @@ let swiftTargets: [Target] = [
             nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
-    module("Sources/Proof/LoadGenerator", ["CEpoll", "Platform", histogram]),
-    module("Sources/Proof/ProcessSupport"),
+    module(
+        "Sources/Proof/LoadGenerator",
+        ["BlockingHTTP", "CEpoll", "Platform", "Processes", histogram]),
+    module("Sources/Proof/ProcessSupport", ["BlockingHTTP", "Processes"]),
+    module("Sources/Proof/Processes"),
     module(
         "Sources/Proof/Simulation",
         [
             "Cluster", "Linearizability", "MemberDriver", "MemberEngine", "Platform", "Raft",
             "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
         ]),
-    module("Sources/Proof/Soak", ["Platform", "ProcessSupport", "StorageIO"]),
+    module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
     program("Sources/Proof/kvd-bench", ["LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
@@ -213,16 +225,17 @@ let swiftTargets: [Target] = [
     program("Sources/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
     program("Sources/Proof/kvd-soak", ["ProcessSupport", "Soak", arguments]),
 
-    module("Tests/CertificateSupport"),
-    module("Tests/GoldenSupport", ["Cluster", "TextFormats"]),
+    module("Tests/CertificateSupport", ["Processes"]),
+    module("Tests/GoldenSupport", ["BlockingHTTP", "Cluster", "ProcessSupport", "TextFormats"]),
     module("Tests/SchemaSupport", [protobuf]),
     tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
     tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),
+    tests("BlockingHTTPTests", ["BlockingHTTP", "Platform", "ProcessSupport"]),
     tests(
         "ChaosTests",
         [
-            "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO", "kvd",
-            "kvd-chaos",
+            "BlockingHTTP", "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO",
+            "kvd", "kvd-chaos",
         ]),
     tests("ClusterTests", ["Addresses", "Cluster", "RaftModel", "TextFormats"]),
     tests(
@@ -232,7 +245,8 @@ let swiftTargets: [Target] = [
             "StateRecovery", "Storage", "StorageIO", "V2Store", log,
         ]),
     tests(
-        "DifferentialTests", ["GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
+        "DifferentialTests",
+        ["BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
     tests(
         "DiscoveryTests",
         [
@@ -240,14 +254,14 @@ let swiftTargets: [Target] = [
             nioHTTP, nioPosix,
         ]),
     tests(
-        "DocsTests", ["ProcessSupport", "ServerSettings", "kvd", "kvd-dump"],
+        "DocsTests", ["ProcessSupport", "Processes", "ServerSettings", "kvd", "kvd-dump"],
         exclude: ["session.sh"]),
     tests(
         "EndToEndTests",
         [
-            "CertificateSupport", "Chaos", "GoldenSupport", "Platform", "ProcessSupport",
-            "RaftModel", "Storage", "StorageIO", "V2API", "kvd", "kvd-dump", nioCore, nioEmbedded,
-            nioSSL,
+            "BlockingHTTP", "CertificateSupport", "Chaos", "FixtureSupport", "GoldenSupport",
+            "Platform", "ProcessSupport", "Processes", "RaftModel", "Storage", "StorageIO", "V2API",
+            "kvd", "kvd-dump", nioCore, nioEmbedded, nioSSL,
         ]),
     tests(
         "EtcdFilesTests",
@@ -256,16 +270,18 @@ let swiftTargets: [Target] = [
             "StorageIO", "V2Store",
         ]),
     tests(
-        "FuzzingTests", ["FixtureSupport", "Fuzzing", "ProcessSupport", "StorageIO", "kvd-fuzz"]),
+        "FuzzingTests",
+        ["FixtureSupport", "Fuzzing", "ProcessSupport", "Processes", "StorageIO", "kvd-fuzz"]),
     tests(
-        "KVClientTests", ["CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
+        "KVClientTests",
+        ["BlockingHTTP", "CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
     tests(
         "KvctlTests",
         [
-            "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands", "Platform",
-            "ProcessSupport", "TextFormats", "kvctl", "kvd",
+            "BlockingHTTP", "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands",
+            "Platform", "ProcessSupport", "Processes", "TextFormats",
         ]),
-    tests("LoadGeneratorTests", ["LoadGenerator", "Platform", histogram]),
+    tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
     tests("LogOutputTests", ["LogOutput", log]),
     tests(
         "MemberEngineTests",
@@ -274,7 +290,9 @@ let swiftTargets: [Target] = [
             "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
         ]),
     tests("MetricsTests", ["Metrics"]),
-    tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TextFormats"]),
+    tests(
+        "PackagingTests",
+        ["BlockingHTTP", "ProcessSupport", "Processes", "ServerSettings", "TextFormats"]),
     tests(
         "PeerTransportTests",
         [
@@ -282,6 +300,7 @@ let swiftTargets: [Target] = [
             "Platform", "ProcessSupport", "ProtoWire", "RaftModel", "Sockets", "TLS", log, nioCore,
             nioHTTP, nioPosix,
         ]),
+    tests("ProcessesTests", ["FixtureSupport", "Processes"]),
     tests("ProtoWireTests", ["ProtoWire"]),
     tests(
         "ProxyTests",
@@ -289,14 +308,16 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage",
             "StorageIO", nioCore, nioHTTP, nioPosix,
         ]),
-    tests("RaftModelTests", ["Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
+    tests(
+        "RaftModelTests",
+        ["FixtureSupport", "Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
     tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
     tests("ServerSettingsTests", ["Addresses", "Cluster", "ServerSettings", "TextFormats"]),
     tests(
         "SimulationTests",
         [
-            "FixtureSupport", "Linearizability", "Platform", "ProcessSupport", "Simulation",
-            "kvd-sim",
+            "FixtureSupport", "Linearizability", "Platform", "ProcessSupport", "Processes",
+            "Simulation", "kvd-sim",
         ]),
     tests("SoakTests", ["ProcessSupport", "Soak", "kvd"]),
     tests(
@@ -311,18 +332,18 @@ let swiftTargets: [Target] = [
             "Cluster", "Platform", "RaftModel", "StateMachine", "StateRecovery", "Storage",
             "StorageIO", "V2Store", log,
         ]),
-    tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "StorageIO"]),
+    tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "Processes", "StorageIO"]),
     tests(
         "StorageTests",
         [
-            "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "ProtoWire", "RaftModel",
-            "Storage", "StorageIO",
+            "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "Processes", "ProtoWire",
+            "RaftModel", "Storage", "StorageIO",
         ]),
     tests(
         "TLSTests",
         [
             "Addresses", "CertificateSupport", "FixtureSupport", "LogOutput", "ProcessSupport",
-            "Sockets", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
+            "Processes", "Sockets", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
     tests("TextFormatsTests", ["Platform", "TextFormats"]),
     tests(

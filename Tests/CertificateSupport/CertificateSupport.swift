@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 
 /// A certificate authority created by `openssl` in its own folder.
 package struct TestAuthority {
@@ -9,10 +10,6 @@ package struct TestAuthority {
         package init(certificate: String, key: String) {
             (self.certificate, self.key) = (certificate, key)
         }
-    }
-
-    package struct Failed: Error, CustomStringConvertible {
-        package let description: String
     }
 
     package let folder: String
@@ -92,20 +89,6 @@ package struct TestAuthority {
     ]
 
     package static func openssl(_ arguments: [String], in folder: String) throws {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/openssl")
-        process.arguments = arguments
-        process.currentDirectoryURL = URL(filePath: folder)
-        let output = Pipe()
-        process.standardError = output
-        process.standardOutput = FileHandle.nullDevice
-        process.standardInput = FileHandle.nullDevice
-        try process.run()
-        let text = String(
-            decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
-        process.waitUntilExit()
-        guard process.terminationStatus == 0 else {
-            throw Failed(description: "openssl \(arguments.joined(separator: " ")): \(text)")
-        }
+        try Invocation(["/usr/bin/openssl"] + arguments, in: folder).output()
     }
 }

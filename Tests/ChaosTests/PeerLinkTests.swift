@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Chaos
 import Foundation
 import Platform
@@ -18,8 +19,8 @@ import Testing
         proxy.know("aa", as: 1)
     }
 
-    private func dial(as id: String = "aa") throws -> LoopbackHTTP {
-        let client = try LoopbackHTTP(port: port)
+    private func dial(as id: String = "aa") throws -> HTTPConnection {
+        let client = try HTTPConnection(port: port)
         try client.send(
             Array("POST /raft HTTP/1.1\r\nHost: h\r\nX-Server-From: \(id)\r\n\r\n".utf8))
         return client
@@ -27,8 +28,8 @@ import Testing
 
     @Test func whatIsOpenPasses() throws {
         defer { proxy.stop() }
-        #expect(try dial().readResponse().status == 200)
-        #expect(try dial(as: "stranger").readResponse().status == 200)
+        #expect(try dial().response().status == 200)
+        #expect(try dial(as: "stranger").response().status == 200)
     }
 
     @Test(arguments: [Link(from: 1, to: 2), Link(from: 2, to: 1)])
@@ -36,28 +37,28 @@ import Testing
         defer { proxy.stop() }
         proxy.set([link: LinkRule(.held)])
         let client = try dial()
-        client.setTimeout(milliseconds: 200)
-        #expect(throws: LoopbackHTTP.Failed.self) { try client.readResponse() }
+        client.timeout = .milliseconds(200)
+        #expect(throws: HTTPConnectionError.self) { try client.response() }
         // The request passes if only the answers are held.
         if link.from == 2 {
             try waitUntil("the request arrives") { target.received.count == 1 }
         } else {
             #expect(target.received.count == 0)
         }
-        client.setTimeout(milliseconds: 20_000)
+        client.timeout = .milliseconds(20_000)
         proxy.set([:])
-        #expect(try client.readResponse().status == 200)
+        #expect(try client.response().status == 200)
     }
 
     @Test func whatIsClosedEnds() throws {
         defer { proxy.stop() }
         proxy.set([Link(from: 1, to: 2): LinkRule(.closed)])
         let client = try dial()
-        #expect(throws: LoopbackHTTP.Failed.self) { try client.readResponse() }
+        #expect(throws: HTTPConnectionError.self) { try client.response() }
         #expect(target.received.count == 0)
         // Rules of other links have no effect.
         proxy.set([Link(from: 3, to: 2): LinkRule(.closed)])
-        #expect(try dial().readResponse().status == 200)
+        #expect(try dial().response().status == 200)
     }
 
     /// A member's id may become known after its first connections.
@@ -68,7 +69,7 @@ import Testing
         try waitUntil("the request arrives") { target.received.count == 1 }
         proxy.set([Link(from: 2, to: 3): LinkRule(.closed)])
         proxy.know("bb", as: 3)
-        #expect(throws: LoopbackHTTP.Failed.self) { try client.readResponse() }
+        #expect(throws: HTTPConnectionError.self) { try client.response() }
     }
 
     /// Faults of a snapshot take effect at their byte, and those after it pass.
@@ -76,10 +77,10 @@ import Testing
         defer { proxy.stop() }
         proxy.disturbTransfers([.cut(after: 57), .flip(at: 5)])
         for _ in 0..<3 {
-            let client = try LoopbackHTTP(port: port)
+            let client = try HTTPConnection(port: port)
             try client.send(
                 Array("POST /raft/snapshot/kvd HTTP/1.1\r\nX-Server-From: aa\r\n\r\nfile".utf8))
-            _ = try? client.readResponse()
+            _ = try? client.response()
         }
         #expect(proxy.transferredBytes == [57, 59, 59])
         #expect(target.received.map(\.count) == [57, 59, 59])
@@ -93,7 +94,7 @@ import Testing
             Link(from: 2, to: 1): LinkRule(bytesPerSecond: 1000),
         ])
         let started = MachineClock.monotonicNanoseconds
-        #expect(try dial().readResponse().status == 200)
+        #expect(try dial().response().status == 200)
         #expect(MachineClock.monotonicNanoseconds - started >= 50 * Chaos.millisecond)
     }
 }

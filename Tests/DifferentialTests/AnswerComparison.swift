@@ -1,3 +1,4 @@
+import BlockingHTTP
 import GoldenSupport
 
 /// Compares two servers' answers to one request.
@@ -13,7 +14,7 @@ struct AnswerComparison {
 
     /// The differences as sentences.
     func problems(
-        _ request: TestRequest, _ etcd: RawClient.Response, _ kvd: RawClient.Response
+        _ request: TestRequest, _ etcd: HTTPResponse, _ kvd: HTTPResponse
     ) -> [String] {
         var problems: [String] = []
         if etcd.status != kvd.status { problems.append("status") }
@@ -29,7 +30,7 @@ struct AnswerComparison {
     // MARK: - Headers
 
     /// Sorted headers. Values of a single server are reduced to their form.
-    static func headers(_ answer: RawClient.Response) -> [String] {
+    static func headers(_ answer: HTTPResponse) -> [String] {
         var lines: [String] = []
         for header in answer.headers {
             switch header.name {
@@ -48,7 +49,7 @@ struct AnswerComparison {
 
     /// Lengths differ with times, and large bodies have no Content-Length.
     private func lengthProblem(
-        _ etcd: RawClient.Response, _ kvd: RawClient.Response
+        _ etcd: HTTPResponse, _ kvd: HTTPResponse
     ) -> String? {
         guard let a = etcd["Content-Length"].flatMap({ Int($0) }),
             let b = kvd["Content-Length"].flatMap({ Int($0) })

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import GoldenSupport
 import ProcessSupport
 
@@ -39,8 +40,8 @@ struct DifferentialRun {
     private struct OpenWatch {
         let request: TestRequest
         let watch: TestRequest.Watch
-        let etcd: RawClient
-        let kvd: RawClient
+        let etcd: HTTPConnection
+        let kvd: HTTPConnection
         /// The store's index when the watch was opened.
         let index: Int
     }
@@ -91,7 +92,7 @@ struct DifferentialRun {
     /// Sends to both before it reads, so that they work at the same time.
     private func answers(
         _ request: TestRequest
-    ) throws -> (RawClient.Response, RawClient.Response) {
+    ) throws -> (HTTPResponse, HTTPResponse) {
         let bytes = request.bytes
         try etcd.send(bytes)
         try kvd.send(bytes)
@@ -102,9 +103,9 @@ struct DifferentialRun {
 
     /// A missing answer is a difference, too.
     private func told(
-        _ answer: Result<RawClient.Response, any Error>, _ request: TestRequest,
-        _ other: Result<RawClient.Response, any Error>
-    ) throws -> RawClient.Response {
+        _ answer: Result<HTTPResponse, any Error>, _ request: TestRequest,
+        _ other: Result<HTTPResponse, any Error>
+    ) throws -> HTTPResponse {
         switch answer {
         case .success(let response): return response
         case .failure(let error):
@@ -114,7 +115,7 @@ struct DifferentialRun {
     }
 
     private mutating func compare(
-        _ request: TestRequest, _ first: RawClient.Response, _ second: RawClient.Response
+        _ request: TestRequest, _ first: HTTPResponse, _ second: HTTPResponse
     ) throws {
         let problems = comparison.problems(request, first, second)
         if problems.isEmpty { return }
@@ -134,7 +135,7 @@ struct DifferentialRun {
             problems: problems, etcd: etcd, kvd: kvd, curls: curls)
     }
 
-    private static func shown(_ answer: RawClient.Response) -> String {
+    private static func shown(_ answer: HTTPResponse) -> String {
         let headers = answer.headers.map { "\($0.name): \($0.value)" }.joined(separator: "\n    ")
         let body = answer.text.prefix(2_000).debugDescription
         return "\(answer.statusLine)\n    \(headers)\n    \(body)"
@@ -198,10 +199,10 @@ struct DifferentialRun {
     /// The whole body of a long poll. For a stream, the events up to the one that ends it. etcd's
     /// stream stops after a first event from the history, so only that is compared.
     private static func events(
-        _ client: RawClient, _ open: OpenWatch, _ end: String
-    ) throws -> RawClient.Response {
-        var answer = RawClient.Response(statusLine: "HTTP/1.1 200 events", headers: [], body: [])
-        while let chunk = try client.chunk(timeoutMilliseconds: 5_000) {
+        _ client: HTTPConnection, _ open: OpenWatch, _ end: String
+    ) throws -> HTTPResponse {
+        var answer = HTTPResponse(statusLine: "HTTP/1.1 200 events", headers: [], body: [])
+        while let chunk = try client.chunk(within: .milliseconds(5_000)) {
             answer.body += chunk
             guard open.watch.isStream else { continue }
             let first = SeenIndices.modifiedIndex(in: answer.body) ?? 0

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import GoldenSupport
 
@@ -9,8 +10,7 @@ struct KnownDifference: Sendable {
     let name: String
     let why: String
     /// Whether it explains a difference.
-    let explains:
-        @Sendable (TestRequest, _ etcd: RawClient.Response, _ kvd: RawClient.Response) -> Bool
+    let explains: @Sendable (TestRequest, _ etcd: HTTPResponse, _ kvd: HTTPResponse) -> Bool
 
     static let all: [KnownDifference] = [
         KnownDifference(
@@ -96,12 +96,12 @@ struct KnownDifference: Sendable {
         request.target.prefix { $0 != "?" }
     }
 
-    private static func sameHead(_ a: RawClient.Response, _ b: RawClient.Response) -> Bool {
+    private static func sameHead(_ a: HTTPResponse, _ b: HTTPResponse) -> Bool {
         a.status == b.status && AnswerComparison.headers(a) == AnswerComparison.headers(b)
     }
 }
 
-extension RawClient.Response {
+extension HTTPResponse {
     /// Removes details that may differ between two right answers.
     fileprivate var events: [[UInt8]] {
         body.split(separator: 10).map { CanonicalJSON(Array($0))?.text ?? Array($0) }

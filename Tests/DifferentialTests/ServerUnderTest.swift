@@ -1,3 +1,4 @@
+import BlockingHTTP
 import GoldenSupport
 import ProcessSupport
 
@@ -5,7 +6,7 @@ import ProcessSupport
 final class ServerUnderTest {
     let cluster: KvdCluster
     let port: Int
-    private var connection: RawClient?
+    private var connection: HTTPConnection?
 
     /// Starts it and waits until it takes writes.
     init(_ cluster: KvdCluster) throws {
@@ -15,12 +16,12 @@ final class ServerUnderTest {
         try cluster.waitReady()
         let port = port
         try waitUntil("a cluster version") {
-            try RawClient(port: port).request("GET", "/version").text.contains("not_decided")
+            try HTTPConnection(port: port).request("GET", "/version").text.contains("not_decided")
                 == false
         }
     }
 
-    func connect() throws -> RawClient { try RawClient(port: port) }
+    func connect() throws -> HTTPConnection { try HTTPConnection(port: port) }
 
     func send(_ bytes: [UInt8]) throws {
         let open = try connection ?? connect()
@@ -29,10 +30,10 @@ final class ServerUnderTest {
     }
 
     /// Reads the answer to the last request.
-    func answer(to method: String) throws -> RawClient.Response {
-        guard let open = connection else { throw RawClient.Failure(description: "not connected") }
+    func answer(to method: String) throws -> HTTPResponse {
+        guard let open = connection else { throw HarnessError("not connected") }
         do {
-            let response = try open.response(isHead: method == "HEAD")
+            let response = try open.response(to: method)
             if response["Connection"] == "close" { connection = nil }
             return response
         } catch {
@@ -41,7 +42,7 @@ final class ServerUnderTest {
         }
     }
 
-    func request(_ request: TestRequest) throws -> RawClient.Response {
+    func request(_ request: TestRequest) throws -> HTTPResponse {
         try send(request.bytes)
         return try answer(to: request.method)
     }
@@ -61,9 +62,9 @@ final class ServerUnderTest {
         }
     }
 
-    private static func index(_ answer: RawClient.Response) throws -> Int {
+    private static func index(_ answer: HTTPResponse) throws -> Int {
         guard let index = answer["X-Etcd-Index"].flatMap({ Int($0) }) else {
-            throw RawClient.Failure(description: "no index in \(answer)")
+            throw HarnessError("no index in \(answer)")
         }
         return index
     }

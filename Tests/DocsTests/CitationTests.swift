@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// Checks that the files and sections exist that sources, scripts, fixtures and pages cite.
@@ -19,14 +20,11 @@ import Testing
 
     /// All matches of `pattern`, an extended regular expression, in the repository's texts.
     private static func citations(_ pattern: String) throws -> [Citation] {
-        let grep = Process()
-        grep.executableURL = URL(filePath: "/usr/bin/env")
-        grep.currentDirectoryURL = ProcessSupport.packageFolder
-        grep.arguments =
-            ["grep", "-rInoE", "--exclude-dir=.build", pattern]
-            + folders + MarkdownPage.paths.filter { !$0.contains("/") } + ["Package.swift"]
-        let (status, text) = try grep.runToEnd()
-        try #require(status == 0, "grep: \(text)")
+        let paths = folders + MarkdownPage.paths.filter { !$0.contains("/") } + ["Package.swift"]
+        let text = try Invocation(
+            ["grep", "-rInoE", "--exclude-dir=.build", pattern] + paths,
+            in: ProcessSupport.packageFolder.path
+        ).output()
         return text.split(separator: "\n").map { line in
             let parts = line.split(separator: ":", maxSplits: 2)
             return Citation(place: "\(parts[0]):\(parts[1])", text: String(parts[2]))

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import ProcessSupport
+import Processes
 
 /// A shell that runs the commands of a page.
 ///
@@ -39,31 +40,19 @@ final class PageSession {
         for (number, step) in steps.enumerated() { add(step, number) }
         try script.write(toFile: folder.path("script"), atomically: true, encoding: .utf8)
 
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = [
-            "timeout", "-k", "10", "\(120 * Patience.factor)", "bash", folder.path("script"),
-        ]
-        process.currentDirectoryURL = folder.url
-        process.standardInput = FileHandle.nullDevice
         let inherited = ProcessInfo.processInfo.environment
             .filter { !$0.key.hasPrefix("ETCD_") && !$0.key.hasPrefix("KVD_") }
-        process.environment = inherited.merging([
+        let environment = inherited.merging([
             "PATH": "\(folder.path("bin")):\(inherited["PATH"] ?? "/usr/bin:/bin")",
             "FIXTURES": ProcessSupport.packageFolder.appendingPathComponent("Fixtures").path,
             "PATIENCE": "\(Patience.factor)",
         ]) { $1 }
-        try Self.withoutBlockedSignals { _ = try process.runToEnd() }
+        // SIGTERM from `timeout` lets the script stop its servers, and keeps the results so far.
+        let limit = 120 * Patience.factor
+        let words = ["timeout", "-k", "10", "\(limit)", "bash", folder.path("script")]
+        _ = try Invocation(words, environment: environment, in: folder.url.path)
+            .run(within: .seconds(limit + 60))
         return steps.indices.map(result).prefix { $0 != nil }.compactMap { $0 }
-    }
-
-    /// Unblocks SIGTERM, as a process inherits the blocked signals of its parent's thread.
-    private static func withoutBlockedSignals(_ body: () throws -> Void) rethrows {
-        var (none, before) = (sigset_t(), sigset_t())
-        sigemptyset(&none)
-        pthread_sigmask(SIG_SETMASK, &none, &before)
-        defer { pthread_sigmask(SIG_SETMASK, &before, nil) }
-        try body()
     }
 
     private func result(_ number: Int) -> Result? {
@@ -169,7 +158,7 @@ final class PageSession {
             let all = [port, port + 1].flatMap { [$0, 20_000 + $0, 30_000 + $0] }
             if all.allSatisfy(isFree) { return (port, port + 1) }
         }
-        throw LoopbackHTTP.Failed(description: "no free ports")
+        throw HarnessError("no free ports")
     }
 
     private static func isFree(_ port: Int) -> Bool {

@@ -1,18 +1,20 @@
+import BlockingHTTP
+import FixtureSupport
 import Foundation
 import ProcessSupport
 import Testing
 
 /// Users and roles on real processes: changes apply to all members, and survive `kill -9`.
 @Suite(.serialized) struct AuthTests {
-    private func header(_ credentials: String) -> [String: String] {
-        ["Authorization": "Basic \(Data(credentials.utf8).base64EncodedString())"]
+    private func header(_ credentials: String) -> String {
+        "Authorization: Basic \(Data(credentials.utf8).base64EncodedString())\r\n"
     }
 
     private func get(
         _ key: String, as credentials: String?, of member: Int, _ cluster: KvdCluster
     ) throws -> Int {
         try cluster.client(member).request(
-            "GET", "/v2/keys\(key)", headers: credentials.map(header) ?? [:]
+            "GET", "/v2/keys\(key)", headers: credentials.map(header) ?? ""
         ).status
     }
 
@@ -22,11 +24,9 @@ import Testing
     ) throws {
         let client = try cluster.client(member)
         var head = "\(method) \(path) HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.utf8.count)\r\n"
-        if let credentials {
-            head += "Authorization: \(header(credentials)["Authorization"] ?? "")\r\n"
-        }
+        if let credentials { head += header(credentials) }
         try client.send(Array("\(head)\r\n\(body)".utf8))
-        let answer = try client.readResponse(to: method)
+        let answer = try client.response(to: method)
         try #require(answer.status < 300, "\(method) \(path): \(answer.text)")
     }
 
@@ -108,16 +108,7 @@ import Testing
     @Test func anEtcdsUsersAreTakenOver() throws {
         let folder = try TemporaryFolder()
         let name = "v3.4.23-auth"
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
-        tar.arguments = [
-            "tar", "xzf",
-            ProcessSupport.packageFolder.appending(path: "Fixtures/etcd/\(name).tar.gz").path,
-            "-C", folder.path(""),
-        ]
-        try tar.run()
-        tar.waitUntilExit()
-        try #require(tar.terminationStatus == 0)
+        try Fixture.unpack(name, into: folder.url.path)
         let ports = try FreePorts.take(2)
         let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
         let kvd = try KvdProcess(
@@ -127,20 +118,20 @@ import Testing
                 "--heartbeat-interval", "20", "--election-timeout", "200",
             ], clientPort: ports[0], logPath: folder.path("kvd.log"))
         try waitUntil("kvd answers; its log:\n\(kvd.log)") {
-            guard let client = try? LoopbackHTTP(port: ports[0]) else { return false }
+            guard let client = try? HTTPConnection(port: ports[0]) else { return false }
             return try client.request("GET", "/v2/auth/enable").text == "{\"enabled\":true}\n"
         }
         for (credentials, key, status) in [
             ("root:root secret", "/app/x", 200), ("bob:b\u{fc}b:\u{ff}", "/app/x", 200),
             ("bob:bub", "/app/x", 401), ("bob:b\u{fc}b:\u{ff}", "/other", 401),
         ] {
-            let answer = try LoopbackHTTP(port: ports[0]).request(
+            let answer = try HTTPConnection(port: ports[0]).request(
                 "GET", "/v2/keys\(key)", headers: header(credentials))
             #expect(answer.status == status, "\(credentials): \(answer.text)")
         }
-        let guest = try LoopbackHTTP(port: ports[0]).request("GET", "/v2/keys/app/x")
+        let guest = try HTTPConnection(port: ports[0]).request("GET", "/v2/keys/app/x")
         #expect(guest.status == 401)
-        let users = try LoopbackHTTP(port: ports[0]).request(
+        let users = try HTTPConnection(port: ports[0]).request(
             "GET", "/v2/auth/users", headers: header("root:root secret"))
         let role = #"{"role":"app","permissions":{"kv":{"read":["/app/*"],"write":["/app/*"]}}}"#
         let root = #"{"role":"root","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}"#

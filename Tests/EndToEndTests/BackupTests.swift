@@ -1,23 +1,18 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// Backups of running members, restores into new clusters, and a full disk.
 @Suite(.serialized) struct BackupTests {
     private func dump(_ arguments: [String]) throws -> (code: Int32, output: String) {
-        let process = Process()
-        process.executableURL = ProcessSupport.executable("kvd-dump")
-        process.arguments = arguments
-        let pipe = Pipe()
-        (process.standardOutput, process.standardError) = (pipe, pipe)
-        try process.run()
-        let data = pipe.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        return (process.terminationStatus, String(decoding: data, as: UTF8.self))
+        let outcome = try Invocation(built: "kvd-dump", arguments).run()
+        return (outcome.status, outcome.output)
     }
 
-    private func put(_ port: Int, _ key: String, _ value: String) throws -> LoopbackHTTP.Response {
-        try LoopbackHTTP(port: port).request("PUT", "/v2/keys/\(key)", form: "value=\(value)")
+    private func put(_ port: Int, _ key: String, _ value: String) throws -> HTTPResponse {
+        try HTTPConnection(port: port).request("PUT", "/v2/keys/\(key)", form: "value=\(value)")
     }
 
     /// Takes a backup over HTTP under load, verifies it, and restores it into a cluster of three.
@@ -28,7 +23,7 @@ import Testing
         for number in 0..<200 { _ = try put(old.clientPorts[0], "k\(number)", "v\(number)") }
         let backup = try old.client(0).request("GET", "/v2/admin/backup")
         #expect(backup.status == 200)
-        #expect(backup.headers["x-kvd-content-hash"]?.count == 16)
+        #expect(backup["x-kvd-content-hash"]?.count == 16)
         let file = old.folder.path("backup.ksnap")
         try Data(backup.body).write(to: URL(filePath: file))
         let verified = try dump(["verify", file])
@@ -37,7 +32,7 @@ import Testing
         let offline = old.folder.path("offline.ksnap")
         let made = try dump(["backup", "--data-dir", old.folder.path("m1.etcd"), "--to", offline])
         #expect(made.code == 0, "\(made.output)")
-        let hash = backup.headers["x-kvd-content-hash"] ?? "?"
+        let hash = backup["x-kvd-content-hash"] ?? "?"
         #expect(made.output.contains(hash.drop { $0 == "0" }), "\(made.output)")
 
         let new = try KvdCluster(size: 3, namePrefix: "n")
@@ -72,7 +67,7 @@ import Testing
         try old.waitReady()
         for number in 0..<30 { _ = try put(old.clientPorts[0], "dir/k\(number)", "good") }
         let before = try old.client(0).request("GET", "/v2/keys/dir")
-        let index = try #require(before.headers["x-raft-index"])
+        let index = try #require(before["x-raft-index"])
         _ = try old.client(0).request("DELETE", "/v2/keys/dir?recursive=true")
         old.members[0]?.kill(SIGTERM)
         old.members[0]?.wait()
@@ -108,9 +103,9 @@ import Testing
                 "--snapshot-count", "1000000", "--snapshot-bytes", "1000000000",
             ], clientPort: ports[0], logPath: folder.path("log"))
         try kvd.waitReady()
-        let connection = try LoopbackHTTP(port: ports[0])
+        let connection = try HTTPConnection(port: ports[0])
         let value = String(repeating: "x", count: 500_000)
-        var refused: LoopbackHTTP.Response?
+        var refused: HTTPResponse?
         for number in 0..<400 where refused == nil {
             let answer = try connection.request(
                 "PUT", "/v2/keys/big\(number % 5)", form: "value=\(value)")
@@ -126,12 +121,6 @@ import Testing
     }
 
     private func run(_ program: String, _ arguments: [String]) -> Bool {
-        let process = Process()
-        process.executableURL = URL(filePath: program)
-        process.arguments = arguments
-        process.standardError = FileHandle.nullDevice
-        guard (try? process.run()) != nil else { return false }
-        process.waitUntilExit()
-        return process.terminationStatus == 0
+        Invocation([program] + arguments).succeeds()
     }
 }

@@ -1,12 +1,13 @@
 import Foundation
 import ProcessSupport
+import Processes
 
 /// A headless Chromium with one page, driven over its remote-debugging pipe: JSON messages, each
 /// with a zero byte at its end.
 ///
 /// It finds no host but the loopback addresses.
 final class Browser {
-    private let process = Process()
+    private let process: ChildProcess
     private let folder: TemporaryFolder
     private let (input, output) = (Pipe(), Pipe())
     private var received: [UInt8] = []
@@ -17,19 +18,21 @@ final class Browser {
 
     init(_ executable: URL) throws {
         folder = try TemporaryFolder()
-        process.executableURL = URL(fileURLWithPath: "/bin/sh")
         // The pipe has the descriptors 3 and 4.
-        process.arguments = [
-            "-c", #"exec "$0" "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1"#, executable.path,
+        let words = [
+            "/bin/sh", "-c", #"exec "$0" "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1"#,
+            executable.path,
             "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
             "--remote-debugging-pipe", "--user-data-dir=\(folder.path("profile"))",
             "--no-first-run", "--no-proxy-server", "--disable-background-networking",
             "--disable-component-update", "--disable-sync",
             "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank",
         ]
-        process.standardInput = input
-        process.standardOutput = output
-        try process.run()
+        process = try Invocation(words).start(
+            input: .descriptor(input.fileHandleForReading.fileDescriptor),
+            output: .descriptor(output.fileHandleForWriting.fileDescriptor), errors: .null)
+        try input.fileHandleForReading.close()
+        try output.fileHandleForWriting.close()
         let targets = try ask("Target.getTargets")["targetInfos"] as? [[String: Any]] ?? []
         let page = targets.first { $0["type"] as? String == "page" }
         session =
@@ -40,10 +43,7 @@ final class Browser {
         for domain in ["Page", "Runtime", "Log"] { _ = try ask("\(domain).enable") }
     }
 
-    deinit {
-        process.terminate()
-        process.waitUntilExit()
-    }
+    deinit { process.stop() }
 
     func open(_ url: String) throws { _ = try ask("Page.navigate", ["url": url]) }
 
@@ -54,7 +54,7 @@ final class Browser {
             "Runtime.evaluate",
             ["expression": script, "awaitPromise": true, "returnByValue": true])
         if let fault = answer["exceptionDetails"] {
-            throw LoopbackHTTP.Failed(description: "\(script): \(fault)")
+            throw HarnessError("\(script): \(fault)")
         }
         return (answer["result"] as? [String: Any])?["value"]
     }
@@ -113,7 +113,7 @@ final class Browser {
                 continue
             }
             if let result = answer["result"] as? [String: Any] { return result }
-            throw LoopbackHTTP.Failed(description: "\(method): \(answer)")
+            throw HarnessError("\(method): \(answer)")
         }
     }
 
@@ -128,7 +128,7 @@ final class Browser {
             var wait = pollfd(fd: handle.fileDescriptor, events: Int16(POLLIN), revents: 0)
             guard poll(&wait, 1, Int32(30_000 * Patience.factor)) > 0,
                 case let data = handle.availableData, !data.isEmpty
-            else { throw LoopbackHTTP.Failed(description: "the browser does not answer") }
+            else { throw HarnessError("the browser does not answer") }
             received += data
         }
     }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -62,7 +63,7 @@ import Testing
         for member in members { try member.waitReady() }
         members[2].kill(SIGKILL)
         members[2].wait()
-        let client = try LoopbackHTTP(port: clientPorts[0])
+        let client = try HTTPConnection(port: clientPorts[0])
         for n in 0..<Self.keyCount {
             let put = try client.request("PUT", "/v2/keys/\(n)", form: "value=\(Self.value(n))")
             try #require(put.status == 201, "\(put.text)")
@@ -81,7 +82,7 @@ import Testing
     private func waitForAll(on n: Int) throws {
         for key in [0, Self.keyCount / 2, Self.keyCount - 1] {
             try waitUntil("key \(key) on \(n)", within: .seconds(60)) {
-                guard let client = try? LoopbackHTTP(port: clientPorts[n]),
+                guard let client = try? HTTPConnection(port: clientPorts[n]),
                     let get = try? client.request("GET", "/v2/keys/\(key)")
                 else { return false }
                 return get.node["value"] as? String == Self.value(key)
@@ -152,7 +153,7 @@ import Testing
             try waitUntil("the transfer", within: .seconds(60)) {
                 proxy.transferredBytes.first ?? 0 > 500_000
             }
-            let client = try LoopbackHTTP(port: clientPorts[0], timeout: .seconds(3))
+            let client = try HTTPConnection(port: clientPorts[0], timeout: .seconds(3))
             let until = ContinuousClock.now + .seconds(3)
             // Short enough that the sender does not end the transfer.
             let countMin = 300 / Patience.factor
@@ -165,7 +166,7 @@ import Testing
             proxy.releaseTransfers()
             try waitForAll(on: 2)
             try waitUntil("what came meanwhile") {
-                let get = try LoopbackHTTP(port: clientPorts[2])
+                let get = try HTTPConnection(port: clientPorts[2])
                     .request("GET", "/v2/keys/more/\(count - 1)")
                 return get.status == 200
             }

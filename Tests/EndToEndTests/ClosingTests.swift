@@ -1,3 +1,4 @@
+import BlockingHTTP
 import CertificateSupport
 import Foundation
 import ProcessSupport
@@ -137,7 +138,7 @@ import Testing
         caller.send(String(repeating: "GET /members HTTP/1.1\r\nHost: h\r\n\r\n", count: 2000))
         caller.endOutput()
         // The member handles the requests and their end while the caller reads nothing.
-        let other = try LoopbackHTTP(port: cluster.peerPorts[0])
+        let other = try HTTPConnection(port: cluster.peerPorts[0])
         for _ in 0..<20 { _ = try other.request("GET", "/version") }
         let answersCount = try caller.readToEnd().components(separatedBy: " 200 OK").count - 1
         #expect(answersCount == 2000)

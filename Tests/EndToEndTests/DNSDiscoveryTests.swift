@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// `--discovery-srv` with a real DNS server on loopback.
@@ -77,36 +79,23 @@ final class Dnsmasq {
     static let program = DiscoveryHost.find("dnsmasq")
 
     let port: Int
-    private let process = Process()
-    private let leash = Pipe()
+    private let process: ChildProcess
 
     /// - Parameter services: `NAME,HOST,PORT` each.
     init(_ services: [String]) throws {
         port = try FreePorts.take(1)[0]
         let program = try #require(Self.program)
-        // Foundation takes a process for ended when it closes an inherited socket, and then waits
-        // for its real end. dnsmasq closes all inherited descriptors, and a shell does not. The
-        // shell ends dnsmasq when this process ends or closes the pipe.
-        process.executableURL = URL(fileURLWithPath: "/bin/sh")
-        process.standardInput = leash
-        process.arguments =
+        let words =
             [
-                "-c", #""$0" "$@" & cat; kill -9 $!"#, program.path,
+                program.path,
                 "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file", "--port=\(port)",
                 "--listen-address=127.0.0.1", "--bind-interfaces", "--no-resolv", "--no-hosts",
                 "--local=/kvd.test/", "--address=/kvd.test/127.0.0.1",
                 "--address=/localhost/127.0.0.1", "--user=", "--group=",
             ] + services.map { "--srv-host=\($0)" }
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        try process.run()
+        process = try Invocation(words).start()
         // dnsmasq listens by TCP, too.
-        try waitUntil("dnsmasq listens") { (try? LoopbackHTTP(port: port)) != nil }
-    }
-
-    deinit {
-        try? leash.fileHandleForWriting.close()
-        process.waitUntilExit()
+        try waitUntil("dnsmasq listens") { (try? HTTPConnection(port: port)) != nil }
     }
 
     var flags: [String] { ["--dns-server", "127.0.0.1:\(port)"] }

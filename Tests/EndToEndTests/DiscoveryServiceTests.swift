@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -20,13 +21,13 @@ import Testing
         for path in ["/\(token)", "/\(token)/", "/v2/keys/_etcd/registry/\(token)"] {
             let list = try client.request("GET", path)
             #expect((list.node["nodes"] as? [Any])?.count == 1, "\(path)")
-            #expect(list.headers["x-etcd-index"] != nil)
+            #expect(list["x-etcd-index"] != nil)
         }
         let watcher = try service.client()
         try watcher.send("GET", "/\(token)?recursive=true&wait=true")
-        #expect(try watcher.readHead().status == 200)
+        #expect(try watcher.head().status == 200)
         _ = try client.request("PUT", "/\(token)/1c6", form: "value=b%3Dhttp://10.0.0.2:1")
-        let event = try #require(try watcher.readChunk())
+        let event = try #require(try watcher.chunk())
         #expect(String(decoding: event, as: UTF8.self).contains("/1c6"))
         #expect(try client.request("DELETE", "/\(token)/1c6").status == 200)
         #expect(try client.request("POST", "/new", form: "size=7").status == 200)

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -65,7 +66,7 @@ final class DiscoveryHost {
         return DiscoveryHost(process, folder)
     }
 
-    func client() throws -> LoopbackHTTP { try LoopbackHTTP(port: process.clientPort) }
+    func client() throws -> HTTPConnection { try HTTPConnection(port: process.clientPort) }
 
     /// Creates a token by `/new` of the service, and returns its URL.
     func newToken(size: Int) throws -> String {
@@ -85,7 +86,7 @@ final class DiscoveryHost {
         let path = "/v2/keys/_etcd/registry/\(token)"
         let answer = try client().request("PUT", "\(path)/_config/size", form: "value=\(size)")
         guard answer.status == 201 else {
-            throw LoopbackHTTP.Failed(description: "status \(answer.status): \(answer.text)")
+            throw HarnessError("status \(answer.status): \(answer.text)")
         }
         return "http://127.0.0.1:\(process.clientPort)\(path)"
     }
@@ -154,7 +155,7 @@ final class DiscoveredCluster {
         members[n] = nil
     }
 
-    func client(_ n: Int) throws -> LoopbackHTTP { try LoopbackHTTP(port: clientPorts[n]) }
+    func client(_ n: Int) throws -> HTTPConnection { try HTTPConnection(port: clientPorts[n]) }
 
     func waitForLog(_ n: Int, _ text: String) throws {
         try waitUntil("member \(n + 1) writes \(text); its log:\n\(members[n]?.log ?? "")") {

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -77,7 +78,7 @@ import Testing
             guard process.isRunning, process.log.contains("proxy: endpoints found [") else {
                 return false
             }
-            let put = try LoopbackHTTP(port: process.clientPort)
+            let put = try HTTPConnection(port: process.clientPort)
                 .request("PUT", "/v2/keys/by-proxy", form: "value=1")
             return put.status < 300
         }
@@ -177,10 +178,10 @@ extension QuickStartTests {
         // $ curl 'http://127.0.0.1:8087/new?size=2'
         let answer = try service.client().request("GET", "/new?size=2")
         #expect(answer.status == 200)
-        #expect(answer.headers["content-type"] == "text/plain; charset=utf-8")
+        #expect(answer["content-type"] == "text/plain; charset=utf-8")
         let shape = /http:\/\/127\.0\.0\.1:\d+\/[0-9a-f]{32}/
         #expect(answer.text.wholeMatch(of: shape) != nil, "\(answer.text)")
-        #expect(answer.headers["x-kvd-token-expires"]?.hasSuffix("GMT") == true)
+        #expect(answer["x-kvd-token-expires"]?.hasSuffix("GMT") == true)
 
         let cluster = try DiscoveredCluster(answer.text, size: 2, usesSingleDashes: true)
         try cluster.start(0)

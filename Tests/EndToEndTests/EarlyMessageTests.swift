@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Glibc
 import ProcessSupport
 import RaftModel
@@ -25,7 +26,7 @@ import Testing
         follower = try id(after: "added local member")
         leader = try id(after: "added member")
         let members = try cluster.client(0).request("GET", "/v2/members")
-        clusterID = try #require(members.headers["x-etcd-cluster-id"])
+        clusterID = try #require(members["x-etcd-cluster-id"])
         try stop()
     }
 
@@ -46,12 +47,12 @@ import Testing
     }
 
     @Test func clientsThatConnectDirectlyAfterTheBindAreAnswered() throws {
-        var clients: [LoopbackHTTP] = []
+        var clients: [HTTPConnection] = []
         for port in try startWithManyPorts() {
             try waitUntil("port \(port) is bound") {
                 // The pause between two polls would miss the moment.
                 for _ in 0..<1000 {
-                    guard let client = try? LoopbackHTTP(port: port) else { continue }
+                    guard let client = try? HTTPConnection(port: port) else { continue }
                     clients.append(client)
                     return true
                 }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import RaftModel
@@ -28,7 +29,7 @@ import Testing
             ],
             clientPort: etcds.clientPort, logPath: folder.path("m2.log"))
         try waitUntil("it listens") {
-            guard kvd.isRunning else { throw LoopbackHTTP.Failed(description: kvd.log) }
+            guard kvd.isRunning else { throw HarnessError(kvd.log) }
             return kvd.log.contains("listening for client requests")
         }
         return kvd
@@ -97,9 +98,9 @@ import Testing
         // As captured, three times. A 2.3 leader repeats a snapshot while it is being installed.
         let snapshot = try etcds.captured("post-msgsnap.req.http")
         for _ in 0..<3 {
-            let client = try LoopbackHTTP(port: etcds.peerPort)
+            let client = try HTTPConnection(port: etcds.peerPort)
             try client.send(snapshot)
-            let status = try client.readResponse(to: "POST").status
+            let status = try client.response(to: "POST").status
             #expect(status == 204)
         }
         try waitUntil("its acknowledgement") {
@@ -129,13 +130,13 @@ import Testing
             _ = try etcds.post(heartbeat(commit: Self.lastCaptured))
             return last(.propose, etcds) != nil
         }
-        let client = try LoopbackHTTP(port: etcds.clientPort)
+        let client = try HTTPConnection(port: etcds.clientPort)
         let get = try client.request("GET", "/v2/keys/bulk/19")
         #expect(get.node["value"] as? String == "b1-1399", "\(get.text)")
-        let versions = try LoopbackHTTP(port: etcds.peerPort).request("GET", "/version")
+        let versions = try HTTPConnection(port: etcds.peerPort).request("GET", "/version")
         #expect(versions.text == #"{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}"#)
-        let members = try LoopbackHTTP(port: etcds.peerPort).request("GET", "/members")
-        #expect(members.headers["x-etcd-cluster-id"] == ReplayedMembers.cluster)
+        let members = try HTTPConnection(port: etcds.peerPort).request("GET", "/members")
+        #expect(members["x-etcd-cluster-id"] == ReplayedMembers.cluster)
         #expect(members.text.hasPrefix(#"[{"id":3324899703916657104,"peerURLs":["http://"#))
         #expect(kvd.log.components(separatedBy: "took a snapshot at index 5564").count == 2)
         try checkWords(etcds)
@@ -211,7 +212,7 @@ import Testing
         }
         let clientPort = etcds.clientPort
         let put = Thread.runs { () -> Int? in
-            let client = try? LoopbackHTTP(port: clientPort)
+            let client = try? HTTPConnection(port: clientPort)
             return try? client?.request("PUT", "/v2/keys/led", form: "value=1").status
         }
         try waitUntil("a write; its log:\n\(kvd.log)") {
@@ -278,29 +279,29 @@ import Testing
     private func checkStreams(
         _ etcds: ReplayedMembers, _ term: UInt64, _ answer: () throws -> Void
     ) throws {
-        let stream = try LoopbackHTTP(port: etcds.peerPort)
+        let stream = try HTTPConnection(port: etcds.peerPort)
         try stream.send(etcds.captured("msgapp-follower-to-leader.req.http"))
-        let head = try stream.readHead()
-        #expect(head.status == 200 && head.headers["transfer-encoding"] == "chunked")
-        #expect(head.headers["x-server-version"] == "2.3.8")
-        #expect(head.headers["x-etcd-cluster-id"] == ReplayedMembers.cluster)
+        let head = try stream.head()
+        #expect(head.status == 200 && head["transfer-encoding"] == "chunked")
+        #expect(head["x-server-version"] == "2.3.8")
+        #expect(head["x-etcd-cluster-id"] == ReplayedMembers.cluster)
         // It answers one heartbeat by POST, and receives the missing entries.
         _ = try etcds.post(
             Message(
                 .heartbeatResponse, to: ReplayedMembers.m2, from: ReplayedMembers.m3, term: term))
         var bytes: [UInt8] = []
-        stream.setTimeout(milliseconds: 20_000)
+        stream.timeout = .milliseconds(20_000)
         while bytes.first == 0 || bytes.count < 9 {
             if bytes.first == 0 { bytes.removeFirst() }
             guard bytes.count < 9 else { continue }
-            bytes += try #require(try stream.readChunk())
+            bytes += try #require(try stream.chunk())
             try answer()
         }
         // The first frame after link heartbeats is a whole message, as both ends start without a
         // position.
         #expect(bytes[0] == 2)
         let size = bytes[1..<9].reduce(0) { $0 << 8 | Int($1) }
-        while bytes.count < 9 + size { bytes += try #require(try stream.readChunk()) }
+        while bytes.count < 9 + size { bytes += try #require(try stream.chunk()) }
         let message = try Message.decode(Array(bytes[9..<(9 + size)]))
         #expect(message.kind == .append && message.to == ReplayedMembers.m3)
         #expect(message.term == term && message.context.isEmpty)

@@ -1,6 +1,7 @@
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// With the flags of an etcd 3, no caller gets in that etcd keeps out.
@@ -57,10 +58,10 @@ import Testing
         _ url: String, _ issued: TestAuthority.Issued?, _ more: [String] = []
     ) throws -> Int {
         let shown = issued.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
-        let result = try Command.run(
-            "/usr/bin/curl",
-            ["-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", url]
-                + ["--cacert", authority.certificate] + shown + more)
+        let result = try Invocation(
+            ["/usr/bin/curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", url]
+                + ["--cacert", authority.certificate] + shown + more
+        ).run(separatingErrors: true)
         return try #require(Int(result.output))
     }
 

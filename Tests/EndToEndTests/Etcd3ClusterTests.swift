@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -30,12 +31,12 @@ struct Etcd3ClusterTests {
             clientPort: ports[n], logPath: folder.path("m\(n).log"))
     }
 
-    private func post(_ path: String, _ json: String) throws -> LoopbackHTTP.Response {
-        try LoopbackHTTP(port: ports[0]).json("POST", path, json)
+    private func post(_ path: String, _ json: String) throws -> HTTPResponse {
+        try HTTPConnection(port: ports[0]).json("POST", path, json)
     }
 
-    private func get(_ path: String, on n: Int) throws -> LoopbackHTTP.Response {
-        try LoopbackHTTP(port: ports[n]).request("GET", path)
+    private func get(_ path: String, on n: Int) throws -> HTTPResponse {
+        try HTTPConnection(port: ports[n]).request("GET", path)
     }
 
     private func killNine(_ members: KvdProcess...) {
@@ -54,7 +55,7 @@ struct Etcd3ClusterTests {
         var second = try start(1, asEtcd: true)
         try second.waitReady()
         if isPromoted { try waitUntil("the promotion") { try promote() == 200 } }
-        let put = try LoopbackHTTP(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
+        let put = try HTTPConnection(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
         killNine(first, second)
 
         (first, second) = (try start(0, asEtcd: false), try start(1, asEtcd: false))

@@ -1,23 +1,15 @@
+import BlockingHTTP
+import FixtureSupport
 import Foundation
 import ProcessSupport
 import Testing
 
 /// Starts kvd on data dirs of real etcd servers.
 @Suite(.serialized) struct EtcdDirTests {
-    private static let fixtures = URL(filePath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Fixtures/etcd")
+    private static let fixtures = Fixture.root.appending(path: "etcd")
 
     private func unpack(_ name: String, into folder: TemporaryFolder) throws -> String {
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
-        tar.arguments = [
-            "tar", "xzf", Self.fixtures.appending(path: "\(name).tar.gz").path, "-C",
-            folder.path(""),
-        ]
-        try tar.run()
-        tar.waitUntilExit()
-        try #require(tar.terminationStatus == 0)
+        try Fixture.unpack(name, into: folder.url.path)
         return folder.path(name)
     }
 
@@ -74,7 +66,7 @@ import Testing
         let dir = try unpack(name, into: folder)
         let kvd = try start(dir, folder, ["--snapshot-count", "5"])
         try kvd.waitReady()
-        let client = try LoopbackHTTP(port: kvd.clientPort)
+        let client = try HTTPConnection(port: kvd.clientPort)
         let answer = try client.request("GET", "/v2/keys/?recursive=true&sorted=true")
         let seen = keys(answer.node)
         let wanted = try expected(name)
@@ -101,7 +93,7 @@ import Testing
         kvd.wait()
         let again = try start(dir, folder)
         try again.waitReady()
-        let after = try LoopbackHTTP(port: again.clientPort)
+        let after = try HTTPConnection(port: again.clientPort)
             .request("GET", "/v2/keys/?recursive=true")
         let kept = keys(after.node)
         #expect(kept["/kvds-own/399"] != nil)
@@ -121,7 +113,7 @@ import Testing
         let folder = try TemporaryFolder()
         let kvd = try start(try unpack(name, into: folder), folder)
         try kvd.waitReady()
-        let answer = try LoopbackHTTP(port: kvd.clientPort)
+        let answer = try HTTPConnection(port: kvd.clientPort)
             .request("GET", "/v2/keys/?recursive=true&sorted=true")
         let wanted = try root(of: try expected(name)["answer"])
         #expect(keys(wanted).count > 3)

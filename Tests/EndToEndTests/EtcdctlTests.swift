@@ -1,6 +1,8 @@
+import BlockingHTTP
 import Foundation
 import GoldenSupport
 import ProcessSupport
+import Processes
 import Testing
 
 /// Runs all commands of Debian's etcdctl 3.4 with `ETCDCTL_API=2` against kvd.
@@ -59,18 +61,12 @@ struct EtcdctlTests {
         member.kill(SIGTERM)
         member.wait()
         let restored = try KvdCluster(size: 1)
-        let process = Process()
         let etcdctl = try #require(ExternalPrograms.etcdctl)
-        process.executableURL = etcdctl
-        process.environment = ["ETCDCTL_API": "2"]
-        process.arguments = [
-            "backup", "--data-dir", cluster.folder.path("m1.etcd"), "--backup-dir",
+        let words = [
+            etcdctl.path, "backup", "--data-dir", cluster.folder.path("m1.etcd"), "--backup-dir",
             restored.folder.path("m1.etcd"),
         ]
-        process.standardError = FileHandle.nullDevice
-        try process.run()
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0)
+        try Invocation(words, environment: ["ETCDCTL_API": "2"]).output()
         try restored.start(0, adding: ["--force-new-cluster"])
         try restored.waitReady()
         let get = try restored.client(0).request("GET", "/v2/keys/kept")

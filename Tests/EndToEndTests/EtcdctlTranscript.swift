@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 
 /// A session with etcdctl and its output: a file in `Fixtures/etcdctl`.
 ///
@@ -124,7 +126,7 @@ final class EtcdctlSession {
             return ""
         case .end(let name):
             guard let command = running.removeValue(forKey: name) else {
-                throw LoopbackHTTP.Failed(description: "nothing named \(name) runs")
+                throw HarnessError("nothing named \(name) runs")
             }
             // The test shows the difference if output is missing.
             let patience = Duration.seconds(isRecording ? 2 : 10)
@@ -153,20 +155,13 @@ final class EtcdctlSession {
 
 /// Runs a line in a shell, with output and errors in one file.
 private final class ShellCommand {
-    private let process = Process()
+    private let process: ChildProcess
     private let file: URL
 
     init(_ line: String, _ environment: [String: String]) throws {
         file = FileManager.default.temporaryDirectory.appending(path: "etcdctl-\(UUID())")
-        _ = FileManager.default.createFile(atPath: file.path, contents: nil)
-        let log = try FileHandle(forWritingTo: file)
-        process.executableURL = URL(fileURLWithPath: "/bin/sh")
-        process.arguments = ["-c", line]
-        process.environment = environment
-        process.standardOutput = log
-        process.standardError = log
-        process.standardInput = FileHandle.nullDevice
-        try process.run()
+        process = try Invocation(["/bin/sh", "-c", line], environment: environment)
+            .start(output: .file(file.path))
     }
 
     deinit {
@@ -175,11 +170,8 @@ private final class ShellCommand {
     }
 
     var isRunning: Bool { process.isRunning }
-    var status: Int32 { process.terminationStatus }
+    var status: Int32 { process.status?.code ?? 0 }
     var output: String { (try? String(contentsOf: file, encoding: .utf8)) ?? "" }
 
-    func stop() {
-        if process.isRunning { process.terminate() }
-        process.waitUntilExit()
-    }
+    func stop() { process.stop() }
 }

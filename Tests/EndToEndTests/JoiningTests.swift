@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Chaos
 import Foundation
 import ProcessSupport
@@ -309,10 +310,10 @@ final class GrowingCluster {
         var clientURL: String { "http://127.0.0.1:\(clientPort)" }
         var peerURL: String { "http://127.0.0.1:\(peerPort)" }
 
-        func client() throws -> LoopbackHTTP { try LoopbackHTTP(port: clientPort) }
+        func client() throws -> HTTPConnection { try HTTPConnection(port: clientPort) }
 
         func waitReady() throws {
-            guard let process else { throw LoopbackHTTP.Failed(description: "\(name) is down") }
+            guard let process else { throw HarnessError("\(name) is down") }
             try process.waitReady()
         }
 
@@ -353,14 +354,14 @@ final class GrowingCluster {
     }
 
     func add(_ member: Member, peerURL: String) throws {
-        var answer: LoopbackHTTP.Response?
+        var answer: HTTPResponse?
         try waitUntil("\(member.name) is added") {
             answer = try anyRunning().client().json(
                 "POST", "/v2/members", #"{"peerURLs":["\#(peerURL)"]}"#)
             return answer?.status == 201
         }
         guard let id = answer?.json["id"] as? String else {
-            throw LoopbackHTTP.Failed(description: "no id in \(answer?.text ?? "")")
+            throw HarnessError("no id in \(answer?.text ?? "")")
         }
         member.id = id
         members.append(member)
@@ -378,7 +379,7 @@ final class GrowingCluster {
     private func anyRunning(but other: Member? = nil) throws -> Member {
         let found = members.first { $0 !== other && $0.process?.isRunning == true }
         guard let member = found else {
-            throw LoopbackHTTP.Failed(description: "no member runs")
+            throw HarnessError("no member runs")
         }
         return member
     }
@@ -403,7 +404,7 @@ final class GrowingCluster {
         guard waits else { return }
         try waitUntil("\(member.name) listens; its log:\n\(process.log)") {
             guard process.isRunning else {
-                throw LoopbackHTTP.Failed(description: "kvd has ended; its log:\n\(process.log)")
+                throw HarnessError("kvd has ended; its log:\n\(process.log)")
             }
             return process.log.contains("listening for client requests")
         }

@@ -1,14 +1,13 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// The programs open a copy of a running member's dir whose `mark` was copied after its log.
 @Suite struct LiveCopyProcessTests {
-    private func shell(_ line: String) throws -> (status: Int32, text: String) {
-        let process = Process()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", line]
-        return try process.runToEnd()
+    private func shell(_ line: String) throws -> Invocation.Outcome {
+        try Invocation(["/bin/sh", "-c", line]).run()
     }
 
     @Test func verifyRestoreAndForceOpenIt() throws {
@@ -25,16 +24,17 @@ import Testing
             _ = try client.request("PUT", "/v2/keys/later", form: "value=1")
             return try shell(
                 "cp -r \(from)/snap \(from)/vote \(from)/mark \(copy)/member; \(dump) stat \(copy)"
-            ).text.contains("had applied")
+            ).output.contains("had applied")
         }
 
         let verified = try shell("\(dump) verify \(copy)")
-        #expect(verified.status == 0 && verified.text.contains("INCOMPLETE"), "\(verified.text)")
+        #expect(
+            verified.status == 0 && verified.output.contains("INCOMPLETE"), "\(verified.output)")
         let new = target.folder.path("new")
         let restored = try shell(
             "\(dump) restore --from \(copy) --to \(new) --name a --initial-cluster "
                 + "a=http://127.0.0.1:2380 && \(dump) store \(new) --path /1/before --values")
-        #expect(restored.text.contains("had applied") && restored.text.contains("\"kept\""))
+        #expect(restored.output.contains("had applied") && restored.output.contains("\"kept\""))
 
         try target.start(0)
         #expect(target.members[0]?.wait() == 1)

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -20,9 +21,9 @@ import Testing
         try member.waitReady()
         let request = Array("GET /version HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".utf8)
         for _ in 0..<4500 {
-            let client = try LoopbackHTTP(port: ports[port])
+            let client = try HTTPConnection(port: ports[port])
             try client.send(request)
-            try #require(try client.readResponse().status == 200)
+            try #require(try client.response().status == 200)
         }
         #expect(member.isRunning)
     }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -26,7 +27,7 @@ import Testing
         }
     }
 
-    private func makeTraffic(_ client: LoopbackHTTP) throws {
+    private func makeTraffic(_ client: HTTPConnection) throws {
         for (method, target, form) in [
             ("PUT", "a", "value=1"), ("PUT", "a", "value=2&prevExist=true"),
             ("PUT", "a", "value=3&prevValue=2"), ("PUT", "a", "value=3&prevValue=no"),
@@ -39,7 +40,7 @@ import Testing
     }
 
     /// Each family as `NAME TYPE LABEL,LABEL`.
-    private func families(_ client: LoopbackHTTP) throws -> Set<String> {
+    private func families(_ client: HTTPConnection) throws -> Set<String> {
         var (family, found) = ("", Set<String>())
         for line in try client.request("GET", "/metrics").text.split(separator: "\n") {
             if line.hasPrefix("# TYPE ") { family = String(line.dropFirst("# TYPE ".count)) }

@@ -23,7 +23,7 @@ final class NarrowClient {
         setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &window, 4)
         setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
         guard LoopbackAddress.with(port: port, { connect(socket, $0, $1) }) == 0 else {
-            throw LoopbackHTTP.Failed(description: "connect to port \(port): errno \(errno)")
+            throw HarnessError("connect to port \(port): errno \(errno)")
         }
         try codec.pipeline.syncOperations.addHandler(SocketWriter(socket))
         if isSecure { try codec.pipeline.syncOperations.addHandler(Self.makeTLS()) }
@@ -72,7 +72,7 @@ final class NarrowClient {
     /// Reads all, and throws if the connection ends without a reset.
     func requireReset() throws {
         _ = try readToEnd()
-        guard wasReset else { throw LoopbackHTTP.Failed(description: "the end was no reset") }
+        guard wasReset else { throw HarnessError("the end was no reset") }
     }
 
     /// Returns false at the end of the connection.
@@ -82,7 +82,7 @@ final class NarrowClient {
         guard count > 0 else {
             wasReset = count < 0 && errno == ECONNRESET
             guard count < 0, !wasReset else { return false }
-            throw LoopbackHTTP.Failed(description: "recv: errno \(errno)")
+            throw HarnessError("recv: errno \(errno)")
         }
         try codec.writeInbound(ByteBuffer(bytes: bytes[..<count]))
         while let plain = try codec.readInbound(as: ByteBuffer.self) {

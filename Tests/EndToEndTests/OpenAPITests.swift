@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import GoldenSupport
 import ProcessSupport
@@ -93,8 +94,8 @@ import Testing
 
     private func perform(
         _ call: OpenAPIDocument.Call, _ operation: OpenAPIDocument.Operation,
-        _ client: LoopbackHTTP, _ cluster: KvdCluster
-    ) throws -> LoopbackHTTP.Response {
+        _ client: HTTPConnection, _ cluster: KvdCluster
+    ) throws -> HTTPResponse {
         let method = operation.method.uppercased()
         guard let json = call.json else {
             return try client.request(method, call.target, form: call.form)
@@ -106,30 +107,31 @@ import Testing
                 \(method) \(call.target) HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r
                 Content-Length: \(body.utf8.count)\r\n\r\n\(body)
                 """.utf8))
-        return try client.readResponse(to: method)
+        return try client.response(to: method)
     }
 
     private func problems(
-        _ answer: LoopbackHTTP.Response, _ operation: OpenAPIDocument.Operation
+        _ answer: HTTPResponse, _ operation: OpenAPIDocument.Operation
     ) -> [String] {
         guard let described = document.answer(of: operation, status: answer.status) else {
             return ["status \(answer.status) is not described"]
         }
         var problems: [String] = []
         for (name, schema) in described.headers {
-            if let value = answer.headers[name.lowercased()] {
+            if let value = answer[name] {
                 problems += check.problems(value, schema, at: name)
             } else {
                 problems.append("\(name) is missing")
             }
         }
-        for name in answer.headers.keys where name.hasPrefix("x-etcd") || name.hasPrefix("x-raft") {
+        let names = answer.headers.map { $0.name.lowercased() }
+        for name in names where name.hasPrefix("x-etcd") || name.hasPrefix("x-raft") {
             if !described.headers.keys.contains(where: { $0.lowercased() == name }) {
                 problems.append("\(name) is not described")
             }
         }
         if answer.body.isEmpty { return problems }
-        let type = answer.headers["content-type"] ?? ""
+        let type = answer["content-type"] ?? ""
         guard let content = described.content[type] else {
             return problems + ["Content-Type \(type) is not described"]
         }

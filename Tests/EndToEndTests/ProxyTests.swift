@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -35,7 +36,7 @@ import Testing
     private func waitForEndpoints(_ proxy: KvdProcess) throws {
         try waitUntil("the endpoints; its log:\n\(proxy.log)") {
             guard proxy.isRunning else {
-                throw LoopbackHTTP.Failed(description: "the proxy has ended:\n\(proxy.log)")
+                throw HarnessError("the proxy has ended:\n\(proxy.log)")
             }
             return proxy.log.contains("proxy: endpoints found [\"http://127.0.0.1:")
         }
@@ -51,7 +52,7 @@ import Testing
 
     private func waitForAllEndpoints() throws {
         try waitUntil("all three endpoints") {
-            let list = try LoopbackHTTP(port: port).request("GET", "/v2/config/local/proxy")
+            let list = try HTTPConnection(port: port).request("GET", "/v2/config/local/proxy")
             return (list.json["endpoints"] as? [String])?.count == 3
         }
     }
@@ -68,7 +69,7 @@ import Testing
         let swallowers = ports.enumerated().map { "a\($0)=http://127.0.0.1:\($1)" }
         let proxy = try startProxy(
             ["--proxy", "on", "--initial-cluster", (swallowers + [peers]).joined(separator: ",")])
-        let get = try LoopbackHTTP(port: port).request("GET", "/v2/keys/_ready")
+        let get = try HTTPConnection(port: port).request("GET", "/v2/keys/_ready")
         #expect(get.status == 200, "\(proxy.log)")
     }
 
@@ -77,20 +78,20 @@ import Testing
         try cluster.waitReady()
         let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
         try waitForAllEndpoints()
-        let client = try LoopbackHTTP(port: port)
+        let client = try HTTPConnection(port: port)
         let put = try client.request("PUT", "/v2/keys/a", form: "value=1")
         #expect(put.status == 201)
-        #expect(put.headers["x-etcd-index"] != nil)
+        #expect(put["x-etcd-index"] != nil)
         #expect(try client.request("GET", "/v2/keys/a").node["value"] as? String == "1")
         #expect(try cluster.client(2).request("GET", "/v2/keys/a?quorum=true").status == 200)
 
         // A stream through the proxy gets each event at once.
-        let watcher = try LoopbackHTTP(port: port)
+        let watcher = try HTTPConnection(port: port)
         try watcher.send("GET", "/v2/keys/w?wait=true&stream=true")
-        #expect(try watcher.readHead().status == 200)
+        #expect(try watcher.head().status == 200)
         for n in 1...3 {
             _ = try client.request("PUT", "/v2/keys/w", form: "value=\(n)")
-            let event = try #require(try watcher.readChunk())
+            let event = try #require(try watcher.chunk())
             #expect(String(decoding: event, as: UTF8.self).contains("\"value\":\"\(n)\""))
         }
 
@@ -99,12 +100,12 @@ import Testing
             cluster.killNine(n)
             for round in 0..<5 {
                 try waitUntil("a write without member \(n)") {
-                    let again = try LoopbackHTTP(port: port)
+                    let again = try HTTPConnection(port: port)
                     let answer = try again.request(
                         "PUT", "/v2/keys/k\(n)-\(round)", form: "value=\(n)")
                     return answer.status < 300
                 }
-                let get = try LoopbackHTTP(port: port).request(
+                let get = try HTTPConnection(port: port).request(
                     "GET", "/v2/keys/k\(n)-\(round)?quorum=true")
                 #expect(get.node["value"] as? String == "\(n)")
             }
@@ -115,7 +116,7 @@ import Testing
 
         // With all members down, the body names the endpoints.
         for n in 0..<3 { cluster.killNine(n) }
-        let down = try LoopbackHTTP(port: port).request("GET", "/v2/keys/a")
+        let down = try HTTPConnection(port: port).request("GET", "/v2/keys/a")
         #expect(down.status == 503)
         let message = try #require(down.json["message"] as? String)
         #expect(message.hasPrefix("proxy: "))
@@ -125,7 +126,7 @@ import Testing
         // The members return, and the proxy finds them by itself.
         try cluster.startAll()
         try waitUntil("a read after all came back") {
-            let answer = try? LoopbackHTTP(port: port).request("GET", "/v2/keys/a?quorum=true")
+            let answer = try? HTTPConnection(port: port).request("GET", "/v2/keys/a?quorum=true")
             return answer?.node["value"] as? String == "1"
         }
         proxy.kill(SIGTERM)
@@ -150,7 +151,7 @@ import Testing
         let proxy = try startProxy([], environment: ["ETCD_PROXY": "on"])
         #expect(proxy.log.contains("the server is already initialized as proxy before"))
         try waitUntil("a write") {
-            let answer = try? LoopbackHTTP(port: port).request(
+            let answer = try? HTTPConnection(port: port).request(
                 "PUT", "/v2/keys/a", form: "value=1")
             return answer.map { $0.status < 300 } ?? false
         }
@@ -160,7 +161,7 @@ import Testing
         try cluster.startAll()
         try cluster.waitReady()
         let proxy = try startProxy(["--proxy", "readonly", "--initial-cluster", peers])
-        let client = try LoopbackHTTP(port: port)
+        let client = try HTTPConnection(port: port)
         #expect(try client.request("GET", "/v2/keys/_ready").status == 200)
         let put = try client.request("PUT", "/v2/keys/a", form: "value=1")
         #expect(put.status == 501)
@@ -210,16 +211,16 @@ import Testing
         ]
         for shape in shapes {
             let answers = try [cluster.clientPorts[0], port].map { port in
-                let client = try LoopbackHTTP(port: port)
+                let client = try HTTPConnection(port: port)
                 // A refused client may find its connection closed while it still sends.
                 try? client.send(Array(shape.utf8))
-                return try client.readHead()
+                return try client.head()
             }
             let name = shape.prefix(120)
             // One request creates the key, and the other sets it.
             let statuses = answers.map { $0.status == 201 ? 200 : $0.status }
             #expect(statuses[0] == statuses[1], "\(name)")
-            #expect(answers[0].headers["allow"] == answers[1].headers["allow"], "\(name)")
+            #expect(answers[0]["allow"] == answers[1]["allow"], "\(name)")
         }
         #expect(proxy.log.contains("speaks TLS to a port without it"))
     }
@@ -243,7 +244,7 @@ import Testing
         first.wait()
         let proxy = try startProxy(["--advertise-client-urls", "http://127.0.0.1:\(port)"])
         #expect(proxy.log.contains("C | etcdmain: THIS PROCESS IS A PROXY, NOT A MEMBER: it was"))
-        #expect(try LoopbackHTTP(port: port).request("GET", "/v2/keys/_ready").status == 200)
+        #expect(try HTTPConnection(port: port).request("GET", "/v2/keys/_ready").status == 200)
         proxy.kill(SIGKILL)
         proxy.wait()
     }

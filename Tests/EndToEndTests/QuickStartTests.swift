@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -18,7 +19,7 @@ import Testing
 
         let put = try client.request("PUT", "/v2/keys/message", form: "value=Hello world")
         #expect(put.status == 201)
-        #expect(put.headers["content-type"] == "application/json")
+        #expect(put["content-type"] == "application/json")
         let index = try #require(put.node["modifiedIndex"] as? Int)
         #expect(
             put.text == """
@@ -29,7 +30,7 @@ import Testing
         let get = try client.request("GET", "/v2/keys/message")
         #expect(get.status == 200)
         #expect(get.node["value"] as? String == "Hello world")
-        #expect(get.headers["x-etcd-index"] == "\(index)")
+        #expect(get["x-etcd-index"] == "\(index)")
 
         let delete = try client.request("DELETE", "/v2/keys/message")
         #expect(delete.status == 200)
@@ -109,11 +110,11 @@ import Testing
         try cluster.waitReady()
         let watcher = try cluster.client(1)
         try watcher.send("GET", "/v2/keys/w?wait=true")
-        #expect(try watcher.readHead().status == 200, "headers come before any event")
+        #expect(try watcher.head().status == 200, "headers come before any event")
         _ = try cluster.client(2).request("PUT", "/v2/keys/w", form: "value=seen")
-        let event = try #require(try watcher.readChunk())
+        let event = try #require(try watcher.chunk())
         #expect(String(decoding: event, as: UTF8.self).contains("\"value\":\"seen\""))
-        #expect(try watcher.readChunk() == nil, "a long poll ends after its event")
+        #expect(try watcher.chunk() == nil, "a long poll ends after its event")
     }
 
     @Test func aKilledLeaderIsReplaced() throws {

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import RaftModel
@@ -133,9 +134,9 @@ final class ReplayedMembers: Sendable {
             \r
 
             """
-        let client = try LoopbackHTTP(port: port)
+        let client = try HTTPConnection(port: port)
         try client.send(Array(head.utf8) + body)
-        return try client.readResponse(to: "POST").status
+        return try client.response(to: "POST").status
     }
 
     // MARK: The ports

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Synchronization
@@ -96,7 +97,7 @@ final class FailoverWriters: Sendable {
 
     private func write(_ writer: Int, _ ports: [Int]) {
         var place = writer
-        var client: LoopbackHTTP?
+        var client: HTTPConnection?
         var lastSuccess = ContinuousClock.now
         var firstFailure: ContinuousClock.Instant?
         var number = 0
@@ -106,7 +107,7 @@ final class FailoverWriters: Sendable {
             var problem: String?
             do {
                 if client == nil {
-                    client = try LoopbackHTTP(port: ports[place % ports.count])
+                    client = try HTTPConnection(port: ports[place % ports.count])
                 }
                 let answer = try client?.request("PUT", "/v2/keys\(key)", form: "value=\(number)")
                 if let answer, answer.status != 201, answer.status != 200 { problem = answer.text }
@@ -141,7 +142,7 @@ final class FailoverWriters: Sendable {
 
     /// Acknowledged keys that are missing on `port`.
     func missing(on port: Int) throws -> [String] {
-        let answer = try LoopbackHTTP(port: port).request(
+        let answer = try HTTPConnection(port: port).request(
             "GET", "/v2/keys/rolling/\(round)?quorum=true")
         let nodes = answer.node["nodes"] as? [[String: Any]] ?? []
         let keys = Set(nodes.compactMap { $0["key"] as? String })

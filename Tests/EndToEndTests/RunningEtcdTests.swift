@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Chaos
 import Foundation
 import ProcessSupport

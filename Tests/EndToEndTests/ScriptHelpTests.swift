@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// Each script explains itself with `--help`, and does nothing else then.
@@ -20,14 +21,10 @@ import Testing
 
     @Test(arguments: scripts, [["--help"], ["-h"]])
     func helpBuildsNothing(_ script: String, _ words: [String]) throws {
-        let process = Process()
-        process.executableURL = Self.folder.appendingPathComponent(script)
-        process.arguments = words
+        var help = Invocation([Self.folder.appendingPathComponent(script).path] + words)
         // A PATH without Swift, so that a build would fail.
-        let environment = ProcessInfo.processInfo.environment
-        process.environment = environment.merging(["PATH": "/usr/bin:/bin"]) { $1 }
-        let (status, text) = try process.runToEnd()
-        #expect(status == 0, "\(text)")
+        help.environment["PATH"] = "/usr/bin:/bin"
+        let text = try help.output()
         let source = try String(
             contentsOf: Self.folder.appendingPathComponent(script), encoding: .utf8)
         let first = try #require(source.split(separator: "\n").dropFirst().first)

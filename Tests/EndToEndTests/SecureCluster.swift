@@ -1,6 +1,7 @@
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import Processes
 
 /// Members that require TLS with client certificates on both ports.
 final class SecureCluster {
@@ -89,55 +90,28 @@ final class SecureCluster {
     /// Sends a request with the client's certificate, another or none.
     func curl(
         _ n: Int, _ path: String, _ more: [String] = [], with issued: TestAuthority.Issued?
-    ) throws -> Command.Result {
+    ) throws -> Invocation.Outcome {
         let own = issued.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
-        return try Command.run(
-            "/usr/bin/curl",
-            ["-sS", "--max-time", "20", "--cacert", authority.certificate] + own + more + [
-                members[n].clientURL + path
-            ])
+        return try Invocation(
+            ["/usr/bin/curl", "-sS", "--max-time", "20", "--cacert", authority.certificate] + own
+                + more + [
+                    members[n].clientURL + path
+                ]
+        ).run(separatingErrors: true)
     }
 
-    func curl(_ n: Int, _ path: String, _ more: [String] = []) throws -> Command.Result {
+    func curl(_ n: Int, _ path: String, _ more: [String] = []) throws -> Invocation.Outcome {
         try curl(n, path, more, with: client)
     }
 
     /// The subject of the certificate that a port shows.
     func subject(port: Int) throws -> String {
-        let shown = try Command.run(
-            "/usr/bin/openssl",
-            [
-                "s_client", "-connect", "127.0.0.1:\(port)", "-cert", client.certificate, "-key",
-                client.key,
-            ])
+        let shown = try Invocation([
+            "/usr/bin/openssl", "s_client", "-connect", "127.0.0.1:\(port)", "-cert",
+            client.certificate, "-key",
+            client.key,
+        ]).run(separatingErrors: true)
         let line = shown.output.split(separator: "\n").first { $0.hasPrefix("subject=") }
         return line.map(String.init) ?? shown.output
-    }
-}
-
-/// Runs another program to its end.
-enum Command {
-    struct Result {
-        var status: Int32
-        var output: String
-        var errors: String
-    }
-
-    static func run(_ path: String, _ arguments: [String]) throws -> Result {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: path)
-        process.arguments = arguments
-        let (output, errors) = (Pipe(), Pipe())
-        process.standardOutput = output
-        process.standardError = errors
-        process.standardInput = FileHandle.nullDevice
-        try process.run()
-        // The texts are short enough for the pipes' buffers.
-        let text = try output.fileHandleForReading.readToEnd() ?? Data()
-        let complaints = try errors.fileHandleForReading.readToEnd() ?? Data()
-        process.waitUntilExit()
-        return Result(
-            status: process.terminationStatus, output: String(decoding: text, as: UTF8.self),
-            errors: String(decoding: complaints, as: UTF8.self))
     }
 }

@@ -1,6 +1,7 @@
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// A discovery URL that begins with `https://`.
@@ -32,7 +33,9 @@ import Testing
 
     /// This client does not verify the certificate. The member does.
     private func curl(_ path: String) throws -> String {
-        try Command.run("/usr/bin/curl", ["-sSk", "--max-time", "20", service + path]).output
+        try Invocation(["/usr/bin/curl", "-sSk", "--max-time", "20", service + path]).run(
+            separatingErrors: true
+        ).output
     }
 
     private func startMember(

@@ -1,6 +1,8 @@
+import BlockingHTTP
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// `kvd --proxy` on a TLS port, before members whose ports all speak TLS and demand certificates.
@@ -42,12 +44,13 @@ import Testing
 
     private func curl(
         _ path: String, _ more: [String] = [], with issued: TestAuthority.Issued?
-    ) throws -> Command.Result {
+    ) throws -> Invocation.Outcome {
         let shown = issued.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
-        return try Command.run(
-            "/usr/bin/curl",
-            ["-sS", "--max-time", "20", "--cacert", cluster.authority.certificate] + shown + more
-                + ["https://127.0.0.1:\(port)\(path)"])
+        return try Invocation(
+            ["/usr/bin/curl", "-sS", "--max-time", "20", "--cacert", cluster.authority.certificate]
+                + shown + more
+                + ["https://127.0.0.1:\(port)\(path)"]
+        ).run(separatingErrors: true)
     }
 
     private func waitForWrite(_ key: String, _ proxy: KvdProcess) throws {
@@ -82,7 +85,7 @@ import Testing
         let nobody = try curl("/v2/keys/a", with: nil)
         #expect(nobody.status != 0 && nobody.output.isEmpty, "\(nobody)")
         #expect(proxy.log.contains("it showed no certificate, which --client-cert-auth asks for"))
-        let plain = try LoopbackHTTP(port: port).request("GET", "/version")
+        let plain = try HTTPConnection(port: port).request("GET", "/version")
         #expect(plain.status == 400)
         // Members are stopped and restarted.
         for n in 0..<3 {
@@ -122,7 +125,7 @@ import Testing
             ])
         var message = ""
         try waitUntil("the reason; the proxy's log:\n\(proxy.log)") {
-            guard let client = try? LoopbackHTTP(port: port) else { return false }
+            guard let client = try? HTTPConnection(port: port) else { return false }
             let answer = try client.request("GET", "/v2/keys/a")
             message = answer.json["message"] as? String ?? ""
             return answer.status == 503 && message.contains("certificate")

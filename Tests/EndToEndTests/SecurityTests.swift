@@ -1,6 +1,8 @@
+import BlockingHTTP
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// TLS on both ports of real processes, with certificates that `openssl` made, and `curl` as
@@ -39,7 +41,7 @@ import Testing
 
         // Clients that use http:// on either port.
         for port in [cluster.members[0].clientPort, cluster.members[0].peerPort] {
-            let plain = try LoopbackHTTP(port: port).request("GET", "/version")
+            let plain = try HTTPConnection(port: port).request("GET", "/version")
             #expect(plain.status == 400)
             #expect(
                 plain.text
@@ -133,14 +135,15 @@ import Testing
         let authority = try TestAuthority("one", in: folder.path("one"))
         let old = try authority.issue("old", until: "20210203040506Z")
         let elsewhere = try authority.issue("m1", names: "DNS:m1.example")
-        func check(_ more: [String]) throws -> Command.Result {
-            try Command.run(
-                ProcessSupport.executable("kvd").path,
+        func check(_ more: [String]) throws -> Invocation.Outcome {
+            try Invocation(
                 [
-                    "--check", "--data-dir", folder.path("data"), "--name", "m1",
+                    ProcessSupport.executable("kvd").path, "--check", "--data-dir",
+                    folder.path("data"), "--name", "m1",
                     "--listen-client-urls", "https://127.0.0.1:1", "--advertise-client-urls",
                     "https://127.0.0.1:1",
-                ] + more)
+                ] + more
+            ).run(separatingErrors: true)
         }
         let expired = try check(["--cert-file", old.certificate, "--key-file", old.key])
         #expect(expired.status == 1)
@@ -184,13 +187,11 @@ import Testing
                     "--initial-cluster", "m1=\(peer)",
                 ], clientPort: ports[0], logPath: folder.path("log"))
             try waitUntil("a write; the log:\n\(process.log)") {
-                try Command.run(
-                    "/usr/bin/curl",
-                    [
-                        "-sS", "--cacert", certificate, "-XPUT", "-d", "value=1",
-                        "\(client)/v2/keys/a",
-                    ]
-                ).output.contains(#""action":"set""#)
+                try Invocation([
+                    "/usr/bin/curl", "-sS", "--cacert", certificate, "-XPUT", "-d", "value=1",
+                    "\(client)/v2/keys/a",
+                ]
+                ).run(separatingErrors: true).output.contains(#""action":"set""#)
             }
             #expect(!process.log.contains("found invalid file/dir"))
             shown.append(try Data(contentsOf: URL(fileURLWithPath: certificate)))
@@ -207,8 +208,9 @@ import Testing
         let process = try #require(cluster.members[0])
         for port in [cluster.clientPorts[0], cluster.peerPorts[0]] {
             for _ in 0..<3 {
-                let answer = try Command.run(
-                    "/usr/bin/curl", ["-sS", "-k", "https://127.0.0.1:\(port)/version"])
+                let answer = try Invocation([
+                    "/usr/bin/curl", "-sS", "-k", "https://127.0.0.1:\(port)/version",
+                ]).run(separatingErrors: true)
                 #expect(answer.status != 0)
             }
         }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -14,7 +15,7 @@ import Testing
         #expect(ready.contains("STATUS=Member "), "\(ready)")
         // A member is ready when it listens on both ports.
         for port in member.ports {
-            #expect(try LoopbackHTTP(port: port).request("GET", "/version").status == 200)
+            #expect(try HTTPConnection(port: port).request("GET", "/version").status == 200)
         }
         if !ready.contains("leads at term") { _ = try socket.wait(for: "leads at term") }
         #expect(!socket.seen.contains { $0.contains("WATCHDOG") }, "nobody asked for it")
@@ -129,7 +130,7 @@ private final class NotifySocket {
                 socket, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self),
                 socklen_t(address.count))
         }
-        guard status == 0 else { throw LoopbackHTTP.Failed(description: "bind: errno \(errno)") }
+        guard status == 0 else { throw HarnessError("bind: errno \(errno)") }
     }
 
     deinit { close(socket) }

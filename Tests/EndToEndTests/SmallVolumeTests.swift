@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Chaos
 import Foundation
 import ProcessSupport
@@ -25,7 +26,7 @@ import Testing
         let ports = try FreePorts.take(2)
         var kvd = try start(on: disk, folder, ports: ports)
         try kvd.waitReady()
-        let client = try LoopbackHTTP(port: ports[0])
+        let client = try HTTPConnection(port: ports[0])
         func health() throws -> Int { try client.request("GET", "/health").status }
         #expect(try health() == 200)
         try disk.fill()
@@ -51,12 +52,12 @@ import Testing
         kvd.wait()
         kvd = try start(on: disk, folder, ports: ports)
         try waitUntil("it serves: \(kvd.log)") {
-            let reader = try? LoopbackHTTP(port: ports[0])
+            let reader = try? HTTPConnection(port: ports[0])
             return try reader?.request("GET", "/v2/keys/k/0").status == 200
         }
         disk.empty()
         try kvd.waitReady()
-        #expect(try LoopbackHTTP(port: ports[0]).request("GET", "/health").status == 200)
+        #expect(try HTTPConnection(port: ports[0]).request("GET", "/health").status == 200)
     }
 
     /// The log alone would fill the volume many times. Snapshots release its segments in time.
@@ -66,7 +67,7 @@ import Testing
         let ports = try FreePorts.take(2)
         let kvd = try start(on: disk, folder, ports: ports)
         try kvd.waitReady()
-        let client = try LoopbackHTTP(port: ports[0])
+        let client = try HTTPConnection(port: ports[0])
         let value = "value=" + String(repeating: "v", count: 200_000)
         var written = 0
         try waitUntil("80 MB: \(kvd.log)", within: .seconds(120)) {

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -34,7 +35,7 @@ import Testing
 
     private func raftIndex(_ cluster: KvdCluster, _ member: Int) throws -> UInt64 {
         let answer = try cluster.client(member).request("GET", "/v2/keys/")
-        return UInt64(answer.headers["x-raft-index"] ?? "") ?? 0
+        return UInt64(answer["x-raft-index"] ?? "") ?? 0
     }
 
     /// Waits until `member` has applied as much as `other`.
@@ -77,7 +78,7 @@ import Testing
         let (watcher, stream) = (try cluster.client(0), try cluster.client(0))
         try watcher.send("GET", "/v2/keys/never?wait=true")
         try stream.send("GET", "/v2/keys/never?wait=true&stream=true&recursive=true")
-        #expect(try stream.readHead().status == 200)
+        #expect(try stream.head().status == 200)
         try waitUntil("both wait") { try metric("etcd_store_watchers", cluster) == 2 }
         try put(cluster, on: 0, 0..<450)
         try waitUntil("two snapshots are kept", within: .seconds(30)) {
@@ -179,7 +180,7 @@ import Testing
         let port = cluster.clientPorts[0]
         for writer in 0..<8 {
             DispatchQueue.global().async(group: group) {
-                guard let client = try? LoopbackHTTP(port: port) else { return }
+                guard let client = try? HTTPConnection(port: port) else { return }
                 for number in 0..<(count / 8) {
                     _ = try? client.request(
                         "PUT", "/v2/keys/load/\(writer)-\(number % 50)", form: "value=\(number)")

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -15,7 +16,7 @@ import Testing
         let disks = try (0..<3).map { _ in try StallingDisk() }
         for n in 0..<3 { try cluster.start(n, environment: disks[n].environment) }
         try cluster.waitReady()
-        func get(_ path: String, on n: Int) throws -> LoopbackHTTP.Response {
+        func get(_ path: String, on n: Int) throws -> HTTPResponse {
             try cluster.client(n).request("GET", path)
         }
         func leads(_ n: Int) throws -> Bool {

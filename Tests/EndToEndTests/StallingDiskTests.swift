@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Testing
@@ -20,9 +21,9 @@ import Testing
         try disk.stall()
         try writer.send("PUT", "/v2/keys/a", form: "value=1")
         for _ in 0..<50 { try #require(try reader.request("GET", "/v2/keys/a").status == 404) }
-        #expect(!writer.hasAnswer)
+        #expect(writer.isSilent(milliseconds: 0))
         disk.resume()
-        #expect(try writer.readResponse().status == 201)
+        #expect(try writer.response().status == 201)
     }
 
     @Test func aWriteTakesAsLongAsASlowSync() throws {

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// A folder and ports, on which one member after the other is started.
@@ -15,9 +16,8 @@ struct StartBench {
         let target = folder.path(path)
         try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: true)
         let archive = ProcessSupport.packageFolder.appending(path: "Fixtures/etcd/\(name).tar.gz")
-        let tar = try Command.run(
-            "/usr/bin/env", ["tar", "xzf", archive.path, "--strip-components", "1", "-C", target])
-        try #require(tar.status == 0, "\(tar.errors)")
+        try Invocation(["tar", "xzf", archive.path, "--strip-components", "1", "-C", target])
+            .output()
         return target
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// A member that was started in a terminal ends with it.
@@ -16,26 +17,20 @@ import Testing
         let client = "\(scheme)://127.0.0.1:\(ports[0])"
         let peer = "http://127.0.0.1:\(ports[1])"
         let log = folder.path("log")
-        _ = FileManager.default.createFile(atPath: log, contents: nil)
-        // Foundation's children lead their process group, so `setsid` starts another process.
-        let session = Process()
-        // Tests run on threads that block SIGHUP, and a child inherits that.
-        session.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        session.arguments =
-            ["--default-signal=HUP", "setsid", "--ctty", "--wait"]
-            + [ProcessSupport.executable("kvd").path]
+        // A child leads its process group, so `setsid` starts another process.
+        let words =
+            ["setsid", "--ctty", "--wait", ProcessSupport.executable("kvd").path]
             + [
                 "--name", "m1", "--data-dir", folder.path("data"), "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
             ] + (hasTLS ? ["--auto-tls"] : [])
-        session.standardInput = input
-        session.standardOutput = FileHandle(forWritingAtPath: log)
-        session.standardError = session.standardOutput
-        try session.run()
+        // `nohup` around the tests would make the member ignore SIGHUP.
+        let session = try Invocation(["env", "--default-signal=HUP"] + words)
+            .start(input: .descriptor(line), output: .file(log))
         let text = { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
         try waitUntil("it leads; its log:\n\(text())") { text().contains("became leader") }
-        let members = children(of: session.processIdentifier)
+        let members = children(of: session.id)
         defer { for member in members { kill(member, SIGKILL) } }
         #expect(members.count == 1)
         try input.close()

@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// The expirations that clients see agree with their wall clock.
@@ -11,7 +13,7 @@ import Testing
 
     /// Expects it of the answer to a write, of a read, and of an event.
     private func expectTrueExpiration(on kvd: KvdProcess) throws {
-        let client = try LoopbackHTTP(port: kvd.clientPort)
+        let client = try HTTPConnection(port: kvd.clientPort)
         let before = Date()
         let put = try client.request("PUT", "/v2/keys/new", form: "value=1&ttl=600")
         // The text is cut to seconds, and the cluster's time has a tolerance.
@@ -44,12 +46,9 @@ import Testing
         let cluster = try KvdCluster(size: 1)
         let archive = ProcessSupport.packageFolder.appending(
             path: "Fixtures/kvd/73b9b07-log.tar.gz")
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
         let dir = cluster.folder.path("m1.etcd")
         try FileManager.default.createDirectory(atPath: dir, withIntermediateDirectories: true)
-        tar.arguments = ["tar", "xzmf", archive.path, "-C", dir, "--strip-components", "2"]
-        try #require(try tar.runToEnd().0 == 0)
+        try Invocation(["tar", "xzmf", archive.path, "-C", dir, "--strip-components", "2"]).output()
         try cluster.startAll()
         try cluster.waitReady()
         try expectTrueExpiration(on: try #require(cluster.members[0]))

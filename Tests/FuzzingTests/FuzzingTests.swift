@@ -2,6 +2,7 @@ import FixtureSupport
 import Foundation
 import Fuzzing
 import ProcessSupport
+import Processes
 import StorageIO
 import Testing
 
@@ -88,20 +89,17 @@ private enum FuzzProgram {
 
     static func run(_ words: [String]) throws -> (status: Int32, text: String) {
         let folder = try TemporaryDirectory()
-        let process = Process()
-        process.executableURL = ProcessSupport.executable("kvd-fuzz")
-        process.arguments =
-            ["--corpus", corpus] + (words.contains("--keep") ? [] : ["--keep", folder.path]) + words
+        let keep = words.contains("--keep") ? [] : ["--keep", folder.path]
+        var fuzzer = Invocation(built: "kvd-fuzz", ["--corpus", corpus] + keep + words)
         // The saved input is more useful than a long backtrace.
-        var environment = ProcessInfo.processInfo.environment
-        environment["SWIFT_BACKTRACE"] = "enable=no"
+        fuzzer.environment["SWIFT_BACKTRACE"] = "enable=no"
         if words.contains(where: { $0.hasPrefix("planted") }) {
             // A sanitizer would report the intended fault.
             for name in ["ASAN_OPTIONS", "TSAN_OPTIONS"] {
-                environment[name, default: ""] += ":handle_segv=0"
+                fuzzer.environment[name, default: ""] += ":handle_segv=0"
             }
         }
-        process.environment = environment
-        return try process.runToEnd()
+        let outcome = try withExtendedLifetime(folder) { try fuzzer.run() }
+        return (outcome.status, outcome.output)
     }
 }

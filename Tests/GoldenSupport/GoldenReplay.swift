@@ -1,3 +1,6 @@
+import BlockingHTTP
+import ProcessSupport
+
 internal import Glibc
 
 /// A server started for one scenario.
@@ -88,12 +91,13 @@ package struct GoldenWarmUp {
         return keys.status == 200
     }
 
-    private func get(_ path: String) throws -> RawClient.Response {
-        try RawClient(port: port).request("GET", path)
+    private func get(_ path: String) throws -> HTTPResponse {
+        try HTTPConnection(port: port).request("GET", path)
     }
 
     private func pad() throws -> Int {
-        let response = try RawClient(port: port).request("PUT", "/v2/keys/_pad", form: "value=0")
+        let response = try HTTPConnection(port: port).request(
+            "PUT", "/v2/keys/_pad", form: "value=0")
         guard response.status == 200 || response.status == 201,
             let index = response["X-Etcd-Index"].flatMap({ Int($0) })
         else { throw GoldenError("the server does not take writes: \(response)") }
@@ -106,7 +110,7 @@ private struct GoldenRun {
     let server: GoldenServer
     let isByteExact: Bool
     private var values: [String: String] = [:]
-    private var watches: [String: RawClient] = [:]
+    private var watches: [String: HTTPConnection] = [:]
     private var bodies: [Int: (recorded: GoldenJSON, answered: GoldenJSON)] = [:]
 
     init(server: GoldenServer, isByteExact: Bool) {
@@ -152,19 +156,19 @@ private struct GoldenRun {
         switch step.kind {
         case .request:
             let response = try send(step).response(
-                isHead: step.method == "HEAD", timeoutMilliseconds: step.timeoutMilliseconds)
+                to: step.method, within: .milliseconds(step.timeoutMilliseconds))
             return answer(response)
         case .watchOpen:
             let client = try send(step)
             watches[step.watch] = client
-            return answer(try client.head(timeoutMilliseconds: step.timeoutMilliseconds))
+            return answer(try client.head(within: .milliseconds(step.timeoutMilliseconds)))
         case .watchEvent:
-            let chunk = try watch(step).chunk(timeoutMilliseconds: step.timeoutMilliseconds)
+            let chunk = try watch(step).chunk(within: .milliseconds(step.timeoutMilliseconds))
             return GoldenAnswer(body: chunk ?? [])
         case .watchEnd:
             var body: [UInt8] = []
             let client = try watch(step)
-            while let chunk = try client.chunk(timeoutMilliseconds: step.timeoutMilliseconds) {
+            while let chunk = try client.chunk(within: .milliseconds(step.timeoutMilliseconds)) {
                 body += chunk
             }
             watches[step.watch] = nil
@@ -180,15 +184,15 @@ private struct GoldenRun {
         }
     }
 
-    private func watch(_ step: GoldenStep) throws -> RawClient {
+    private func watch(_ step: GoldenStep) throws -> HTTPConnection {
         guard let client = watches[step.watch] else {
             throw GoldenError("no watch \(step.watch) is open")
         }
         return client
     }
 
-    private func send(_ step: GoldenStep) throws -> RawClient {
-        let client = try RawClient(port: server.port)
+    private func send(_ step: GoldenStep) throws -> HTTPConnection {
+        let client = try HTTPConnection(port: server.port)
         var text = "\(step.method) \(fill(step.path)) HTTP/1.1\r\n"
         let names = Set(step.headers.keys.map { $0.lowercased() })
         if !names.contains("host") { text += "Host: 127.0.0.1:\(server.port)\r\n" }
@@ -203,7 +207,7 @@ private struct GoldenRun {
         return client
     }
 
-    private func answer(_ response: RawClient.Response) -> GoldenAnswer {
+    private func answer(_ response: HTTPResponse) -> GoldenAnswer {
         var headers: [String: String] = [:]
         for name in GoldenComparison.meaningfulHeaders {
             let values = response.headers.filter { $0.name.lowercased() == name.lowercased() }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import CertificateSupport
 import Foundation
 import KVClient
@@ -207,7 +208,7 @@ import Testing
                 server.certificate, "--key-file", server.key,
             ], clientPort: ports[1], logPath: other.folder.path("a.log"))
         func metrics() -> String {
-            (try? LoopbackHTTP(port: ports[1]).request("GET", "/metrics").text) ?? ""
+            (try? HTTPConnection(port: ports[1]).request("GET", "/metrics").text) ?? ""
         }
         try await Poll.until("the member") { !metrics().isEmpty }
         var configuration = KVClient.Configuration(

@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// Backs up a running member with `etcdctl backup` and starts the copy as a new cluster.
@@ -21,15 +23,13 @@ import Testing
         _ = try source.client(0).request("PUT", "/v2/keys/kept", form: "value=1&ttl=900")
         // The next entry writes the commit index to the log.
         _ = try source.client(0).request("PUT", "/v2/keys/_next", form: "value=1")
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/bin/bash")
-        process.arguments = [
-            "-c", "exec -a etcdctl \"$0\" backup --data-dir \"$1\" --backup-dir \"$2\"",
+        let text = try Invocation([
+            "/bin/bash", "-c",
+            "exec -a etcdctl \"$0\" backup --data-dir \"$1\" --backup-dir \"$2\"",
             ProcessSupport.executable("kvctl").path, source.folder.path("m1.etcd"),
             target.folder.path("m1.etcd"),
-        ]
-        let (status, text) = try process.runToEnd()
-        #expect(status == 0 && text.isEmpty, "\(text)")
+        ]).output()
+        #expect(text.isEmpty, "\(text)")
         try target.start(0, adding: ["--force-new-cluster"])
         try target.waitReady()
         let node = try target.client(0).request("GET", "/v2/keys/kept").node

@@ -1,6 +1,7 @@
 import Foundation
 import KVClient
 import ProcessSupport
+import Processes
 import Testing
 
 /// Slips with kvctl, and failures around it, cost no data.
@@ -81,7 +82,7 @@ import Testing
     // MARK: Locks
 
     /// Starts a command whose grandchild ignores SIGTERM. Returns kvctl and the grandchild's id.
-    private func startHolder(_ options: String) throws -> (Process, worker: String) {
+    private func startHolder(_ options: String) throws -> (ChildProcess, worker: String) {
         let holder = try kvctl.start(
             """
             exec kvctl lock \(options) job sh -c \
@@ -102,14 +103,14 @@ import Testing
         #expect(isRunning(worker))
         _ = try kvctl.run("kvctl rm /_locks/job")
         try waitUntil("the end of kvctl and the worker") { !holder.isRunning && !isRunning(worker) }
-        #expect(holder.terminationStatus == 75)
+        #expect(holder.status == .exited(75))
     }
 
     @Test(arguments: [SIGKILL, SIGTERM, SIGINT])
     func theEndOfKvctlEndsTheChildrenOfItsCommand(signal: Int32) throws {
         let (holder, worker) = try startHolder("--kill-after 1")
         #expect(isRunning(worker))
-        kill(holder.processIdentifier, signal)
+        holder.send(signal)
         try waitUntil("the end of kvctl and the worker") { !holder.isRunning && !isRunning(worker) }
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// Tests kvctl's native commands. Each runs as a real process against a real member.
@@ -114,7 +115,7 @@ import Testing
         try expect("kvctl lock other --ttl 5 true", "", status: 2)
         try expect("touch go", "")
         try waitUntil("both") { !holder.isRunning && !next.isRunning }
-        #expect(holder.terminationStatus == 7 && next.terminationStatus == 0)
+        #expect(holder.status == .exited(7) && next.status == .exited(0))
         let tokens = ["holder.out", "next.out"].compactMap {
             UInt64(kvctl.read($0).trimmingCharacters(in: .newlines))
         }
@@ -129,7 +130,7 @@ import Testing
         cluster.members[0]?.kill(SIGSTOP)
         defer { cluster.members[0]?.kill(SIGCONT) }
         try waitUntil("the end of the command") { !holder.isRunning }
-        #expect(holder.terminationStatus == 75)
+        #expect(holder.status == .exited(75))
         #expect(kvctl.read("holder.out") == "begun\n")
     }
 
@@ -137,7 +138,7 @@ import Testing
         let watch = try kvctl.start(
             "exec kvctl watch -r /w --after 1 --exec 'echo $KVCTL_ACTION $KVCTL_KEY $KVCTL_VALUE'",
             name: "watch")
-        defer { watch.terminate() }
+        defer { watch.stop() }
         try expect("kvctl set /w/a 1; kvctl set /w/b 2", "")
         try waitUntil("two changes") { kvctl.read("watch.out") == "set /w/a 1\nset /w/b 2\n" }
         // The watch survives a restart of the member.

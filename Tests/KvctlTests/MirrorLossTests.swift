@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// A mirror neither harms its source nor drops keys at its target.
@@ -28,7 +30,7 @@ import Testing
         "http://127.0.0.1:\(cluster.clientPorts[0])"
     }
 
-    private func follow(_ arguments: String) throws -> Process {
+    private func follow(_ arguments: String) throws -> ChildProcess {
         let mirror = try kvctl.start("exec kvctl mirror \(arguments)", name: "mirror")
         try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
         return mirror
@@ -59,7 +61,7 @@ import Testing
             ], clientPort: ports[0], logPath: source.folder.path("twin.log"))
         try twin.waitReady()
         let ids = try [ports[0], source.clientPorts[0]].map {
-            try LoopbackHTTP(port: $0).request("GET", "/v2/members").headers["x-etcd-cluster-id"]
+            try HTTPConnection(port: $0).request("GET", "/v2/members")["x-etcd-cluster-id"]
         }
         try #require(ids[0] != nil && ids[0] == ids[1])
         let result = try kvctl.run(
@@ -73,7 +75,7 @@ import Testing
         let there = "-e \(Self.url(target))"
         _ = try kvctl.run("kvctl set /a/mirrored/key 1; kvctl set /a/own 2 \(there)")
         let mirror = try follow("--from \(kvctl.endpoints) \(there) --directory /a/mirrored")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         _ = try kvctl.run("kvctl rm -r /a")
         try waitUntil("the removal") {
             try target.client(0).request("GET", "/v2/keys/a/mirrored").status == 404
@@ -83,7 +85,7 @@ import Testing
 
     /// Stops the mirror until the target has lost a node that the source keeps refreshing.
     private func expectReturn(
-        of path: String, _ mirror: Process, isThere: () throws -> Bool,
+        of path: String, _ mirror: ChildProcess, isThere: () throws -> Bool,
         meanwhile: () throws -> Void = {}
     ) throws {
         func wait(for wanted: Bool) throws {
@@ -95,11 +97,11 @@ import Testing
             }
         }
         try wait(for: true)
-        kill(mirror.processIdentifier, SIGSTOP)
-        defer { kill(mirror.processIdentifier, SIGCONT) }
+        mirror.send(SIGSTOP)
+        defer { mirror.send(SIGCONT) }
         try wait(for: false)
         try meanwhile()
-        kill(mirror.processIdentifier, SIGCONT)
+        mirror.send(SIGCONT)
         try wait(for: true)
     }
 
@@ -107,7 +109,7 @@ import Testing
     func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool) throws {
         let target = try Self.started(KvdCluster(size: 1))
         let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target))")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
         _ = try source.client(0).request("PUT", "/v2/keys/service/address", form: "value=1")
         try expectReturn(of: "/service", mirror) {
@@ -122,7 +124,7 @@ import Testing
     func aKeyWhoseLeaseExpiredComesBack() throws {
         let target = try Self.etcd3()
         let mirror = try follow("--to \(Self.url(target))")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         _ = try source.client(0).request("PUT", "/v2/keys/session", form: "value=1&ttl=4")
         try expectReturn(of: "/session", mirror) { try isInEtcd3("/session", target) }
     }

@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 @testable import KvctlCommands
@@ -10,7 +12,7 @@ struct MirrorTests {
     /// Runs concurrent writers that set keys, delete keys and set TTLs.
     private func load(_ port: Int, count: Int) {
         DispatchQueue.concurrentPerform(iterations: 4) { writer in
-            guard let client = try? LoopbackHTTP(port: port) else { return }
+            guard let client = try? HTTPConnection(port: port) else { return }
             for number in 0..<count {
                 let key = "/v2/keys/load/\(writer)/\(number % 97)"
                 switch number % 10 {
@@ -40,7 +42,7 @@ struct MirrorTests {
         let from = "--from http://127.0.0.1:\(source.clientPorts[0])"
         load(source.clientPorts[0], count: 300)
         let mirror = try kvctl.start("exec kvctl mirror \(from)", name: "mirror")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         load(source.clientPorts[0], count: 2000)
         try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
         var last = ""
@@ -62,7 +64,7 @@ struct MirrorTests {
         let kvctl = try KvctlSession(target)
         let mirror = try kvctl.start(
             "exec kvctl mirror --from http://127.0.0.1:\(source.clientPorts[0])", name: "mirror")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
         for form in ["dir=true&ttl=10", "dir=true&ttl=1000&refresh=true&prevExist=true"] {
             _ = try source.client(0).request("PUT", "/v2/keys/service", form: form)
@@ -98,7 +100,7 @@ struct MirrorTests {
         load(source.clientPorts[0], count: 100)
         _ = try kvctl.run("kvctl set /session alive --ttl 4")
         let mirror = try kvctl.start("exec kvctl mirror \(to)", name: "mirror")
-        defer { mirror.terminate() }
+        defer { mirror.stop() }
         load(source.clientPorts[0], count: 500)
         var last = ""
         do {

@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// The commands of `docs/kvctl.md` run as printed, one after the other, and print what is shown
@@ -50,7 +52,7 @@ import Testing
         let kvctl = try KvctlSession(own)
         _ = try other.client(0).request("PUT", "/v2/keys/shop/cart", form: "value=1")
         // The page begins with an empty store, at index 3.
-        let index = try own.client(0).request("GET", "/v2/keys/").headers["x-etcd-index"]
+        let index = try own.client(0).request("GET", "/v2/keys/")["x-etcd-index"]
         let offset = (index.flatMap { Int($0) } ?? 3) - 3
         let steps = steps(page)
         #expect(steps.count > 20)

@@ -1,6 +1,7 @@
 import Foundation
 import GoldenSupport
 import ProcessSupport
+import Processes
 
 /// Commands and what they printed: a file in `Fixtures/etcdctl/2.3`.
 ///
@@ -84,24 +85,16 @@ final class RecordingSession {
         """
 
     func run(_ command: String) throws -> [String] {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/bin/bash")
-        process.arguments = ["-c", command]
-        process.environment = environment
-        process.currentDirectoryURL = folder.url
-        process.standardInput = FileHandle.nullDevice
-        process.standardOutput = try file("output")
-        process.standardError = try file("errors")
-        try process.run()
+        // Files instead of pipes, because a command may leave a program in the background.
+        let (output, errors) = (folder.path("output"), folder.path("errors"))
+        for path in [output, errors] { unlink(path) }
+        let process = try Invocation(
+            ["/bin/bash", "-c", command], environment: environment, in: folder.url.path
+        ).start(output: .file(output), errors: .file(errors))
         try waitUntil("the end of \(command)") { !process.isRunning }
         var lines = try self.lines("output", "1") + self.lines("errors", "2")
-        if process.terminationStatus != 0 { lines.append("exit \(process.terminationStatus)") }
+        if let code = process.status?.code, code != 0 { lines.append("exit \(code)") }
         return lines
-    }
-
-    private func file(_ name: String) throws -> FileHandle {
-        _ = FileManager.default.createFile(atPath: folder.path(name), contents: nil)
-        return try FileHandle(forWritingTo: URL(fileURLWithPath: folder.path(name)))
     }
 
     private func lines(_ name: String, _ mark: String) throws -> [String] {

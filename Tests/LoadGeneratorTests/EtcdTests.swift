@@ -1,5 +1,6 @@
 import Foundation
 internal import Histogram
+import Processes
 import Testing
 
 @testable import LoadGenerator
@@ -8,7 +9,7 @@ import Testing
 /// dir.
 private final class RunningEtcd {
     let endpoint: Endpoint
-    private let process = Process()
+    private let process: ChildProcess
     private let folder: URL
 
     static let path = ProcessInfo.processInfo.environment["PATH"].flatMap { path in
@@ -21,20 +22,16 @@ private final class RunningEtcd {
         let urls = try (0..<2).map { _ in try TrivialServer(listen: "127.0.0.1:0").url }
         endpoint = try Endpoint(url: urls[0])
         folder = FileManager.default.temporaryDirectory.appending(path: "bench-etcd-\(UUID())")
-        process.executableURL = URL(filePath: try #require(Self.path))
-        process.arguments = [
-            "--enable-v2", "--name", "m1", "--data-dir", folder.path, "--listen-client-urls",
+        process = try Invocation([
+            try #require(Self.path), "--enable-v2", "--name", "m1", "--data-dir", folder.path,
+            "--listen-client-urls",
             urls[0], "--advertise-client-urls", urls[0], "--listen-peer-urls", urls[1],
             "--initial-advertise-peer-urls", urls[1], "--initial-cluster", "m1=\(urls[1])",
-        ]
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        try process.run()
+        ]).start()
     }
 
     deinit {
-        process.terminate()
-        process.waitUntilExit()
+        process.stop()
         try? FileManager.default.removeItem(at: folder)
     }
 }

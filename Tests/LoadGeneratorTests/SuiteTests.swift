@@ -1,5 +1,6 @@
 import Foundation
 internal import Histogram
+import Processes
 import Testing
 
 @testable import LoadGenerator
@@ -47,18 +48,18 @@ import Testing
     }
 
     @Test func runsPrograms() throws {
-        #expect(try ChildProcess.output(of: ["echo", "two", "words"]) == "two words\n")
+        #expect(try Program.output(of: ["echo", "two", "words"]) == "two words\n")
         let failed = try #require(throws: BenchError.self) {
-            _ = try ChildProcess.output(of: ["sh", "-c", "echo why >&2; exit 3"])
+            _ = try Program.output(of: ["sh", "-c", "echo why >&2; exit 3"])
         }
         #expect("\(failed)".contains("status 3") && failed.advice.contains("why"))
         #expect(throws: BenchError.self) {
-            _ = try ChildProcess(["/no/such/program"], output: "/dev/null")
+            _ = try Program.start(["/no/such/program"], log: "/dev/null")
         }
-        let sleeper = try ChildProcess(["sleep", "60"], output: "/dev/null")
+        let sleeper = try Program.start(["sleep", "60"], log: "/dev/null")
         #expect(sleeper.wait(atMost: .zero) == nil)
         sleeper.stop()
-        #expect(sleeper.wait(atMost: .zero) == 128 + SIGTERM)
+        #expect(sleeper.wait(atMost: .zero) == .killed(signal: SIGTERM))
     }
 }
 

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import ProcessSupport
 
 /// The names of the figures in `/metrics`.

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 /// The alerts and the dashboard ask for figures that members have.
@@ -36,12 +37,8 @@ import Testing
         .enabled(if: ExternalPrograms.promtool != nil),
         arguments: [["check", "rules", "kvd.rules.yml"], ["test", "rules", "kvd.rules.test.yml"]])
     func promtoolAcceptsTheAlerts(_ arguments: [String]) throws {
-        let promtool = Process()
-        promtool.executableURL = ExternalPrograms.promtool
-        promtool.arguments = arguments
-        promtool.currentDirectoryURL = Self.folder
-        let (status, text) = try promtool.runToEnd()
-        #expect(status == 0, "\(text)")
+        let promtool = try #require(ExternalPrograms.promtool)
+        let text = try Invocation([promtool.path] + arguments, in: Self.folder.path).output()
         #expect(text.contains("SUCCESS"), "\(text)")
     }
 }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import ProcessSupport
 import Testing
 
@@ -30,7 +31,7 @@ import Testing
     @Test(arguments: commits) func passwordsAndRightsStay(commit: String) throws {
         let dirs = try ReleasedDataDirs("\(commit)-stopped")
         try dirs.start()
-        let (client, anna) = (try dirs.client(), [String: String].basic("anna", "pass:wörd"))
+        let (client, anna) = (try dirs.client(), String.basic("anna", "pass:wörd"))
         #expect(try client.request("GET", "/v2/keys/text", headers: anna).status == 200)
         #expect(try client.request("GET", "/v2/keys/empty", headers: anna).status == 401)
     }

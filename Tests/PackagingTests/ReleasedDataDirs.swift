@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 import TextFormats
 
@@ -17,18 +19,10 @@ final class ReleasedDataDirs {
         fixture = ProcessSupport.packageFolder.appending(path: "Fixtures/kvd/\(name)")
         let json = try Data(contentsOf: fixture.appendingPathExtension("expected.json"))
         expected = try #require(try JSONSerialization.jsonObject(with: json) as? [String: Any])
-        try Self.run([
+        try Invocation([
             "tar", "xzf", fixture.appendingPathExtension("tar.gz").path,
             "--strip-components", "1", "-C", folder.url.path,
-        ])
-    }
-
-    private static func run(_ command: [String]) throws {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = command
-        let (status, text) = try process.runToEnd()
-        try #require(status == 0, "\(text)")
+        ]).output()
     }
 
     /// Replaces the dir of a single member by one that is restored from `NAME.ksnap`.
@@ -36,11 +30,11 @@ final class ReleasedDataDirs {
         let dump = ProcessSupport.executable("kvd-dump").path
         let backup = fixture.appendingPathExtension("ksnap").path
         try FileManager.default.removeItem(atPath: folder.path("m1"))
-        try Self.run([dump, "verify", backup])
-        try Self.run([
+        try Invocation([dump, "verify", backup]).output()
+        try Invocation([
             dump, "restore", "--from", backup, "--to", folder.path("m1"), "--name", "m1",
             "--initial-cluster", "m1=http://127.73.9.7:2380",
-        ])
+        ]).output()
     }
 
     private var answers: [String: Any] { expected["answers"] as? [String: Any] ?? [:] }
@@ -69,14 +63,14 @@ final class ReleasedDataDirs {
         for member in members { member.wait() }
     }
 
-    func client() throws -> LoopbackHTTP { try LoopbackHTTP(port: members[0].clientPort) }
+    func client() throws -> HTTPConnection { try HTTPConnection(port: members[0].clientPort) }
 
     /// Compares every answer of each member.
     func compareAnswers() throws {
         #expect(answers.count > 5)
         let index = try #require(expected["index"] as? Int)
         for member in members {
-            let client = try LoopbackHTTP(port: member.clientPort)
+            let client = try HTTPConnection(port: member.clientPort)
             for (path, old) in answers {
                 let new = try client.request("GET", path, headers: .basic("root", "oldest"))
                 #expect(try lasting(new.json) == lasting(old), "\(path)")
@@ -86,7 +80,7 @@ final class ReleasedDataDirs {
                 let shifts = Set(zip(after, before).map { $0 - $1 })
                 #expect(before.count == after.count && shifts.count <= 1, "\(path)")
                 #expect(shifts.allSatisfy { (0...300_000_000_000).contains($0) }, "\(shifts)")
-                if let now = new.headers["x-etcd-index"] { #expect(Int(now) ?? 0 > index) }
+                if let now = new["x-etcd-index"] { #expect(Int(now) ?? 0 > index) }
             }
         }
     }
@@ -138,9 +132,9 @@ final class ReleasedDataDirs {
     }
 }
 
-extension [String: String] {
-    /// The header that carries a name and a password.
+extension String {
+    /// The header line that carries a name and a password.
     static func basic(_ user: String, _ password: String) -> Self {
-        ["Authorization": "Basic \(Data("\(user):\(password)".utf8).base64EncodedString())"]
+        "Authorization: Basic \(Data("\(user):\(password)".utf8).base64EncodedString())\r\n"
     }
 }

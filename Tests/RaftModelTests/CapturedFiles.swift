@@ -1,11 +1,10 @@
+import FixtureSupport
 import Foundation
 import ProtoWire
 
 /// Reads recordings of real members. `Fixtures/peer/ANNOTATED.md` describes them.
 enum CapturedFiles {
-    static let fixtures = URL(filePath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Fixtures")
+    static let fixtures = Fixture.root
 
     static func peer(_ name: String) throws -> [UInt8] {
         [UInt8](try Data(contentsOf: fixtures.appending(path: "peer/\(name).bin")))
@@ -18,17 +17,10 @@ enum CapturedFiles {
 
     /// Returns the contents of all files that end in `suffix`, from the data dir packed as `name`.
     static func unpacked(_ name: String, suffix: String) throws -> [[UInt8]] {
-        let directory = FileManager.default.temporaryDirectory
-            .appending(path: "kvd-\(name)-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: directory) }
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
-        let archive = fixtures.appending(path: "etcd/\(name).tar.gz")
-        tar.arguments = ["tar", "-xzf", archive.path, "-C", directory.path]
-        try tar.run()
-        tar.waitUntilExit()
-        guard tar.terminationStatus == 0 else { throw CocoaError(.fileReadCorruptFile) }
+        let folder = try TemporaryDirectory()
+        defer { withExtendedLifetime(folder) {} }
+        try Fixture.unpack(name, into: folder)
+        let directory = URL(filePath: folder.path)
         let names = try FileManager.default.subpathsOfDirectory(atPath: directory.path)
         return try names.filter { $0.hasSuffix(suffix) }.sorted().map { name in
             [UInt8](try Data(contentsOf: directory.appending(path: name)))

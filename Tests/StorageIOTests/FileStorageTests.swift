@@ -1,5 +1,6 @@
 import FixtureSupport
 import Foundation
+import Processes
 import StorageIO
 import Synchronization
 import Testing
@@ -138,22 +139,19 @@ import Testing
     @Test func detectsTheLockOfAnotherProcess() throws {
         let directory = try TemporaryDirectory()
         let path = "\(directory.path)/LOCK"
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/flock")
-        process.arguments = [
-            path, "/bin/sh", "-c", "echo $$ > \(path); echo ready; read line",
-        ]
-        let input = Pipe()
-        let output = Pipe()
-        process.standardInput = input
-        process.standardOutput = output
-        try process.run()
+        let (input, output) = (Pipe(), Pipe())
+        let process = try Invocation([
+            "flock", path, "/bin/sh", "-c", "echo $$ > \(path); echo ready; read line",
+        ]).start(
+            input: .descriptor(input.fileHandleForReading.fileDescriptor),
+            output: .descriptor(output.fileHandleForWriting.fileDescriptor))
+        try output.fileHandleForWriting.close()
         #expect(output.fileHandleForReading.availableData == Data("ready\n".utf8))
         let error = #expect(throws: StorageError.self) { try PosixStorage().lock(path) }
         #expect(error?.isLocked == true)
         #expect(error?.lockHolder != nil && error?.lockHolder != getpid())
         try input.fileHandleForWriting.close()
-        process.waitUntilExit()
+        #expect(process.wait(atMost: .seconds(60)) != nil)
         #expect(throws: Never.self) { _ = try PosixStorage().lock(path) }
     }
 

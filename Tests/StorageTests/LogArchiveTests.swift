@@ -1,6 +1,7 @@
 import FixtureSupport
 import Foundation
 import Platform
+import Processes
 import RaftModel
 @testable import Storage
 import StorageIO
@@ -269,12 +270,7 @@ import Testing
         let archive = LogArchive("\(directory.path)/deep/er", storage: storage)
         let size = try archive.store(wal.closed[0], from: "\(directory.path)/wal")
         let path = archive.path(of: wal.closed[0])
-        let process = Process()
-        process.executableURL = URL(filePath: tool)
-        process.arguments = ["-d", "-q", path, "\(directory.path)/out"]
-        try process.run()
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0)
+        try Invocation([tool, "-d", "-q", path, "\(directory.path)/out"]).output()
         let out = try storage.open("\(directory.path)/out", for: .reading).readAll()
         let segment = try storage.open(
             "\(directory.path)/wal/\(wal.closed[0])", for: .reading

@@ -1,5 +1,6 @@
 import FixtureSupport
 import Foundation
+import Processes
 
 /// A small file system, mounted as long as this object lives.
 final class SmallDisk: Sendable {
@@ -34,12 +35,6 @@ final class SmallDisk: Sendable {
     deinit { _ = Self.run("umount", "-l", path) }
 
     private static func run(_ words: String...) -> Bool {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = words
-        process.standardError = FileHandle.nullDevice
-        guard (try? process.run()) != nil else { return false }
-        process.waitUntilExit()
-        return process.terminationStatus == 0
+        Invocation(words).succeeds()
     }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import Platform
+import Processes
 import RaftModel
 import StorageIO
 import Testing
@@ -120,19 +121,10 @@ import Testing
         #expect(try Self.run(["-t", file.path]).status == 0)
         let opened = try Self.run(["-dc", file.path])
         #expect(opened.status == 0)
-        #expect(Array(opened.output) == state)
+        #expect(opened.outputBytes == state)
     }
 
-    private static func run(_ arguments: [String]) throws -> (status: Int32, output: Data) {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/lz4")
-        process.arguments = arguments
-        let pipe = Pipe()
-        process.standardOutput = pipe
-        process.standardError = FileHandle.nullDevice
-        try process.run()
-        let output = pipe.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        return (process.terminationStatus, output)
+    private static func run(_ arguments: [String]) throws -> Invocation.Outcome {
+        try Invocation(["/usr/bin/lz4"] + arguments).run(separatingErrors: true)
     }
 }

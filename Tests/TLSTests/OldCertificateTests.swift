@@ -3,6 +3,7 @@ import FixtureSupport
 import Foundation
 import NIOSSL
 import ProcessSupport
+import Processes
 import Testing
 
 @testable import TLS
@@ -94,15 +95,7 @@ import Testing
             "m", kind.subject, kind.extensions, kind,
             by: ["-CA", "ca.pem", "-CAkey", "ca.key", "-set_serial", "2"], folder)
         if !kind.edit.isEmpty {
-            let shell = Process()
-            shell.executableURL = URL(filePath: "/bin/sh")
-            shell.arguments = ["-ec", kind.edit]
-            shell.currentDirectoryURL = URL(filePath: folder)
-            shell.standardOutput = FileHandle.nullDevice
-            shell.standardError = FileHandle.nullDevice
-            try shell.run()
-            shell.waitUntilExit()
-            try #require(shell.terminationStatus == 0)
+            try Invocation(["/bin/sh", "-ec", kind.edit], in: folder).output()
         }
         return TLSFiles(
             port: .peer, certificate: "\(folder)/m.pem", key: "\(folder)/m.key",

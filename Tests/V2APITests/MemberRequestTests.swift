@@ -95,7 +95,7 @@ import Testing
             // write does.
             let id = String(added.text.dropFirst(7).prefix { $0 != "\"" })
             try client.send(Self.text("DELETE", "/v2/members/\(id)", type: nil))
-            let refused = try client.response(timeoutMilliseconds: 20_000)
+            let refused = try client.response(within: .milliseconds(20_000))
             #expect(refused.statusLine == "HTTP/1.1 500 Internal Server Error")
             #expect(refused.text == #"{"message":"Internal Server Error"}"#)
         }

@@ -20,7 +20,7 @@ import Testing
             try client.send(
                 "PUT /v2/keys/a HTTP/1.0\r\nContent-Type: application/x-www-form-urlencoded\r\n"
                     + "Content-Length: \(value.utf8.count + 6)\r\n\r\nvalue=\(value)")
-            #expect(try client.head(timeoutMilliseconds: 30_000 * Patience.factor).status == 201)
+            #expect(try client.head(within: .milliseconds(30_000 * Patience.factor)).status == 201)
             try waitUntil("the end of the connection") {
                 try node.onLoop { _, port in port.connectionsCount } == 0
             }
@@ -37,7 +37,7 @@ import Testing
             try reader.send(
                 "PUT /v2/keys/a HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded\r\n"
                     + "Host: h\r\nContent-Length: \(value.utf8.count + 6)\r\n\r\nvalue=\(value)")
-            let head = try reader.head(timeoutMilliseconds: 30_000 * Patience.factor)
+            let head = try reader.head(within: .milliseconds(30_000 * Patience.factor))
             #expect(try RawClient(port: node.port).response().status == 503)
             #expect(try reader.body(of: head).count > value.utf8.count)
         }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import LoadGenerator
 import FixtureSupport
 import Platform

@@ -1,3 +1,5 @@
+import BlockingHTTP
+
 /// Clients that request much data and do not read it.
 extension Scenario {
     static let watching = [

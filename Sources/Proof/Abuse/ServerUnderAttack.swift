@@ -1,6 +1,8 @@
+package import BlockingHTTP
 package import LoadGenerator
 import Foundation
 package import ProcessSupport
+import Processes
 
 /// The kvd under attack: a single member in its own process.
 package final class ServerUnderAttack {
@@ -22,7 +24,7 @@ package final class ServerUnderAttack {
         try cluster.start(0)
         try cluster.waitReady()
         let members = try cluster.client(0).request("GET", "/v2/members")
-        clusterID = members.headers["x-etcd-cluster-id"] ?? ""
+        clusterID = members["x-etcd-cluster-id"] ?? ""
         let list = members.json["members"] as? [[String: Any]]
         memberID = list?.first?["id"] as? String ?? ""
         guard !clusterID.isEmpty, !memberID.isEmpty else {
@@ -60,25 +62,18 @@ package final class ServerUnderAttack {
 
     package func request(
         _ method: String, _ path: String, form: String? = nil
-    ) throws -> LoopbackHTTP.Response {
+    ) throws -> HTTPResponse {
         try cluster.client(0).request(method, path, form: form)
     }
 
     func answersNewClient() -> Bool {
-        let client = try? LoopbackHTTP(port: cluster.clientPorts[0], timeout: .seconds(5))
+        let client = try? HTTPConnection(port: cluster.clientPorts[0], timeout: .seconds(5))
         return (try? client?.request("GET", "/version").status) == 200
     }
 
     /// Lowers the running process's limit of descriptors.
     func limitDescriptors(to count: Int) throws {
         guard let process = cluster.members[0] else { throw AbuseError("no process") }
-        let prlimit = Process()
-        prlimit.executableURL = URL(fileURLWithPath: "/usr/bin/prlimit")
-        prlimit.arguments = ["--pid", "\(process.processID)", "--nofile=\(count)"]
-        try prlimit.run()
-        prlimit.waitUntilExit()
-        guard prlimit.terminationStatus == 0 else {
-            throw AbuseError("prlimit: status \(prlimit.terminationStatus)")
-        }
+        try Invocation(["prlimit", "--pid", "\(process.processID)", "--nofile=\(count)"]).output()
     }
 }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 package import Foundation
 import ProcessSupport
 import Synchronization
@@ -47,7 +48,7 @@ package final class AcknowledgedWrites: Sendable {
     package func resume() { isStopped.store(false, ordering: .relaxed) }
 
     private func write(round: Int, writer: Int, port: Int) {
-        guard let client = try? LoopbackHTTP(port: port, timeout: .seconds(3)) else { return }
+        guard let client = try? HTTPConnection(port: port, timeout: .seconds(3)) else { return }
         for number in 0... {
             guard !isStopped.load(ordering: .relaxed) else { return }
             let write = Write(round: round, writer: writer, number: number)
@@ -60,7 +61,7 @@ package final class AcknowledgedWrites: Sendable {
 
     /// The acknowledged writes of `round` that are missing on `port`, or have another value there.
     package func missing(round: Int, port: Int) throws -> [Write] {
-        let client = try LoopbackHTTP(port: port)
+        let client = try HTTPConnection(port: port)
         let answer = try client.request("GET", "/v2/keys/crash/\(round)?quorum=true")
         let nodes = answer.node["nodes"] as? [[String: Any]] ?? []
         var values: [String: String] = [:]

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 
@@ -179,7 +180,7 @@ package final class ChaosCluster {
         return up.isEmpty ? nil : up[asksCount % up.count]
     }
 
-    private func isListed(_ member: ChaosMember, by client: LoopbackHTTP) -> Bool {
+    private func isListed(_ member: ChaosMember, by client: HTTPConnection) -> Bool {
         let list = try? client.request("GET", "/v2/members").json["members"] as? [[String: Any]]
         return list?.contains {
             ($0["peerURLs"] as? [String])?.contains(member.advertisedURL) == true
@@ -218,7 +219,7 @@ package final class ChaosCluster {
                         "GET", "/v2/keys/?recursive=true&sorted=true"),
                     answer.status == 200
                 else { return false }
-                seen.insert("\(answer.headers["x-etcd-index"] ?? "")\n\(answer.text)")
+                seen.insert("\(answer["x-etcd-index"] ?? "")\n\(answer.text)")
             }
             return seen.count == 1
         }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 
@@ -48,9 +49,9 @@ package final class ChaosMember {
     }
 
     /// A connection with a short time limit, as the member may be paused or cut off.
-    func client(timeoutMilliseconds: Int = 2000) throws -> LoopbackHTTP {
-        let client = try LoopbackHTTP(port: clientPort)
-        client.setTimeout(milliseconds: timeoutMilliseconds)
+    func client(timeoutMilliseconds: Int = 2000) throws -> HTTPConnection {
+        let client = try HTTPConnection(port: clientPort)
+        client.timeout = .milliseconds(timeoutMilliseconds)
         return client
     }
 
@@ -80,7 +81,7 @@ package final class ChaosMember {
 
     /// A client with a watch that never fires, as most members in use have; nil if the member
     /// cannot be reached.
-    func watch() -> LoopbackHTTP? {
+    func watch() -> HTTPConnection? {
         guard let client = try? client() else { return nil }
         try? client.send("GET", "/v2/keys/chaos/never?wait=true")
         return client

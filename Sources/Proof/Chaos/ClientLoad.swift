@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import Linearizability
 import Platform
@@ -59,7 +60,7 @@ package final class ClientLoad: Sendable {
     static var now: UInt64 { UInt64(MachineClock.monotonicNanoseconds) }
 
     private func run(_ client: Int, _ random: inout SplitMix64) {
-        var connection: LoopbackHTTP?
+        var connection: HTTPConnection?
         var turn = client
         while !isStopped.load(ordering: .relaxed) {
             // Pauses, so that the members get processor time.
@@ -92,12 +93,12 @@ package final class ClientLoad: Sendable {
         }
     }
 
-    private func connect(_ turn: Int) -> LoopbackHTTP? {
+    private func connect(_ turn: Int) -> HTTPConnection? {
         let ports = state.withLock { $0.ports }
-        guard let connection = try? LoopbackHTTP(port: ports[turn % ports.count]) else {
+        guard let connection = try? HTTPConnection(port: ports[turn % ports.count]) else {
             return nil
         }
-        connection.setTimeout(milliseconds: timeoutMilliseconds)
+        connection.timeout = .milliseconds(timeoutMilliseconds)
         return connection
     }
 

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import Platform
 import ProcessSupport
@@ -112,7 +113,7 @@ package final class DamageTrials {
     private func fill(_ random: inout SplitMix64) throws {
         let process = try start(original)
         try process.waitReady()
-        let client = try LoopbackHTTP(port: port)
+        let client = try HTTPConnection(port: port)
         func put(_ key: String, _ value: String) throws {
             let answer = try client.request("PUT", "/v2/keys\(key)", form: "value=\(value)")
             guard answer.status < 300 else { throw ChaosError("a write failed: \(answer.text)") }
@@ -136,7 +137,7 @@ package final class DamageTrials {
     }
 
     /// All keys with their indices as one text, without those that a start writes.
-    private func shown(by client: LoopbackHTTP) throws -> String {
+    private func shown(by client: HTTPConnection) throws -> String {
         try ["kept", "bulk"].map { folder in
             let answer = try client.request(
                 "GET", "/v2/keys/\(folder)?recursive=true&sorted=true&quorum=true")
@@ -230,13 +231,13 @@ package final class DamageTrials {
         var isServing = false
         try waitUntil("it serves or ends; its log:\n\(process.log)", within: Chaos.settlingTime) {
             guard process.isRunning else { return true }
-            let answer = try? LoopbackHTTP(port: port).request(
+            let answer = try? HTTPConnection(port: port).request(
                 "PUT", "/v2/keys/_ready", form: "value=1")
             isServing = answer.map { $0.status < 300 } ?? false
             return isServing
         }
         guard isServing else { return check(end: process.wait(), process.log) }
-        let found = try shown(by: try LoopbackHTTP(port: port))
+        let found = try shown(by: try HTTPConnection(port: port))
         guard found != expected else { return .recovered }
         return .silentLoss("it serves \(found.utf8.count) bytes, and not what it had")
     }

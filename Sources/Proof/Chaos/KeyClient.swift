@@ -1,6 +1,7 @@
+package import BlockingHTTP
 import Foundation
 package import Linearizability
-package import ProcessSupport
+import ProcessSupport
 
 /// Sends operations on keys as requests of the v2 API, and decodes the answers.
 package enum KeyClient {
@@ -13,7 +14,7 @@ package enum KeyClient {
 
     /// Sends an operation on `connection`. Throws if the connection fails.
     package static func ask(
-        _ input: KeyOperation.Input, _ path: String, on connection: LoopbackHTTP
+        _ input: KeyOperation.Input, _ path: String, on connection: HTTPConnection
     ) throws -> Answer {
         let (method, query, value) = request(input)
         let answer = try connection.request(
@@ -36,7 +37,7 @@ package enum KeyClient {
     }
 
     private static func meaning(
-        of answer: LoopbackHTTP.Response, _ input: KeyOperation.Input
+        of answer: HTTPResponse, _ input: KeyOperation.Input
     ) throws -> Answer {
         switch (answer.status, answer.json["errorCode"] as? Int) {
         case (200, nil), (201, nil):
@@ -66,7 +67,7 @@ package enum KeyClient {
 
     /// A node that was deleted has no value.
     private static func value(
-        of node: [String: Any], _ answer: LoopbackHTTP.Response
+        of node: [String: Any], _ answer: HTTPResponse
     ) throws -> KeyOperation.Value {
         guard let text = node["value"] as? String else { return KeyOperation.absent }
         guard let value = KeyOperation.Value(text) else {

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import Platform
 import ProcessSupport
@@ -69,7 +70,7 @@ package enum LeaderKills {
         try waitUntil("a leader that all know", within: Chaos.settlingTime) {
             let names = Set(
                 cluster.clientPorts.map {
-                    try? LoopbackHTTP(port: $0).request("GET", "/v2/members/leader")
+                    try? HTTPConnection(port: $0).request("GET", "/v2/members/leader")
                         .json["name"] as? String
                 })
             guard names.count == 1, let name = names.first ?? nil else { return false }
@@ -110,14 +111,14 @@ private final class WriteProbes: Sendable {
     }
 
     private func ask(_ number: Int, _ port: Int) {
-        var waiting: [(askedAt: UInt64, connection: LoopbackHTTP)] = []
+        var waiting: [(askedAt: UInt64, connection: HTTPConnection)] = []
         var nextAt: Int64 = 0
         while !isStopped.load(ordering: .relaxed) {
             let now = MachineClock.monotonicNanoseconds
             if now >= nextAt, waiting.count < Self.waitingMax {
                 nextAt = now + Self.interval
                 let askedAt = ClientLoad.now
-                if let connection = try? LoopbackHTTP(port: port),
+                if let connection = try? HTTPConnection(port: port),
                     (try? connection.send("PUT", "/v2/keys/probe/\(number)", form: "value=1"))
                         != nil
                 {
@@ -126,14 +127,14 @@ private final class WriteProbes: Sendable {
             }
             MachineClock.sleep(nanoseconds: Self.look)
             waiting.removeAll { one in
-                guard one.connection.hasAnswer else { return false }
-                take(try? one.connection.readResponse(to: "PUT"), askedAt: one.askedAt)
+                guard !one.connection.isSilent(milliseconds: 0) else { return false }
+                take(try? one.connection.response(to: "PUT"), askedAt: one.askedAt)
                 return true
             }
         }
     }
 
-    private func take(_ answer: LoopbackHTTP.Response?, askedAt: UInt64) {
+    private func take(_ answer: HTTPResponse?, askedAt: UInt64) {
         guard answer?.status == 200 || answer?.status == 201 else { return }
         availability.acknowledged(askedAt: askedAt, answeredAt: ClientLoad.now)
         writesCount.add(1, ordering: .relaxed)

@@ -1,5 +1,6 @@
 import Foundation
 package import ProcessSupport
+import Processes
 import Synchronization
 
 /// A small tmpfs that a test can fill. Only root can mount one.
@@ -68,13 +69,6 @@ package final class SmallDisk {
     package func empty() { unlink(ballast) }
 
     private static func run(_ arguments: String...) -> Bool {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = arguments
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        guard (try? process.run()) != nil else { return false }
-        process.waitUntilExit()
-        return process.terminationStatus == 0
+        Invocation(arguments).succeeds()
     }
 }

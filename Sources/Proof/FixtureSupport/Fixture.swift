@@ -1,4 +1,5 @@
 package import Foundation
+import Processes
 
 /// Access to the repository's `Fixtures` directory.
 package enum Fixture {
@@ -13,15 +14,12 @@ package enum Fixture {
 
     /// Unpacks a data dir written by a real etcd into `directory`.
     package static func unpack(_ name: String, into directory: TemporaryDirectory) throws {
-        let process = Process()
-        process.executableURL = URL(filePath: "/bin/tar")
-        process.arguments = [
-            "xzf", root.appending(path: "etcd/\(name).tar.gz").path(percentEncoded: false),
-            "-C", directory.path,
-        ]
-        try process.run()
-        process.waitUntilExit()
-        precondition(process.terminationStatus == 0, "tar failed on \(name)")
+        try unpack(name, into: directory.path)
+    }
+
+    package static func unpack(_ name: String, into path: String) throws {
+        let archive = root.appending(path: "etcd/\(name).tar.gz").path(percentEncoded: false)
+        try Invocation(["tar", "xzf", archive, "-C", path]).output()
     }
 
     /// Calls `body` with the unpacked data dir of a real etcd server.

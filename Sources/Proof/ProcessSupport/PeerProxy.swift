@@ -28,7 +28,7 @@ package final class PeerProxy: Sendable {
     package init() throws {
         var ends: [Int32] = [0, 0]
         guard pipe(&ends) == 0 else {
-            throw LoopbackHTTP.Failed(description: "pipe: errno \(errno)")
+            throw HarnessError("pipe: errno \(errno)")
         }
         (wakeRead, wakeWrite) = (ends[0], ends[1])
         for end in ends { Sockets.makeNonBlocking(end) }

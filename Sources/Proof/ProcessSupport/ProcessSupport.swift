@@ -1,9 +1,14 @@
-/// Shared by tests that start real processes: executables, free ports, temporary folders, a
-/// blocking HTTP client, a proxy between members, and waiting for conditions.
-///
-/// Everything runs on loopback and in temporary folders. A `KvdProcess` is killed with its owner.
 package import Foundation
+package import Processes
 
+/// Shared by tests that start real processes.
+///
+///     KvdProcess, KvdCluster     servers of this build, which are killed with their owner
+///     FreePorts, TemporaryFolder their ports and files
+///     PeerProxy, StallingDisk    faults between members and on their disks
+///     waitUntil, Patience        deadlines
+///
+/// Everything runs on loopback and in temporary folders.
 package enum ProcessSupport {
     /// The build folder of this test bundle, which holds the executables, too.
     package static let buildFolder: URL = {
@@ -26,19 +31,16 @@ package enum ProcessSupport {
         .deletingLastPathComponent()
 }
 
-/// A folder that is deleted with its owner.
-package final class TemporaryFolder {
-    package let url: URL
-    /// Set to keep the folder after a failure.
-    package var isKept = false
-
-    package init() throws {
-        url = FileManager.default.temporaryDirectory
-            .appendingPathComponent("kvd-test-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
+extension Invocation {
+    /// A program of this build.
+    package init(built name: String, _ arguments: [String]) {
+        self.init([ProcessSupport.executable(name).path] + arguments)
     }
+}
 
-    deinit { if !isKept { try? FileManager.default.removeItem(at: url) } }
+/// A test could not set up or reach what it needs.
+package struct HarnessError: Error, CustomStringConvertible {
+    package let description: String
 
-    package func path(_ name: String) -> String { url.appendingPathComponent(name).path }
+    package init(_ description: String) { self.description = description }
 }

@@ -9,7 +9,7 @@ package enum Sockets {
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, 4)
         let isBound = LoopbackAddress.with(port: port) { bind(socket, $0, $1) == 0 }
         guard isBound, Foundation.listen(socket, 256) == 0 else {
-            throw LoopbackHTTP.Failed(description: "cannot listen on \(port): errno \(errno)")
+            throw HarnessError("cannot listen on \(port): errno \(errno)")
         }
         // Members that are started later do not inherit it.
         _ = fcntl(socket, F_SETFD, FD_CLOEXEC)

@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 
 /// A disk whose syncs a test stalls or slows down, by `Tests/Shims/stalls.c`.
 ///
@@ -11,15 +12,9 @@ package final class StallingDisk {
     package init() throws {
         folder = try TemporaryFolder()
         let source = ProcessSupport.packageFolder.appendingPathComponent("Tests/Shims/stalls.c")
-        let compiler = Process()
-        compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        compiler.arguments = [
+        try Invocation([
             "clang", "-shared", "-fPIC", source.path, "-o", folder.path(Self.libraryName), "-ldl",
-        ]
-        let (status, text) = try compiler.runToEnd()
-        guard status == 0 else {
-            throw LoopbackHTTP.Failed(description: "clang cannot compile \(source.path): \(text)")
-        }
+        ]).output()
     }
 
     package var environment: [String: String] {

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import Platform
 import ProcessSupport
@@ -70,13 +71,13 @@ final class SoakLoad: Sendable {
     /// Connects to the members in turn and calls `body` with each connection. Counts `lost` if that
     /// throws.
     private func eachConnection(
-        from number: Int, lost: String, _ body: (LoopbackHTTP) throws -> Void
+        from number: Int, lost: String, _ body: (HTTPConnection) throws -> Void
     ) {
         var member = number
         while goesOn {
             member += 1
             let port = ports[member % ports.count]
-            guard let client = try? LoopbackHTTP(port: port, timeout: .seconds(5)) else {
+            guard let client = try? HTTPConnection(port: port, timeout: .seconds(5)) else {
                 usleep(100_000)
                 continue
             }
@@ -86,7 +87,7 @@ final class SoakLoad: Sendable {
 
     /// Sends a random request of the mix. Returns its status.
     private func request(
-        _ client: LoopbackHTTP, _ random: inout SplitMix64, isBackup: Bool
+        _ client: HTTPConnection, _ random: inout SplitMix64, isBackup: Bool
     ) throws -> Int {
         if isBackup {
             count("backups")
@@ -122,7 +123,7 @@ final class SoakLoad: Sendable {
     }
 
     /// Reads a key and replaces it with a comparison of its index.
-    private func swap(_ client: LoopbackHTTP, _ key: String, _ value: String) throws -> Int {
+    private func swap(_ client: HTTPConnection, _ key: String, _ value: String) throws -> Int {
         let index = try client.request("GET", key).node["modifiedIndex"] as? Int ?? 0
         return try client.request("PUT", key + "?prevIndex=\(index)", form: value).status
     }
@@ -142,8 +143,8 @@ final class SoakLoad: Sendable {
         eachConnection(from: number, lost: "watches lost") { client in
             while goesOn {
                 try client.send("GET", path + (isStream ? "&stream=true" : ""))
-                _ = try client.readHead()
-                while goesOn, try client.readChunk() != nil { count("events") }
+                _ = try client.head()
+                while goesOn, try client.chunk() != nil { count("events") }
             }
         }
     }

@@ -1,3 +1,5 @@
+import Processes
+
 internal import Glibc
 internal import Platform
 

@@ -20,7 +20,7 @@ enum Gnuplot {
         defer { unlink(script) }
         let lines = commands + ["unset multiplot", "set output"]
         try FileText.write(lines.joined(separator: "\n") + "\n", to: script)
-        let output = try ChildProcess.output(of: ["gnuplot", "-e", "image = '\(path)'", script])
+        let output = try Program.output(of: ["gnuplot", "-e", "image = '\(path)'", script])
         guard let image = FileText.read(path) else {
             throw BenchError(
                 .badResults(file: path, reason: "gnuplot has not drawn it"), advice: output)

@@ -1,3 +1,6 @@
+import BlockingHTTP
+import Processes
+
 internal import FoundationEssentials
 internal import Glibc
 
@@ -9,7 +12,7 @@ package final class ServerCluster {
         package let dataDir: String
         let command: [String]
         let log: String
-        package fileprivate(set) var process: ChildProcess
+        fileprivate(set) var process: ChildProcess
     }
 
     package let server: ServerProgram
@@ -51,7 +54,7 @@ package final class ServerCluster {
                 Member(
                     endpoint: try Endpoint(url: urls[index]), dataDir: dataDir, command: command,
                     log: "\(dataDir).log",
-                    process: try ChildProcess(command, output: "\(dataDir).log")))
+                    process: try Program.start(command, log: "\(dataDir).log")))
         }
         try awaitReady()
     }
@@ -72,8 +75,8 @@ package final class ServerCluster {
 
     /// Starts a member again that has ended.
     func restart(_ index: Int) throws(BenchError) {
-        members[index].process = try ChildProcess(
-            members[index].command, output: members[index].log)
+        members[index].process = try Program.start(
+            members[index].command, log: members[index].log)
         try awaitReady()
     }
 
@@ -81,7 +84,7 @@ package final class ServerCluster {
         let deadline = MonotonicClock.now() + Self.startPatience.nanosecondsClamped
         for member in members {
             while !Self.isReady(member.endpoint) {
-                if MonotonicClock.now() > deadline || member.process.wait(atMost: .zero) != nil {
+                if MonotonicClock.now() > deadline || !member.process.isRunning {
                     let log = (FileText.read(member.log) ?? "").suffix(1000)
                     throw BenchError(
                         .program(server.name, reason: "a member does not get ready"),
@@ -94,10 +97,10 @@ package final class ServerCluster {
 
     private static func isReady(_ endpoint: Endpoint) -> Bool {
         do throws(BenchError) {
-            guard try HTTPExchange.get("/v2/members/leader", at: endpoint).status == 200 else {
+            guard try endpoint.request("GET", "/v2/members/leader").status == 200 else {
                 return false
             }
-            let answer = try HTTPExchange.send("PUT", "/v2/keys/ready?value=1", at: endpoint)
+            let answer = try endpoint.request("PUT", "/v2/keys/ready?value=1")
             return answer.status == 200 || answer.status == 201
         } catch {
             return false

@@ -20,7 +20,7 @@ package struct ServerProgram: Codable, Sendable, Equatable {
             throw BenchError(
                 .badOption("--peer"), advice: "Give a program and its flags: 'etcd --enable-v2'.")
         }
-        let output = try ChildProcess.output(of: [program, "--version"])
+        let output = try Program.output(of: [program, "--version"])
         let name = program.split(separator: "/").last.map(String.init) ?? program
         self.init(
             name: [name, Self.version(in: output)].compactMap(\.self).joined(separator: " "),

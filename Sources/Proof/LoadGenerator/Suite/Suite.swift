@@ -203,7 +203,7 @@ package final class Suite {
     /// costs. Two client threads show it.
     private func measureThreads(_ kvd: ServerProgram) throws(BenchError) {
         let flag = "--client-threads"
-        let help = try? ChildProcess.output(of: [kvd.command[0], "--help"])
+        let help = try? Program.output(of: [kvd.command[0], "--help"])
         guard let help, help.contains(flag) else { return }
         let cluster = try preloadedCluster(kvd, flags: [flag, "2"])
         for kind in Self.kinds {

@@ -31,7 +31,7 @@ package struct TLSComparison: Sendable {
     ) throws(BenchError) -> String {
         let folder = testbed.folder
         // One certificate for all servers: the kind of key decides what a handshake costs.
-        _ = try ChildProcess.output(of: [
+        _ = try Program.output(of: [
             "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
             "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=bench", "-addext",
             "subjectAltName=IP:127.0.0.1", "-days", "2", "-keyout", "\(folder)/key.pem", "-out",
@@ -63,7 +63,7 @@ package struct TLSComparison: Sendable {
 
     private func wrk(_ url: String, script: String) throws(BenchError) -> Double {
         let seconds = max(1, Int(load.inSeconds.rounded()))
-        let output = try ChildProcess.output(
+        let output = try Program.output(
             of: [
                 "wrk", "-t", "1", "-c", "\(connectionCount)", "-d", "\(seconds)s", "-s", script,
                 "\(url)/v2/keys/ready",

@@ -1,0 +1,54 @@
+import Foundation
+import Synchronization
+
+/// Finds free ports.
+///
+/// They are below the range for outgoing connections, so that a killed member finds its port free
+/// again. They are above 20999, as recordings add this to members' URLs, which are sorted.
+package enum FreePorts {
+    /// Ports that this process has used.
+    private static let taken = Mutex<Set<Int>>([])
+
+    /// Finds `count` different free ports, and releases them.
+    package static func take(_ count: Int) throws -> [Int] {
+        let range = 21_000..<max(31_000, firstOfConnections)
+        return try taken.withLock { taken in
+            var ports: [Int] = []
+            // Gives up after many attempts, if nearly all ports are taken.
+            for _ in 0..<10_000 where ports.count < count {
+                let port = Int.random(in: range)
+                guard !taken.contains(port), lock(port), canListen(on: port) else { continue }
+                taken.insert(port)
+                ports.append(port)
+            }
+            guard ports.count == count else {
+                throw HarnessError("no free port")
+            }
+            return ports
+        }
+    }
+
+    private static let firstOfConnections: Int = {
+        let text = try? String(
+            contentsOfFile: "/proc/sys/net/ipv4/ip_local_port_range", encoding: .utf8)
+        return text?.split(whereSeparator: \.isWhitespace).first.flatMap { Int($0) } ?? 32_768
+    }()
+
+    /// Reserves a port among the test processes of this machine, until this process ends: a lock on
+    /// one byte of a shared file.
+    private static func lock(_ port: Int) -> Bool {
+        var lock = flock()
+        (lock.l_type, lock.l_start, lock.l_len) = (Int16(F_WRLCK), port, 1)
+        // Another user's file may not be writable. Then no port is reserved.
+        return lockFile < 0 || fcntl(lockFile, F_SETLK, &lock) == 0
+    }
+
+    private static let lockFile = open("/tmp/kvd-test-ports", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
+
+    private static func canListen(on port: Int) -> Bool {
+        // A process that another test starts meanwhile must not keep the port.
+        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        defer { close(socket) }
+        return LoopbackAddress.with(port: port) { bind(socket, $0, $1) == 0 }
+    }
+}
