@@ -39,6 +39,17 @@ struct Etcd3ClusterTests {
         try HTTPConnection(port: ports[n]).request("GET", path)
     }
 
+    /// Repeats a request that an election made fail.
+    private func successful(_ request: () throws -> HTTPResponse) throws -> HTTPResponse {
+        var response = try request()
+        try waitUntil("a response without a server error; the last is \(response.text)") {
+            if response.status >= 500 { response = try request() }
+            return response.status < 500
+        }
+        try #require(response.status < 300, "\(response.text)")
+        return response
+    }
+
     private func killNine(_ members: KvdProcess...) {
         for member in members { member.kill(SIGKILL) }
         for member in members { member.wait() }
@@ -55,13 +66,15 @@ struct Etcd3ClusterTests {
         var second = try start(1, asEtcd: true)
         try second.waitReady()
         if isPromoted { try waitUntil("the promotion") { try promote() == 200 } }
-        let put = try HTTPConnection(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
+        let put = try successful {
+            try HTTPConnection(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
+        }
         killNine(first, second)
 
         (first, second) = (try start(0, asEtcd: false), try start(1, asEtcd: false))
-        try second.waitReady()
+        for member in [first, second] { try member.waitReady() }
         for n in 0..<2 {
-            let node = try get("/v2/keys/k?quorum=true", on: n).node
+            let node = try successful { try get("/v2/keys/k?quorum=true", on: n) }.node
             #expect(node["modifiedIndex"] as? Int == put.node["modifiedIndex"] as? Int)
             #expect(try get("/v2/members", on: n).text.contains(peerURL(1)))
         }
@@ -75,7 +88,7 @@ struct Etcd3ClusterTests {
     @Test func aNewMemberJoins() throws {
         var first = try start(0, asEtcd: true)
         try first.waitReady()
-        try #require(try post("/v3/kv/put", #"{"key":"aw==","value":"dg=="}"#).status == 200)
+        _ = try successful { try post("/v3/kv/put", #"{"key":"aw==","value":"dg=="}"#) }
         try waitUntil("its version") { try get("/version", on: 0).text.contains(#"cluster":"3."#) }
         killNine(first)
         first = try start(0, asEtcd: false)

@@ -40,6 +40,9 @@ import Testing
 
         disks[victim].resume()
         try waitUntil("it serves") { try get("/health", on: victim).status == 200 }
-        #expect(try get("/v2/keys/k", on: victim).node["value"] as? String == "last")
+        // It is healthy as soon as its disk is, which can be before it has caught up.
+        try waitUntil("it has the last write") {
+            try get("/v2/keys/k", on: victim).node["value"] as? String == "last"
+        }
     }
 }
