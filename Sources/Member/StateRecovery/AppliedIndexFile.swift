@@ -26,8 +26,22 @@ package struct AppliedIndexFile<IO: FileStorage>: Sendable {
         return found.values.commit
     }
 
+    /// See `CommitMarkContents.lostIndex`.
+    func lostIndex(logEndingAt lastIndex: UInt64) throws(StorageError) -> UInt64? {
+        try CommitMark.look(at: path, storage: storage)?.lostIndex(
+            of: member, logEndingAt: lastIndex)
+    }
+
     package func write(_ index: UInt64) throws(StorageError) {
         let file = try storage.open(path, for: .creatingIfMissing)
         try file.write(CommitMark.file(applied: index, by: member), at: 0)
+    }
+}
+
+extension CommitMarkContents {
+    /// Returns the index that `member` had applied, if its log ends before it. Returns nil if the
+    /// log is long enough, or if the mark is another member's.
+    package func lostIndex(of member: MemberID, logEndingAt lastIndex: UInt64) -> UInt64? {
+        member == self.member && values.commit > lastIndex ? values.commit : nil
     }
 }

@@ -46,12 +46,12 @@ package struct CopiedLog {
         guard replay.finish() == nil || (cluster != nil && replay.isBehindSnapshot) else {
             return nil
         }
-        let applied = mark?.member == metadata.memberID ? mark?.values.commit ?? 0 : 0
-        return CopiedLog(replay, metadata, scan, applied: applied)
+        return CopiedLog(replay, metadata, scan, mark)
     }
 
     private init(
-        _ replay: LogReplay, _ metadata: WALMetadata, _ scan: LogScanSummary, applied: UInt64
+        _ replay: LogReplay, _ metadata: WALMetadata, _ scan: LogScanSummary,
+        _ mark: CommitMarkContents?
     ) {
         let snapshot = replay.snapshot
         self.metadata = metadata
@@ -66,7 +66,9 @@ package struct CopiedLog {
         var signs: [String] = []
         if !scan.gaps.isEmpty { signs.append("later entries follow a gap and cannot be used") }
         if !replay.hasSnapshot { signs.append("the newest snapshot is later than the log") }
-        if applied > lastIndex { signs.append("the member had applied entries up to \(applied)") }
+        if let applied = mark?.lostIndex(of: metadata.memberID, logEndingAt: lastIndex) {
+            signs.append("the member had applied entries up to \(applied)")
+        }
         if scan.gaps.isEmpty, scan.segments.last?.isClosed == true {
             signs.append("the last segment is closed and has no successor")
         }

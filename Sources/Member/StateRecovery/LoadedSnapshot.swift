@@ -15,9 +15,9 @@ package struct LoadedSnapshot: Sendable {
 
     /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
     ///
-    /// - Parameter note: called with the size of each piece of the state that was read.
+    /// - Parameter progress: called with the size of each piece of the state that was read.
     package static func read<IO: FileStorage>(
-        _ path: String, storage: IO, note: (Int) -> Void = { _ in }
+        _ path: String, storage: IO, progress: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
         guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage) }
         let reader: SnapshotReader<IO>
@@ -26,7 +26,7 @@ package struct LoadedSnapshot: Sendable {
         }
         try checkName(path, reader.header)
         return LoadedSnapshot(
-            image: try StateImage.read(reader, note: note), header: reader.header,
+            image: try StateImage.read(reader, progress: progress), header: reader.header,
             fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
     }
 
@@ -80,19 +80,38 @@ extension SnapshotDirectory {
     package func load(_ name: SnapshotName) throws(SnapshotLoadError) -> LoadedSnapshot {
         try LoadedSnapshot.read(path(of: name), storage: storage)
     }
+
+    /// Returns the newest snapshot that can be loaded, or nil. Changes no file.
+    ///
+    /// - Parameters:
+    ///   - names: the result of `list`.
+    ///   - willRead: is called with the path of each file that is tried.
+    ///   - progress: see `LoadedSnapshot.read`.
+    package func newestIntact(
+        among names: [SnapshotName], willRead: (String) -> Void = { _ in },
+        progress: (Int) -> Void = { _ in }
+    ) -> (record: WALSnapshotRecord, loaded: LoadedSnapshot)? {
+        for name in names {
+            willRead(path(of: name))
+            let loaded = try? LoadedSnapshot.read(
+                path(of: name), storage: storage, progress: progress)
+            if let loaded { return (WALSnapshotRecord(index: name.index, term: name.term), loaded) }
+        }
+        return nil
+    }
 }
 
 extension StateImage {
     /// Reads a whole snapshot of kvd, and compares it with its header.
     package static func read(
-        _ reader: SnapshotReader<some FileStorage>, note: (Int) -> Void = { _ in }
+        _ reader: SnapshotReader<some FileStorage>, progress: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> StateImage {
         var decoder = StateDecoder()
         while let piece = try next(of: reader) {
             do throws(StateError) { try decoder.append(piece) } catch {
                 throw .damaged("\(reader.path): \(error).")
             }
-            note(piece.count)
+            progress(piece.count)
         }
         let header = reader.header
         let image: StateImage

@@ -14,7 +14,7 @@ extension Recovery {
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: directory.storage)
         }
-        let (snapshot, cluster) = try newestIntactSnapshot(directory)
+        let (snapshot, cluster) = try newestSnapshotAndCluster(directory)
         let copy = try RecoveryError.log { () throws(WALError) in
             try CopiedLog.read(
                 directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
@@ -54,15 +54,21 @@ extension Recovery {
         }
     }
 
-    private static func newestIntactSnapshot(
+    static func newestIntactSnapshot(
+        _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) -> (WALSnapshotRecord, LoadedSnapshot?) {
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
+        let newest = snapshots.newestIntact(among: names)
+        return (newest?.record ?? .none, newest?.loaded)
+    }
+
+    /// Frees the snapshot's state before the log is read.
+    private static func newestSnapshotAndCluster(
         _ directory: DataDirectory<IO>
     ) throws(RecoveryError) -> (WALSnapshotRecord, ClusterID?) {
-        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
-        for name in try RecoveryError.disk({ () throws(StorageError) in try snapshots.list() }) {
-            guard let loaded = try? snapshots.load(name) else { continue }
-            return (WALSnapshotRecord(index: name.index, term: name.term), loaded.header?.cluster)
-        }
-        return (.none, nil)
+        let (snapshot, loaded) = try newestIntactSnapshot(directory)
+        return (snapshot, loaded?.header?.cluster)
     }
 
     /// The new log is complete before it gets its name, so no start can find a part of it.
@@ -71,8 +77,7 @@ extension Recovery {
         _ options: Options
     ) throws(RecoveryError) {
         let storage = directory.storage
-        var path = directory.walPath
-        while path.hasSuffix("/") { path.removeLast() }
+        let path = withoutTrailingSlashes(directory.walPath)
         let (new, old) = ("\(path).new", "\(path).copied-\(options.unixSeconds)")
         try RecoveryError.disk { () throws(StorageError) in
             try storage.createDirectories(new)
@@ -86,7 +91,7 @@ extension Recovery {
             try wal.append(hardState: copy.hardState, entries: copy.entries)
             try wal.close()
         }
-        try RecoveryError.disk { [path] () throws(StorageError) in
+        try RecoveryError.disk { () throws(StorageError) in
             try storage.rename(path, to: old)
             directory.releaseLog()
             try storage.rename(new, to: path)

@@ -154,8 +154,10 @@ extension RecoveredLog {
         in directory: DataDirectory<some FileStorage>
     ) throws(RecoveryError) {
         let file = AppliedIndexFile(directory, of: metadata.memberID)
-        let applied = try RecoveryError.disk { () throws(StorageError) in try file.read() }
-        guard applied > lastIndex else { return }
+        let lost = try RecoveryError.disk { () throws(StorageError) in
+            try file.lostIndex(logEndingAt: lastIndex)
+        }
+        guard let applied = lost else { return }
         throw RecoveryError(
             "wal",
             """

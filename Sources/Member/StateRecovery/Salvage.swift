@@ -92,15 +92,10 @@ struct Salvage<IO: FileStorage> {
     }
 
     private func newestSnapshot() throws(RecoveryError) -> (WALSnapshotRecord, MemberState) {
-        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
-        let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
+        let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory)
         let state = MemberState(options: options.store)
-        for name in names {
-            guard let loaded = try? snapshots.load(name) else { continue }
-            state.restore(loaded.image, monotonic: options.monotonic)
-            return (WALSnapshotRecord(index: name.index, term: name.term), state)
-        }
-        return (.none, state)
+        if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        return (snapshot, state)
     }
 
     /// Returns the committed entries between the snapshot and the first damage, and the highest

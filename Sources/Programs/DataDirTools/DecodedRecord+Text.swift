@@ -94,7 +94,8 @@ extension DecodedRecord {
 extension Request {
     /// A SYNC's time as clients are told it, or nil if that is the cluster's time: see `WallStamp`.
     var differingWallTime: String? {
-        expiration == 0 || expiration == time ? nil : CivilTime(unixNanoseconds: expiration).rfc3339
+        guard let stamp = withView({ WallStamp($0) }), stamp.offset != 0 else { return nil }
+        return CivilTime(unixNanoseconds: time &+ stamp.offset).rfc3339
     }
 }
 

@@ -1,4 +1,5 @@
 import Glibc
+import StateRecovery
 import Storage
 import StorageIO
 import TextFormats
@@ -32,8 +33,8 @@ package struct LogSearch {
     private static let namesMax = 1000
 
     package init(dataDirectory: String, walDirectory: String?) {
-        self.dataDirectory = Self.withoutLastSlashes(dataDirectory)
-        self.walDirectory = walDirectory.map(Self.withoutLastSlashes)
+        self.dataDirectory = withoutTrailingSlashes(dataDirectory)
+        self.walDirectory = walDirectory.map(withoutTrailingSlashes)
     }
 
     private var walPath: String { walDirectory ?? "\(dataDirectory)/member/wal" }
@@ -108,7 +109,7 @@ package struct LogSearch {
             let name = Self.withoutStrayCharacters(String(path.split(separator: "/").last ?? ""))
             return name.dropLast(name.hasSuffix(".etcd") ? 5 : 0)
         }
-        let plain = Self.withoutLastSlashes(Self.withoutStrayCharacters(path))
+        let plain = withoutTrailingSlashes(Self.withoutStrayCharacters(path))
         guard !plain.isEmpty else { return [] }
         let own = stem(plain)
         return ([plain] + siblings(of: plain).filter { stem($0) == own }).filter { $0 != path }
@@ -147,12 +148,6 @@ package struct LogSearch {
         let prefix =
             path.utf8.contains(UInt8(ascii: "/")) ? (parent == "/" ? "/" : "\(parent)/") : ""
         return names(in: parent).map { prefix + $0 }.filter { $0 != path }
-    }
-
-    private static func withoutLastSlashes(_ path: String) -> String {
-        var path = path
-        while path.count > 1, path.hasSuffix("/") { path.removeLast() }
-        return path
     }
 
     /// Returns the absolute path without links, or `path` if it does not exist.

@@ -35,10 +35,9 @@ extension Progress {
         _ files: MemberFiles, _ storage: some FileStorage
     ) throws(DumpError) -> LoadedSnapshot? {
         let (directory, names) = try files.snapshots(storage)
-        for name in names {
-            if let loaded = try? readSnapshot(directory.path(of: name), storage) { return loaded }
-        }
-        return nil
+        return directory.newestIntact(
+            among: names, willRead: { begin("reading \($0)", totalBytes: 0) }, progress: { add($0) }
+        )?.loaded
     }
 
     /// See `CopiedLog.read`.

@@ -28,12 +28,11 @@ struct SavedState {
         let source = try StateSource.load(path, wal: wal, archive: archive, storage, progress)
         let committed = source.state.appliedIndex
         try apply(source.tail, to: source.state, files)
-        if let mark, mark.member == source.metadata.memberID,
-            mark.values.commit > source.state.appliedIndex
-        {
+        let lastIndex = source.state.appliedIndex
+        if let applied = mark?.lostIndex(of: source.metadata.memberID, logEndingAt: lastIndex) {
             throw DumpError(
                 "\(files.walPath) has lost its end: the member had applied entries up to "
-                    + "\(mark.values.commit). What is left can be had with --at-index \(committed)."
+                    + "\(applied). What is left can be had with --at-index \(committed)."
             )
         }
         return SavedState(state: source.state, notes: [])

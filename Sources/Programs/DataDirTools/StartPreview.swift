@@ -1,3 +1,4 @@
+import StateRecovery
 import V2Store
 import RaftModel
 import StateMachine
@@ -18,8 +19,8 @@ package struct StartPreview {
         // Before the log, which then contains what a running server has applied.
         let mark = try files.mark(storage)
         source = try StateSource.load(files, until: .end, isStrict: true, storage, Progress(nil))
-        let applied = mark?.member == source.metadata.memberID ? mark?.values.commit ?? 0 : 0
-        lostIndex = applied > source.tail.last?.index ?? source.state.appliedIndex ? applied : nil
+        let lastIndex = source.tail.last?.index ?? source.state.appliedIndex
+        lostIndex = mark?.lostIndex(of: source.metadata.memberID, logEndingAt: lastIndex)
     }
 
     /// Whether clients have left keys or users by the v2 API.
