@@ -188,6 +188,9 @@ let swiftTargets: [Target] = [
             "BlockingHTTP", "FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport",
             "Processes", "RaftModel",
         ]),
+    module(
+        "Sources/Proof/BenchSuite",
+        ["BlockingHTTP", "CEpoll", "LoadGenerator", "Platform", "Processes", histogram]),
     module("Sources/Proof/BlockingHTTP"),
     module(
         "Sources/Proof/Chaos",
@@ -205,9 +208,7 @@ let swiftTargets: [Target] = [
             nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
-    module(
-        "Sources/Proof/LoadGenerator",
-        ["BlockingHTTP", "CEpoll", "Platform", "Processes", histogram]),
+    module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
     module("Sources/Proof/ProcessSupport", ["BlockingHTTP", "Processes"]),
     module("Sources/Proof/Processes"),
     module(
@@ -218,7 +219,7 @@ let swiftTargets: [Target] = [
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Sources/Proof/kvd-bench", ["LoadGenerator", arguments]),
+    program("Sources/Proof/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
     program(
         "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
@@ -230,6 +231,7 @@ let swiftTargets: [Target] = [
     module("Tests/SchemaSupport", [protobuf]),
     tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
     tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),
+    tests("BenchSuiteTests", ["BenchSuite", "LoadGenerator", "Processes", histogram]),
     tests("BlockingHTTPTests", ["BlockingHTTP", "Platform", "ProcessSupport"]),
     tests(
         "ChaosTests",

@@ -44,7 +44,7 @@ package struct BenchError: Error, CustomStringConvertible {
         }
     }
 
-    static func system(_ call: String, _ errno: Int32) -> BenchError {
+    package static func system(_ call: String, _ errno: Int32) -> BenchError {
         let advice =
             errno == EMFILE || errno == ENFILE
             ? "Raise the limit of open files (ulimit -n), or use fewer connections."

@@ -99,7 +99,7 @@ extension BenchReport.Latency {
 }
 
 /// Formats `value` with a fixed number of fractional digits, independent of the locale.
-func decimals(_ value: Double, _ digitCount: Int) -> String {
+package func decimals(_ value: Double, _ digitCount: Int) -> String {
     var scale = 1
     for _ in 0..<digitCount { scale *= 10 }
     let scaled = Int((value.magnitude * Double(scale)).rounded())

@@ -8,6 +8,10 @@ package struct Comparison: Sendable {
         package var members: Int
         package var round: Int
         package var result: BenchReport
+
+        package init(server: String, members: Int, round: Int, result: BenchReport) {
+            (self.server, self.members, self.round, self.result) = (server, members, round, result)
+        }
     }
 
     /// The medians of a server's runs with the same load.
@@ -56,7 +60,8 @@ package struct Comparison: Sendable {
                 row.servers[server] = Cell(
                     runs.filter { row.isOf($0) && $0.server == server }.map(\.result))
             }
-            let ratios = servers.count == 2 ? row.ratios(servers[0], to: servers[1], in: runs) : []
+            let ratios =
+                servers.count == 2 ? row.ratios(servers[0], to: servers[1], in: runs) : []
             if !ratios.isEmpty { row.ratio = (Self.median(ratios) * 100).rounded() / 100 }
             rows.append(row)
         }
@@ -125,7 +130,7 @@ package struct Comparison: Sendable {
 
 extension Comparison.Row {
     /// Returns the ratio of throughputs within each round, where the machine had the same speed.
-    func ratios(_ one: String, to other: String, in runs: [Comparison.Run]) -> [Double] {
+    package func ratios(_ one: String, to other: String, in runs: [Comparison.Run]) -> [Double] {
         let runs = runs.filter(isOf)
         return runs.filter { $0.server == one }.compactMap { run in
             let partner = runs.first { $0.server == other && $0.round == run.round }

@@ -6,9 +6,9 @@ package enum ExternalPrograms {
     package static let etcd = find("etcd", variable: "ETCD_BIN")
     /// etcd's command line client. `ETCDCTL_BIN` overrides PATH.
     package static let etcdctl = find("etcdctl", variable: "ETCDCTL_BIN")
-    /// Prometheus's checker of alerts; `PROMTOOL_BIN` names another than PATH's.
+    /// Prometheus's checker of alerts. `PROMTOOL_BIN` overrides PATH.
     package static let promtool = find("promtool", variable: "PROMTOOL_BIN")
-    /// A browser for the page `/ui/`; `CHROMIUM_BIN` names another than PATH's.
+    /// A browser for the page `/ui/`. `CHROMIUM_BIN` overrides PATH.
     package static let chromium = find("chromium", variable: "CHROMIUM_BIN")
 
     private static func find(_ name: String, variable: String) -> URL? {

@@ -1,3 +1,5 @@
+import BenchSuite
+
 internal import LoadGenerator
 internal import Glibc
 

@@ -1,3 +1,5 @@
+import BenchSuite
+
 internal import ArgumentParser
 internal import LoadGenerator
 

@@ -1,3 +1,5 @@
+import LoadGenerator
+
 /// What another machine would give, calculated from the CPU time that each thread needs for a
 /// request.
 ///

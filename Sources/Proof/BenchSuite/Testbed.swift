@@ -1,5 +1,6 @@
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
+package import LoadGenerator
 
 /// Where servers are measured: a folder for their data, and the load generator. Removes the folder
 /// when it is released.

@@ -1,8 +1,9 @@
 import BlockingHTTP
+package import LoadGenerator
 import Processes
 
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
 
 /// A running cluster with empty data dirs, on free loopback ports. Its members end, and its files
 /// are removed, when the object is released.

@@ -1,7 +1,8 @@
-internal import FoundationEssentials
-internal import Glibc
-internal import Platform
-internal import Synchronization
+import FoundationEssentials
+import Glibc
+package import LoadGenerator
+import Platform
+import Synchronization
 
 /// Latencies of puts to a kvd member while it writes a snapshot, and while it does not:
 /// `Scripts/bench snapshot`.

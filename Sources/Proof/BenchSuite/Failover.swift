@@ -1,7 +1,8 @@
+import LoadGenerator
 import Processes
 
-internal import Glibc
-internal import Platform
+import Glibc
+import Platform
 
 /// Kills a leader under load.
 enum Failover {

@@ -1,3 +1,5 @@
+package import LoadGenerator
+
 /// The same loads on several servers in turns: `Scripts/bench compare`.
 package struct ServerComparison: Sendable {
     package var load = Duration.seconds(5)

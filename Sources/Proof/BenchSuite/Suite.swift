@@ -1,5 +1,6 @@
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
+package import LoadGenerator
 
 /// Measures all servers in turns and collects a `SuiteResult`.
 package final class Suite {

@@ -1,5 +1,6 @@
-internal import FoundationEssentials
-internal import Histogram
+import FoundationEssentials
+import Histogram
+package import LoadGenerator
 
 /// Everything that a run of the suite has measured, as it is in `results.json`. Tables and plots
 /// are made from it alone.

@@ -1,3 +1,5 @@
+import LoadGenerator
+
 /// The images of a result.
 struct SuitePlots {
     let result: SuiteResult

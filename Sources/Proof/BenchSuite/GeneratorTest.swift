@@ -1,5 +1,6 @@
-internal import CEpoll
-internal import Platform
+import CEpoll
+package import LoadGenerator
+import Platform
 
 /// Measures the load generator itself against `TrivialServer`: `Scripts/bench self`.
 package struct GeneratorTest: Sendable {

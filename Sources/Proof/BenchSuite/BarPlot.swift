@@ -1,3 +1,5 @@
+import LoadGenerator
+
 /// An image with horizontal bars that consist of named parts.
 struct BarPlot {
     struct Bar {

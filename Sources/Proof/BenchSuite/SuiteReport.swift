@@ -1,3 +1,5 @@
+package import LoadGenerator
+
 /// The tables of a result as Markdown, with links to its images.
 package struct SuiteReport {
     private let result: SuiteResult

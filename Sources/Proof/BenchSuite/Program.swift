@@ -1,3 +1,4 @@
+import LoadGenerator
 import Processes
 
 /// Starts the programs of a benchmark, and turns their errors into advice.

@@ -1,5 +1,6 @@
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
+import LoadGenerator
 
 /// The machine that figures were taken on.
 package struct MachineFacts: Codable, Sendable, Equatable {

@@ -1,4 +1,5 @@
-internal import FoundationEssentials
+import FoundationEssentials
+package import LoadGenerator
 
 /// A server to measure: a program that takes etcd's flags and serves the v2 API.
 package struct ServerProgram: Codable, Sendable, Equatable {

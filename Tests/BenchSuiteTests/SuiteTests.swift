@@ -3,6 +3,7 @@ internal import Histogram
 import Processes
 import Testing
 
+@testable import BenchSuite
 @testable import LoadGenerator
 
 @Suite struct MachineTests {

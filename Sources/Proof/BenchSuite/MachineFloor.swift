@@ -1,7 +1,8 @@
-internal import FoundationEssentials
-internal import Glibc
-internal import Histogram
-internal import Platform
+import FoundationEssentials
+import Glibc
+import Histogram
+package import LoadGenerator
+import Platform
 
 /// The least that a write and a read can take on this machine, measured in the same run.
 package struct MachineFloor: Codable, Sendable, Equatable {

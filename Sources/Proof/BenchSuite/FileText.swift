@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import LoadGenerator
 
 /// Small files as text, such as those in `/proc`, whose sizes are unknown before they are read.
 enum FileText {

@@ -1,3 +1,5 @@
+package import LoadGenerator
+
 /// Plain HTTP against TLS, measured with `wrk`, because the load generator speaks no TLS:
 /// `Scripts/bench tls`.
 package struct TLSComparison: Sendable {

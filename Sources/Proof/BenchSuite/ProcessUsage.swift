@@ -1,5 +1,6 @@
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
+package import LoadGenerator
 
 /// What processes have used so far, from `/proc`. The difference of two is the use in between.
 package struct ProcessUsage: Sendable {

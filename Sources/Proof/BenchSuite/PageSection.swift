@@ -1,3 +1,5 @@
+package import LoadGenerator
+
 /// A part of a Markdown page that a command writes, between two comments:
 ///
 ///     <!-- begin: suite -->

@@ -1,4 +1,5 @@
-internal import Glibc
+import Glibc
+import LoadGenerator
 
 /// Draws SVG images with gnuplot. Their text follows the reader's light or dark theme.
 ///
