@@ -114,8 +114,8 @@ import Testing
         for _ in 0..<20_000 {
             var bytes = good
             for _ in 0..<Int.random(in: 1...4, using: &random) {
-                let place = Int.random(in: bytes.indices, using: &random)
-                bytes[place] = UInt8.random(in: .min ... .max, using: &random)
+                let position = Int.random(in: bytes.indices, using: &random)
+                bytes[position] = UInt8.random(in: .min ... .max, using: &random)
             }
             if let read = DNSMessage(parsing: bytes) {
                 accepted += 1

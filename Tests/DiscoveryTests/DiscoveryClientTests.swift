@@ -137,7 +137,7 @@ final class RecordingServer: Sendable {
 
     func stop() async throws { try await channel.withLock { $0 }?.close() }
 
-    private func take(_ request: String) -> Reply {
+    private func respond(_ request: String) -> Reply {
         state.withLock { state in
             state.requests.append(request)
             guard !state.replies.isEmpty else {
@@ -163,7 +163,7 @@ final class RecordingServer: Sendable {
                 user = head.headers.first(name: "Proxy-Authorization").map { " \($0)" } ?? ""
             case .body(let bytes): request += " \(String(buffer: bytes))"
             case .end:
-                let reply = server.take(request + user)
+                let reply = server.respond(request + user)
                 var headers = reply.headers
                 headers.add(name: "Content-Length", value: "\(reply.body.utf8.count)")
                 let head = HTTPResponseHead(

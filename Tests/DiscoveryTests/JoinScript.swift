@@ -35,16 +35,16 @@ struct JoinScript {
         (notes, action) = (step.notes, step.action)
     }
 
-    private mutating func take(_ step: DiscoveryJoin.Step) {
+    private mutating func apply(_ step: DiscoveryJoin.Step) {
         notes += step.notes
         action = step.action
     }
 
-    mutating func fail(_ problem: String = "connection refused") { take(join.failed(problem)) }
-    mutating func resume() { take(join.resume()) }
+    mutating func fail(_ problem: String = "connection refused") { apply(join.failed(problem)) }
+    mutating func resume() { apply(join.resume()) }
 
     mutating func answer(_ json: String, status: Int = 200, index: Int = 9) {
-        take(join.answered(status: status, storeIndex: "\(index)", body: Array(json.utf8)))
+        apply(join.answered(status: status, storeIndex: "\(index)", body: Array(json.utf8)))
     }
 
     mutating func answer(size: String) {

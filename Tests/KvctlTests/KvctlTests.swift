@@ -17,15 +17,16 @@ import Testing
 
     private func expect(
         _ line: String, _ output: String, status: Int32 = 0,
-        _ place: SourceLocation = #_sourceLocation
+        _ location: SourceLocation = #_sourceLocation
     ) throws {
         let result = try kvctl.run(line)
         #expect(
             result.output == output && result.status == status,
-            "\(line)\n\(result.output)\(result.errors)exit \(result.status)", sourceLocation: place)
+            "\(line)\n\(result.output)\(result.errors)exit \(result.status)",
+            sourceLocation: location)
     }
 
-    @Test func keys() throws {
+    @Test func readsAndWritesKeys() throws {
         try expect("kvctl set /app/color green", "")
         try expect("kvctl get /app/color", "green\n")
         try expect("echo -n blue | kvctl set /app/color; kvctl get /app/color", "blue\n")
@@ -83,7 +84,7 @@ import Testing
         #expect(broken.status == 1 && broken.errors.contains("line 1"))
     }
 
-    @Test func edit() throws {
+    @Test func editsAValue() throws {
         try expect("kvctl set /e old", "")
         try expect("EDITOR='sed -i s/old/new/' kvctl edit /e; kvctl get /e", "new\n")
         try expect("EDITOR='echo made >' kvctl edit /made; kvctl get /made", "made\n")
@@ -103,7 +104,7 @@ import Testing
         try expect("kvctl --nosuch get /a", "", status: 2)
     }
 
-    @Test func locks() throws {
+    @Test func runsCommandsUnderALock() throws {
         let holder = try kvctl.start(
             "kvctl lock deploy sh -c 'echo $KVCTL_LOCK_TOKEN; until [ -e go ]; do :; done; exit 7'",
             name: "holder")
@@ -134,7 +135,7 @@ import Testing
         #expect(kvctl.read("holder.out") == "begun\n")
     }
 
-    @Test func watches() throws {
+    @Test func watchesKeys() throws {
         let watch = try kvctl.start(
             "exec kvctl watch -r /w --after 1 --exec 'echo $KVCTL_ACTION $KVCTL_KEY $KVCTL_VALUE'",
             name: "watch")
@@ -149,7 +150,7 @@ import Testing
         try waitUntil("the third") { kvctl.read("watch.out").hasSuffix("delete /w/a\n") }
     }
 
-    @Test func members() throws {
+    @Test func managesMembers() throws {
         let status = try kvctl.run("kvctl status")
         #expect(status.output.contains("leader") && status.output.hasSuffix("All is well.\n"))
         #expect(status.status == 0)
@@ -168,7 +169,7 @@ import Testing
         try expect("kvctl auth -u root:pw; kvctl auth disable -u root:pw", "auth is on\n")
     }
 
-    @Test func help() throws {
+    @Test func printsHelpAndTheManual() throws {
         for shell in ["bash", "zsh", "fish"] {
             #expect(try kvctl.run("kvctl completion \(shell)").output.contains("mirror"))
         }

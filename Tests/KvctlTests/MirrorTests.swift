@@ -30,7 +30,7 @@ struct MirrorTests {
         return result.output + result.errors
     }
 
-    @Test func fromAnEtcdUnderLoad() throws {
+    @Test func mirrorsFromAnEtcdUnderLoad() throws {
         let source = try KvdCluster(
             size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd))
         let target = try KvdCluster(size: 1)
@@ -78,14 +78,14 @@ struct MirrorTests {
     @Test func aLateRenewalLeavesAPermanentKeyAlone() {
         let (sessions, expiring) = (MirroredSessions(), MirroredNode(value: "v", ttl: 5))
         sessions.replace(with: ["/a": expiring, "/b": expiring])
-        sessions.note("/a", MirroredNode(value: "v"))
+        sessions.record("/a", MirroredNode(value: "v"))
         var batch = MirrorBatch()
         for key in ["/a", "/b"] { batch.renew(key, expiring) }
         batch.dropRenewals(unless: sessions.contains)
         #expect(batch.changes == ["/b": .renew(expiring)])
     }
 
-    @Test func toAnEtcd3() throws {
+    @Test func mirrorsToAnEtcd3() throws {
         let source = try KvdCluster(size: 1)
         let target = try KvdCluster(
             size: 1, extra: [], executable: try #require(ExternalPrograms.etcd))

@@ -18,7 +18,7 @@ import TextFormats
         GoFlagSet(flags, parsing: line.split(separator: " ").map { CommandWord($0) })
     }
 
-    @Test func flagsBeforeArguments() {
+    @Test func flagsEndAtTheFirstArgument() {
         let set = parse("-debug --ttl=5 -o json --roles a --roles b get --ttl 7")
         #expect(!set.isBroken && set.bool("debug") && set.integer("ttl") == 5)
         #expect(set.text("output") == "json" && set.text("o") == "json")
@@ -32,7 +32,7 @@ import TextFormats
         }
     }
 
-    @Test func addresses() throws {
+    @Test func parsesAndPrintsURLs() throws {
         for text in [
             "http://127.0.0.1:2379", "https://[::1]:2379", "http://host/path", "localhost:2379",
             "http://host:2379/a%20b?x=y",
@@ -55,7 +55,7 @@ import TextFormats
         #expect(PercentEncoding.canonicalPath(Array("../..".utf8)) == Array("/".utf8))
     }
 
-    @Test func wordsOfAShell() {
+    @Test func splitsShellWords() {
         #expect(
             ShellWords.split(#"set /a 'b c' "d\"e" f\ g ''"#) == [
                 "set", "/a", "b c", "d\"e", "f g", "",
@@ -65,7 +65,7 @@ import TextFormats
         #expect(ShellWords.split("end\\") == nil)
     }
 
-    @Test func aLineThatIsTyped() {
+    @Test func editsATypedLine() {
         var line = LineBuffer("set /a one")
         line.deleteWord()
         line.insert("zwölf")
@@ -80,7 +80,7 @@ import TextFormats
         #expect(line.text == "xset /a zw" && line.cursor == 10)
     }
 
-    @Test func curlLines() {
+    @Test func printsRequestsAsCurlCommands() {
         let line = CurlLine(tls: TLSFiles(trustedAuthorities: "/my ca.pem"), user: "root")
         let request = HTTPRequest(
             "PUT", "http://h:1/v2/keys/a?x=1", headers: [("Authorization", "Basic secret")],
@@ -93,7 +93,7 @@ import TextFormats
     }
 
     /// Arbitrary bytes on the command line do not crash the program.
-    @Test func anyBytes() {
+    @Test func survivesRandomBytes() {
         var random = SplitMix64(seed: 7)
         let marks = Array("-=+:/%. _0x1hms\"'\\[]@?#".utf8)
         for _ in 0..<5000 {
@@ -139,7 +139,7 @@ import TextFormats
         }
     }
 
-    @Test func targets() throws {
+    @Test func readsTargets() throws {
         let answer = try #require(ServiceAnswer(try answer, id: 7))
         #expect(answer.targets.map(\.port) == [2313, 2312])
         #expect(answer.targets.map(\.host) == ["m1.a.org.", "m2.a.org."])
@@ -154,7 +154,7 @@ import TextFormats
         #expect(ServiceAnswer(bytes, id: 7)?.targets.count == 2)
     }
 
-    @Test func anyBytes() throws {
+    @Test func survivesRandomBytes() throws {
         let whole = try answer
         var random = SplitMix64(seed: 9)
         for _ in 0..<5000 {

@@ -154,7 +154,7 @@ import Testing
 
     /// Returns the lines written when `message` is logged this many milliseconds after the start.
     private func written(_ message: String, at milliseconds: Int) -> [String] {
-        let decision = limit.take(line(message), now: start + .milliseconds(milliseconds))
+        let decision = limit.admit(line(message), now: start + .milliseconds(milliseconds))
         return decision.overdue.map { $0.line.message + $0.omission.note }
             + (decision.omission.map { [message + $0.note] } ?? [])
     }
@@ -194,8 +194,8 @@ import Testing
             line("m"), RepetitionLimit.Line(level: .error, package: "rafthttp", message: "m"),
             RepetitionLimit.Line(level: .warning, package: "raft", message: "m"),
         ]
-        for line in lines { #expect(limit.take(line, now: start).omission != nil) }
-        for line in lines { #expect(limit.take(line, now: start).omission == nil) }
+        for line in lines { #expect(limit.admit(line, now: start).omission != nil) }
+        for line in lines { #expect(limit.admit(line, now: start).omission == nil) }
     }
 
     @Test func limitsRememberedLines() {

@@ -92,25 +92,25 @@ import Testing
     private func describe(
         _ frame: Frame, _ bytes: Range<Int>, firstByte: UInt8, _ kind: StreamKind
     ) -> [String] {
-        let place = "\(bytes.lowerBound) +\(bytes.count)"
+        let range = "\(bytes.lowerBound) +\(bytes.count)"
         guard case .message(let message) = frame else {
             return [
                 kind == .append
-                    ? "\(place) linkHeartbeat"
-                    : "\(place) [28 bytes] " + describe(MessageStream.linkHeartbeat)
+                    ? "\(range) linkHeartbeat"
+                    : "\(range) [28 bytes] " + describe(MessageStream.linkHeartbeat)
                         + " (link heartbeat)"
             ]
         }
         if kind == .append, firstByte == 1 {
             let head =
-                "\(place) AppEntries n=\(message.entries.count) "
+                "\(range) AppEntries n=\(message.entries.count) "
                 + "(implied term=logTerm=\(message.term) index=\(message.index))"
             return [head]
                 + message.entries.map { "[\($0.encodedSize) bytes] " + describe($0) }
                 + ["commit=\(message.commit)"]
         }
         let name = kind == .append ? "App " : ""
-        return ["\(place) \(name)[\(message.encodedSize) bytes] " + describe(message)]
+        return ["\(range) \(name)[\(message.encodedSize) bytes] " + describe(message)]
             + message.entries.map { "entry " + describe($0) }
     }
 

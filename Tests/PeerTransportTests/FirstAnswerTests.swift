@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test(arguments: [1, 2, 7])
-    func theSilentHoldUpNobody(_ silentCount: Int) async throws {
+    func silentMembersDoNotDelayTheOthers(_ silentCount: Int) async throws {
         var silent: [SilentServer] = []
         for _ in 0..<silentCount { silent.append(try await SilentServer.start()) }
         let urls = try await silent.map(\.url) + [server().url]
@@ -39,7 +39,7 @@ import Testing
     }
 
     /// The kernel does not even accept the connections.
-    @Test func aFullBacklogHoldsUpNobody() async throws {
+    @Test func aFullBacklogDoesNotDelayTheOthers() async throws {
         let full = try FullBacklog()
         let urls = try await [full.url, server().url]
         let found = try await client.fetchMembers(from: urls, timeout: Self.timeout).get()
@@ -47,7 +47,7 @@ import Testing
         withExtendedLifetime(full) {}
     }
 
-    @Test func noMoreThanSomeAreAskedAtOnce() async throws {
+    @Test func limitsConcurrentRequests() async throws {
         let hits = Counter()
         var silent: [SilentServer] = []
         for _ in 0..<8 { silent.append(try await SilentServer.start()) }
@@ -64,7 +64,7 @@ import Testing
         for server in silent { try await server.stop() }
     }
 
-    @Test func whoFailsAtOnceIsFollowedAtOnce() async throws {
+    @Test func triesTheNextURLImmediatelyAfterAFailure() async throws {
         let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
         let urls = try await [EndpointURL](repeating: dead, count: 200) + [server().url]
         let found = try await client.fetchMembers(from: urls, timeout: Self.timeout).get()
@@ -78,7 +78,7 @@ import Testing
     }
 
     /// An answer without a member list counts as a failure.
-    @Test func whoTalksNonsenseIsPassedOver() async throws {
+    @Test func skipsInvalidResponses() async throws {
         let other = try await RawServer.start { _ in
             [Array("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}".utf8)]
         }

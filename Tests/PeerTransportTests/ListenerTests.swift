@@ -93,7 +93,7 @@ private final class ActiveCounter: ChannelInboundHandler {
         try await listener.close().get()
     }
 
-    @Test func aURLWithoutAHostLeadsHere() async throws {
+    @Test func aURLWithoutAHostMeansThisMachine() async throws {
         let accepted = Counter()
         let listener = try await bind("http://127.0.0.1:0") { _ in accepted.add() }
         let dialer = Dialer(
@@ -106,7 +106,7 @@ private final class ActiveCounter: ChannelInboundHandler {
     }
 
     /// Does not listen on the name's other addresses, as clients may reach the other program.
-    @Test func aNameWhoseFirstAddressIsTaken() async throws {
+    @Test func failsIfTheFirstAddressOfANameIsInUse() async throws {
         let first = try await bind("http://127.0.0.1:0")
         let error = try await error(of: "http://localhost:\(first.url.port)")
         #expect(error?.description.hasSuffix("bind: address already in use") == true)
@@ -114,7 +114,7 @@ private final class ActiveCounter: ChannelInboundHandler {
     }
 
     /// A watch may wait for days, and firewalls drop idle connections.
-    @Test func clientsAreAskedWhetherTheyLive() async throws {
+    @Test func acceptedConnectionsHaveKeepAlives() async throws {
         let kept = Counter()
         let listener = try await bind("http://127.0.0.1:0") { channel in
             let options = try #require(channel.syncOptions)
@@ -129,7 +129,7 @@ private final class ActiveCounter: ChannelInboundHandler {
         try await listener.close().get()
     }
 
-    @Test func saysWhatElseIsWrong() async throws {
+    @Test func explainsOtherListenErrors() async throws {
         #expect(
             try await error(of: "http://203.0.113.7:2380")?.description
                 == "listen tcp 203.0.113.7:2380: bind: cannot assign requested address")
@@ -255,7 +255,7 @@ private final class ActiveCounter: ChannelInboundHandler {
         try await listener.close().get()
     }
 
-    @Test func doesNotWaitForEver() async throws {
+    @Test func limitsTheTimeAndSizeOfAResponse() async throws {
         let silent = try await RawServer.start { _ in [] }
         await #expect(throws: HTTPCallError.self) {
             try await client.get("/version", from: silent.url, timeout: .milliseconds(100)).get()

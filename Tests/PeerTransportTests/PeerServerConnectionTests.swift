@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func joinsTheParts() throws {
+    @Test func joinsThePartsOfABody() throws {
         var connection = PeerServerConnection.idle
         let message = Message(.vote, to: MemberID(1), from: MemberID(2), term: 4)
         // Twice, as on a reused connection.
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func refusesAtTheBound() {
+    @Test func refusesABodyOverTheLimit() {
         var connection = PeerServerConnection.idle
         func receive(_ part: HTTPServerRequestPart) -> PeerServerConnection.Action {
             connection.received(part, rules) { _ in .member }
@@ -133,7 +133,7 @@ import Testing
     }
 
     /// The connection was closed while the message was decoded.
-    @Test func whatWasDecodedTooLateIsDropped() {
+    @Test func dropsMessagesThatAreDecodedTooLate() {
         var connection = PeerServerConnection.idle
         _ = connection.received(head(.POST, "/raft"), rules) { _ in .member }
         _ = connection.received(body(Array(repeating: 0, count: 60)), rules) { _ in .member }
@@ -142,7 +142,7 @@ import Testing
         #expect(connection.decoded(nil, rules) { _ in .member } == .wait)
     }
 
-    @Test func streamsEndTheTalk() throws {
+    @Test func aStreamIsTheLastRequestOfItsConnection() throws {
         var connection = PeerServerConnection.idle
         func receive(
             _ part: HTTPServerRequestPart, _ standing: PeerStanding = .member

@@ -194,7 +194,7 @@ import Testing
         }
     }
 
-    @Test func probesTellTheTime() async throws {
+    @Test func probeResponsesHaveTheTime() async throws {
         try await withServer { node in
             let connection = try await RawConnection.open(node.url)
             try await connection.write(Self.get("/raft/probing"))
@@ -206,7 +206,7 @@ import Testing
     }
 
     /// A real member's captured requests on one connection.
-    @Test func takesCapturedPosts() async throws {
+    @Test func acceptsCapturedPosts() async throws {
         let node = try await TestMember.start(PeerFixture.m3, cluster: PeerFixture.cluster)
         let names = ["post-heartbeatresp", "post-msgprop", "post-appresp-reject"]
         let connection = try await RawConnection.open(node.url)
@@ -223,7 +223,7 @@ import Testing
         try await node.stop()
     }
 
-    @Test func takesACapturedSnapshot() async throws {
+    @Test func acceptsACapturedSnapshot() async throws {
         let node = try await TestMember.start(PeerFixture.m2, cluster: PeerFixture.cluster)
         let connection = try await RawConnection.open(node.url)
         let request = try PeerFixture.bytes("post-msgsnap.req.http")
@@ -306,7 +306,7 @@ import Testing
         }
     }
 
-    /// If a peer does not read, its messages are dropped, and Raft is told.
+    /// If a peer does not read, its messages are dropped, and Raft is notified.
     @Test func aStuckPeerLosesMessages() async throws {
         try await withServer(change: { $0.bounds.streamQueueBytesMax = 1 << 20 }) { node in
             try await withStuckPeer(of: node) { message in
@@ -358,7 +358,7 @@ import Testing
         await connection.close()
     }
 
-    @Test func manySmallMessagesAreBoundedToo() async throws {
+    @Test func limitsTheNumberOfQueuedMessages() async throws {
         try await withServer(change: { $0.bounds.streamQueueMessagesMax = 10 }) { node in
             let connection = try await RawConnection.open(node.url)
             try await connection.write(
@@ -381,7 +381,7 @@ import Testing
         }
     }
 
-    /// Splits requests at any place, in heads and bodies, also beyond the size of a piece.
+    /// Splits requests at any offset, in heads and bodies, also beyond the size of a piece.
     @Test(arguments: [1, 7, 100, 8191, 8192, 8193])
     func requestsComeInPieces(size: Int) async throws {
         try await withServer { node in
@@ -462,7 +462,7 @@ import Testing
         }
     }
 
-    @Test func aCrowdMakesRoomForTheNext() async throws {
+    @Test func closesAnIdleConnectionAtTheLimit() async throws {
         try await withServer(change: { $0.bounds.connectionsMax = 5 }) { node in
             var crowd: [RawConnection] = []
             for _ in 0..<20 { crowd.append(try await RawConnection.open(node.url)) }
@@ -488,7 +488,7 @@ import Testing
     }
 
     /// A body that arrives steadily and never ends is cut off.
-    @Test func aBodyMayNotTakeForEver() async throws {
+    @Test func aSlowBodyTimesOut() async throws {
         try await withServer(change: { $0.timing.requestMax = .milliseconds(200) }) { node in
             let steady = try await RawConnection.open(node.url)
             try await steady.write(

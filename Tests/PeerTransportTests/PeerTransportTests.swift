@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func localKindsStayHere() async throws {
+    @Test func localMessagesAreNotSent() async throws {
         try await withNodes(2) { nodes in
             try await connect(nodes)
             let local = Message.Kind.allCases.filter(\.isLocal).map {
@@ -101,7 +101,7 @@ import Testing
     }
 
     /// A member without streams still reaches the others, by POST.
-    @Test func postsWhereNoStreamIs() async throws {
+    @Test func postsWithoutAStream() async throws {
         try await withNodes(2) { nodes in
             let peer = nodes[1].peer
             try await nodes[0].run { $0.addRemotes([peer]) }
@@ -231,7 +231,7 @@ import Testing
         }
     }
 
-    @Test func theRemovedAreTold() async throws {
+    @Test func removedMembersLearnOfTheirRemoval() async throws {
         try await withNodes(2) { nodes in
             let removed = nodes[1].id
             nodes[0].recorder.change { $0.standings[removed] = .removed }
@@ -279,7 +279,7 @@ import Testing
     }
 
     /// A joining member's log may end at a time with other members, when its leader calls.
-    @Test func hostsAreTakenAtTheirWord() async throws {
+    @Test func aJoiningMemberAcceptsMessagesFromItsHosts() async throws {
         try await withNodes(2) { nodes in
             let (leader, joiner) = (nodes[0], nodes[1])
             let host = leader.peer
@@ -294,7 +294,7 @@ import Testing
     }
 
     /// A member that was down while all others were replaced asks the URLs in its flags, too.
-    @Test func configuredURLsAreAskedToo() async throws {
+    @Test func configuredURLsConfirmUnknownSenders() async throws {
         let referee = try await TestMember.start(MemberID(5))
         let url = referee.url
         try await withNodes(2, change: { $0.configuredMemberURLs = [url] }) { nodes in
@@ -328,7 +328,7 @@ import Testing
         return other.seen.messages.dropFirst(before).map(\.kind)
     }
 
-    @Test func whatOnlyKvdsUnderstandGoesOnlyToThem() async throws {
+    @Test func kvdMessagesGoOnlyToKvdMembers() async throws {
         try await withNodes(2) { nodes in
             let url = nodes[0].url
             let etcd = try await TestMember.start(MemberID(7)) { $0.features = [] }
@@ -359,7 +359,7 @@ import Testing
     }
 
     /// A member that cannot be dialled, but dials itself.
-    @Test func aStreamSaysItselfWhoseItIs() async throws {
+    @Test func eachStreamAnnouncesItsOwnFeatures() async throws {
         try await withNodes(2) { nodes in
             let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
             let id = nodes[1].id
@@ -381,7 +381,7 @@ import Testing
 
     /// A kvd may come back as an etcd. Until it is known, it gets no POST that only a kvd
     /// understands.
-    @Test func whoComesBackIsUnknownAtFirst() async throws {
+    @Test func aReturningPeerIsUnidentifiedAtFirst() async throws {
         try await withNodes(2) { nodes in
             try await connect(nodes)
             try await eventually("features") { nodes[0].seen.features[nodes[1].id] == .supported }
@@ -403,7 +403,7 @@ import Testing
         }
     }
 
-    @Test func aRemovedPeerIsLetGo() async throws {
+    @Test func aRemovedPeerIsDisconnected() async throws {
         try await withNodes(3) { nodes in
             try await connect(nodes)
             try await nodes[0].update([nodes[1].peer])
@@ -531,7 +531,7 @@ import Testing
     }
 
     /// The delegate learns a peer's features before its first message.
-    @Test func whatAPeerIsComesBeforeWhatItSays() async throws {
+    @Test func featuresAreReportedBeforeMessages() async throws {
         try await withNodes(2) { nodes in
             let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
             let etcd = try await TestMember.start(MemberID(7)) { $0.features = [] }

@@ -33,7 +33,7 @@ import Testing
         #expect(pipeline.connected(slot: 0) == .post(message(3), slot: 0))
     }
 
-    @Test func dropsTheQueueWhenNobodyIsThere() {
+    @Test func dropsTheQueueIfThePeerIsUnreachable() {
         var pipeline = PostPipeline(connectionsMax: 1, queueMax: 5)
         for index in 1...3 as ClosedRange<UInt64> { _ = pipeline.submit(message(index)) }
         #expect(pipeline.connectFailed(slot: 0) == [message(1), message(2), message(3)])
@@ -54,7 +54,7 @@ import Testing
         #expect(fresh.0 == [message(2)] && fresh.1 == PostPipeline.Action.none)
     }
 
-    @Test func doesNotRetryWhatWasHalfAnswered() {
+    @Test func doesNotRetryAfterAPartialResponse() {
         var pipeline = PostPipeline(connectionsMax: 1, queueMax: 5)
         _ = pipeline.submit(message(1))
         _ = pipeline.connected(slot: 0)
@@ -66,7 +66,7 @@ import Testing
         #expect(pipeline.connected(slot: 0) == .post(message(3), slot: 0))
     }
 
-    @Test func stoppingReturnsWhatIsOpen() {
+    @Test func stoppingReturnsOpenConnections() {
         var pipeline = PostPipeline(connectionsMax: 2, queueMax: 5)
         for index in 1...4 as ClosedRange<UInt64> { _ = pipeline.submit(message(index)) }
         _ = pipeline.connected(slot: 1)

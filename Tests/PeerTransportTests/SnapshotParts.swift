@@ -29,17 +29,17 @@ final class MadeUpSource: SnapshotSource {
     /// The content repeats this. A prime length shows lost, repeated and swapped pieces.
     static let period = (0..<65_537).map { UInt8(truncatingIfNeeded: $0 ^ ($0 >> 8) &* 31) }
 
-    /// Calls `body` with the content's bytes from `offset` on, and their place in the range.
+    /// Calls `body` with the content's bytes from `offset` on, and their position in the range.
     static func forEachPart(
         from offset: Int, count: Int, _ body: (Int, UnsafeRawBufferPointer) -> Void
     ) {
         period.withUnsafeBytes { period in
-            var place = 0
-            while place < count {
-                let start = (offset + place) % period.count
-                let end = min(period.count, start + count - place)
-                body(place, UnsafeRawBufferPointer(rebasing: period[start..<end]))
-                place += end - start
+            var position = 0
+            while position < count {
+                let start = (offset + position) % period.count
+                let end = min(period.count, start + count - position)
+                body(position, UnsafeRawBufferPointer(rebasing: period[start..<end]))
+                position += end - start
             }
         }
     }
@@ -49,8 +49,8 @@ final class MadeUpSource: SnapshotSource {
     func read(into memory: UnsafeMutableRawBufferPointer, at offset: Int) throws -> Int {
         guard offset + memory.count <= failsAt else { throw Broken() }
         let count = max(0, min(memory.count, endsAt - offset))
-        Self.forEachPart(from: offset, count: count) { place, part in
-            UnsafeMutableRawBufferPointer(rebasing: memory[place...]).copyMemory(from: part)
+        Self.forEachPart(from: offset, count: count) { position, part in
+            UnsafeMutableRawBufferPointer(rebasing: memory[position...]).copyMemory(from: part)
         }
         readTo.withLock { $0 = max($0, offset + count) }
         return count
@@ -95,9 +95,10 @@ final class CheckingSink: SnapshotSink {
             state.appendCount += 1
             guard state.receivedBytes + bytes.count <= failsAt else { throw Full() }
             let offset = state.receivedBytes
-            MadeUpSource.forEachPart(from: offset, count: bytes.count) { place, part in
-                let isRight = memcmp(bytes.baseAddress! + place, part.baseAddress!, part.count) == 0
-                if !isRight, state.firstWrong == nil { state.firstWrong = offset + place }
+            MadeUpSource.forEachPart(from: offset, count: bytes.count) { position, part in
+                let isRight =
+                    memcmp(bytes.baseAddress! + position, part.baseAddress!, part.count) == 0
+                if !isRight, state.firstWrong == nil { state.firstWrong = offset + position }
             }
             state.receivedBytes += bytes.count
         }

@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test func areRefusedWithAReason() async throws {
+    @Test func invalidRequestsAreRefusedWithAReason() async throws {
         try await withServer { node in
             for refused in Self.refused {
                 let connection = try await RawConnection.open(node.url)
@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func needTheFeature() async throws {
+    @Test func requestsNeedTheFeature() async throws {
         try await withServer(change: { $0.features = [] }) { node in
             node.recorder.change { $0.sinks = { _, _ in .accept(CheckingSink()) } }
             let connection = try await RawConnection.open(node.url)
@@ -143,7 +143,7 @@ import Testing
     }
 
     /// The connection is closed in the middle of a transfer.
-    @Test func thatEndAreSuspended() async throws {
+    @Test func interruptedTransfersAreSuspended() async throws {
         try await withServer { node in
             let sink = CheckingSink()
             node.recorder.change { $0.sinks = { _, _ in .accept(sink) } }
@@ -160,7 +160,7 @@ import Testing
     }
 
     /// A silent sender is cut off.
-    @Test func thatStallAreSuspended() async throws {
+    @Test func stalledTransfersAreSuspended() async throws {
         try await withServer(change: { $0.timing.silenceMax = .milliseconds(200) }) { node in
             let sink = CheckingSink()
             node.recorder.change { $0.sinks = { _, _ in .accept(sink) } }
@@ -175,7 +175,7 @@ import Testing
         }
     }
 
-    @Test func areTakenTwoAtATime() async throws {
+    @Test func atMostTwoTransfersRunAtOnce() async throws {
         try await withServer { node in
             node.recorder.change { $0.sinks = { _, _ in .accept(CheckingSink()) } }
             func open(_ from: UInt64) async throws -> RawConnection {

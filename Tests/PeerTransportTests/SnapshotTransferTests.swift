@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, SnapshotTransfer.pieceBytes, 20 << 20 | 12345])
-    func arrivesAsItIs(sizeBytes: Int) async throws {
+    func aSnapshotArrivesUnchanged(sizeBytes: Int) async throws {
         try await withNodes(2) { nodes in
             try await connect(nodes)
             let sink = CheckingSink()
@@ -64,7 +64,7 @@ import Testing
     }
 
     /// A member with an empty log accepts a snapshot from any sender, as it knows no member yet.
-    @Test func aMemberThatJoinsTakesOne() async throws {
+    @Test func aJoiningMemberAcceptsASnapshot() async throws {
         try await withNodes(2) { nodes in
             try await nodes[0].update([nodes[1].peer])
             nodes[1].recorder.change { [id = nodes[0].id] in $0.standings[id] = .unknown }
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test func nobodyThereIsReported() async throws {
+    @Test func anUnreachablePeerIsReported() async throws {
         try await withNodes(1) { nodes in
             let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
             try await nodes[0].update([Peer(id: MemberID(2), urls: [dead])])
@@ -198,7 +198,7 @@ import Testing
 
     /// The peer answers as an etcd, or closes the connection.
     @Test(arguments: ["HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", nil])
-    func othersAnswersAreFailures(answer: String?) async throws {
+    func unexpectedResponsesAreFailures(answer: String?) async throws {
         let server = try await RawServer.start { _ in answer.map { [Array($0.utf8)] } }
         try await withNodes(1) { try await expectFailure(from: $0[0], to: server) }
         let heads = server.requestHeads
@@ -269,7 +269,7 @@ import Testing
     }
 
     @Test(arguments: [[300], [1 << 20, 700], [3 << 20, 1 << 20, 6 << 20], [11 << 20]])
-    func goesOnWhereItWasCutOff(cuts: [Int]) async throws {
+    func resumesAnInterruptedTransfer(cuts: [Int]) async throws {
         let size = 12 << 20
         let (seen, passedBytes) = try await resume(cutAfter: cuts, [MadeUpSource(size)])
         #expect(seen.sink.seen.receivedBytes == size && seen.sink.seen.firstWrong == nil)
@@ -289,7 +289,7 @@ import Testing
     }
 
     /// While the receiver does not know what it has, nothing is sent. It would be the whole file.
-    @Test func nothingIsSentToOneThatIsBusyWithWhatCameBefore() async throws {
+    @Test func sendsNothingWhileTheReceiverIsBusy() async throws {
         try await withNodes(2) { nodes in
             try await connect(nodes)
             let sink = CheckingSink()
@@ -306,7 +306,7 @@ import Testing
     }
 
     /// The rate is limited, so that messages have room.
-    @Test func isPaced() async throws {
+    @Test func transfersArePaced() async throws {
         try await withNodes(2, change: { $0.bounds.snapshotBytesPerSecond = 8 << 20 }) { nodes in
             try await connect(nodes)
             let sink = CheckingSink()

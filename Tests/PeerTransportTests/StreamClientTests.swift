@@ -38,7 +38,7 @@ import Testing
         }
         #expect(node.seen.messages.filter { $0.kind == .append } == expected[0])
         #expect(node.seen.messages.filter { $0.kind != .append } == expected[1])
-        // The delegate is told of an etcd, too, as it may have been a kvd before.
+        // The delegate is notified of an etcd, too, as it may have been a kvd before.
         try await eventually("an etcd member is no kvd") {
             node.seen.features == [PeerFixture.m3: []]
         }
@@ -116,7 +116,7 @@ import Testing
     }
 
     /// As a killed process ends it. Not to be confused with invalid HTTP.
-    @Test func aStreamThatIsCutIsToldAsSuch() async throws {
+    @Test func reportsAStreamThatIsCutOff() async throws {
         let server = try await RawServer.start(cutting: true) { _ in
             [Array("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n".utf8)]
         }

@@ -83,7 +83,7 @@ import Testing
     }
 
     /// An empty message is valid in protobuf, and is complete without a byte.
-    @Test func takesEmptyUnits() throws {
+    @Test func acceptsEmptyUnits() throws {
         var reader = messageReader()
         var messages: [Message] = []
         var bytes = ByteBuffer(bytes: bigEndian(0) + bigEndian(0))
@@ -123,8 +123,8 @@ import Testing
         for _ in 0..<150 {
             var bytes = Array(original)
             for _ in 0...Int.random(in: 0..<4, using: &random) {
-                let place = Int.random(in: 0..<bytes.count, using: &random)
-                bytes[place] = UInt8.random(in: 0...255, using: &random)
+                let position = Int.random(in: 0..<bytes.count, using: &random)
+                bytes[position] = UInt8.random(in: 0...255, using: &random)
             }
             switch stream.makeDecoder() {
             case .append(let reader): feed(bytes, reader, &random)

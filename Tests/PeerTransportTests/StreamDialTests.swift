@@ -40,7 +40,7 @@ import Testing
         #expect(dial.failed(attempt: 22) == .wait(short, attempt: 22))
     }
 
-    @Test func ignoresWhatIsOver() {
+    @Test func ignoresEventsOfEndedDials() {
         var dial = StreamDial(delay: short, delayMax: long)
         _ = dial.start()
         _ = dial.failed(attempt: 1)
@@ -93,10 +93,10 @@ import Testing
     }
 
     @Test(arguments: [
-        (404, DialFault.notRecognised("why")), (410, .removed), (412, .mismatch("why")),
+        (404, StreamDialError.notRecognised("why")), (410, .removed), (412, .mismatch("why")),
         (500, .status(500, "why")), (204, .status(204, "why")),
     ])
-    func tellsWhyItWasRefused(_ code: Int, _ fault: DialFault) {
+    func reportsTheReasonOfARefusal(_ code: Int, _ fault: StreamDialError) {
         var answer = StreamAnswer.awaited
         #expect(answer.received(.head(head(.init(statusCode: code)))) == .wait)
         #expect(answer.received(.body(ByteBuffer(string: "why\nmore"))) == .wait)

@@ -306,7 +306,7 @@ final class TestProxy: Sendable {
     /// Updates the endpoints as if the cluster had published these client URLs.
     func learn(_ urls: [EndpointURL]) async {
         let server = server
-        try? await server.eventLoop.submit { server.value.take(urls) }.get()
+        try? await server.eventLoop.submit { server.value.updateEndpoints(urls) }.get()
     }
 
     func stop() async throws {

@@ -10,7 +10,7 @@ import Testing
         (["--client-threads", "1"], 8, 0), (["--client-threads", "2"], 2, 2),
         (["--client-threads", "64"], 8, 64), (["--client-threads", "0"], 4, 3),
     ])
-    func theirNumberFollowsFlagAndProcessors(
+    func threadCountFollowsFlagAndProcessors(
         arguments: [String], processorCount: Int, expected: Int
     ) throws {
         let result = Configuration.read(

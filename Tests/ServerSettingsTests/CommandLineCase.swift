@@ -66,12 +66,12 @@ struct CommandLineCase: CustomStringConvertible, Sendable {
                 continue
             }
             guard !cases.isEmpty else { throw BadFixture(file: file, line: line) }
-            try cases[cases.count - 1].take(line)
+            try cases[cases.count - 1].apply(line)
         }
         return cases
     }
 
-    private mutating func take(_ line: String) throws {
+    private mutating func apply(_ line: String) throws {
         let space = line.firstIndex(of: " ") ?? line.endIndex
         let rest = String(line[space...].dropFirst())
         switch line[..<space] {

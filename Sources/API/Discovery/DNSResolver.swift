@@ -28,8 +28,8 @@ package struct DNSResolver: Sendable {
                 // A server that ignores one question would ignore the next, too.
                 guard error.code != .silent else { throw error }
                 // If no candidate exists, report the name that was asked for.
-                let isAsked = error.name == DNSName(name)
-                if fault == nil || (isAsked && fault?.code == .noSuchHost) { fault = error }
+                let isRequestedName = error.name == DNSName(name)
+                if fault == nil || (isRequestedName && fault?.code == .noSuchHost) { fault = error }
             }
         }
         if let fault { throw fault }
@@ -117,13 +117,13 @@ package struct DNSError: Error, Equatable, CustomStringConvertible {
     let code: Code
 
     package var description: String {
-        let place = "\(server.ipAddress ?? "?"):\(server.port ?? 0)"
+        let address = "\(server.ipAddress ?? "?"):\(server.port ?? 0)"
         let reason =
             switch code {
             case .noSuchHost: "no such host"
             case .silent: "i/o timeout"
             case .misbehaving(let what): "server misbehaving (\(what))"
             }
-        return "lookup \(name) on \(place): \(reason)"
+        return "lookup \(name) on \(address): \(reason)"
     }
 }

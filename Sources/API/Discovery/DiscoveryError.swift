@@ -3,7 +3,7 @@ import TextFormats
 
 /// Why discovery found no cluster.
 package enum DiscoveryError: Error, Equatable, Sendable {
-    /// All places of the token are taken, and this member has none of them.
+    /// The token has all its members, and this member is not one of them.
     case full
     /// This member's id is registered, but not by an unfinished start from this data dir.
     case previouslyRegistered

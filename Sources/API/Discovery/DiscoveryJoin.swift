@@ -52,7 +52,7 @@ package struct DiscoveryJoin: Sendable {
 
     package enum Outcome: Equatable, Sendable {
         case complete(InitialCluster)
-        /// All places were taken by these members, or nil if their registrations are malformed.
+        /// These members fill the cluster, or nil if their registrations are malformed.
         case full(InitialCluster?)
         case failed(DiscoveryError)
     }
@@ -155,14 +155,14 @@ package struct DiscoveryJoin: Sendable {
         failuresCount = 0
         switch state {
         case .idle, .pausing, .finished: preconditionFailure("nothing was asked")
-        case .size(let phase): return took(size: answer, phase)
-        case .members(let phase, let size): return took(members: answer, phase, size)
-        case .registering: return took(registration: answer)
+        case .size(let phase): return handle(size: answer, phase)
+        case .members(let phase, let size): return handle(members: answer, phase, size)
+        case .registering: return handle(registration: answer)
         case .confirming:
             // If this is an error, the following check reports it.
             return askSize(.second)
         case .waiting(let size, let found, let index):
-            return took(event: answer, size, found, index)
+            return handle(event: answer, size, found, index)
         }
     }
 
@@ -173,24 +173,24 @@ package struct DiscoveryJoin: Sendable {
         return Step(action: .send(.size))
     }
 
-    private mutating func took(size answer: RegistryAnswer, _ phase: Phase) -> Step {
+    private mutating func handle(size answer: RegistryAnswer, _ phase: Phase) -> Step {
         guard case .node(_, let node, _, _) = answer else { return fail(answer) }
         guard let size = Int(node.value), size > 0 else { return finish(.sizeIsBad(node.value)) }
         state = .members(phase, size: size)
         return Step(action: .send(.members))
     }
 
-    private mutating func took(
+    private mutating func handle(
         members answer: RegistryAnswer, _ phase: Phase, _ size: Int
     ) -> Step {
         guard case .node(_, _, let children, let index) = answer else { return fail(answer) }
         let members = children.filter { !$0.name.hasPrefix("_") }
             .sorted { $0.createdIndex < $1.createdIndex }
-        let places = Array(members.prefix(size))
-        guard let registrant else { return wait(for: size, places, index) }
+        let founders = Array(members.prefix(size))
+        guard let registrant else { return wait(for: size, founders, index) }
         let own = members.first { $0.name == "\(registrant.id)" }
         guard let own else {
-            if members.count >= size { return finishFull(places) }
+            if members.count >= size { return finishFull(founders) }
             return phase == .first ? register(registrant) : finish(.registrationLost)
         }
         var notes: [DiscoveryNote] = []
@@ -210,8 +210,8 @@ package struct DiscoveryJoin: Sendable {
                 ]
             }
         }
-        guard places.contains(own) else { return finishFull(places) }
-        var step = wait(for: size, places, index)
+        guard founders.contains(own) else { return finishFull(founders) }
+        var step = wait(for: size, founders, index)
         step.notes = notes + step.notes
         return step
     }
@@ -221,7 +221,7 @@ package struct DiscoveryJoin: Sendable {
         return Step(action: .send(.register(registrant.id, value: registrant.value)))
     }
 
-    private mutating func took(registration answer: RegistryAnswer) -> Step {
+    private mutating func handle(registration answer: RegistryAnswer) -> Step {
         guard let registrant else { preconditionFailure("a proxy does not register") }
         switch answer {
         case .node(_, let node, _, _):
@@ -265,7 +265,7 @@ package struct DiscoveryJoin: Sendable {
             ], action: .send(.next(index: index)))
     }
 
-    private mutating func took(
+    private mutating func handle(
         event answer: RegistryAnswer, _ size: Int, _ found: [RegistryNode], _ index: UInt64
     ) -> Step {
         switch answer {
@@ -316,9 +316,9 @@ package struct DiscoveryJoin: Sendable {
         return Step(action: .finish(.failed(fault)))
     }
 
-    private mutating func finishFull(_ places: [RegistryNode]) -> Step {
+    private mutating func finishFull(_ founders: [RegistryNode]) -> Step {
         state = .finished
-        return Step(action: .finish(.full(try? InitialCluster(Self.text(of: places)))))
+        return Step(action: .finish(.full(try? InitialCluster(Self.text(of: founders)))))
     }
 
     private static func text(of members: [RegistryNode]) -> String {

@@ -50,7 +50,7 @@ package struct ResolverSettings: Equatable, Sendable {
                 else { continue }
                 servers.append(address)
             case "search", "domain": searchDomains = words.dropFirst().map(String.init)
-            case "options": words.dropFirst().forEach { take(option: $0) }
+            case "options": words.dropFirst().forEach { apply(option: $0) }
             default: continue
             }
         }
@@ -60,7 +60,7 @@ package struct ResolverSettings: Equatable, Sendable {
         }
     }
 
-    private mutating func take(option: Substring) {
+    private mutating func apply(option: Substring) {
         let parts = option.split(separator: ":", maxSplits: 1)
         guard parts.count == 2, let number = Int(parts[1]), number >= 0 else { return }
         switch parts[0] {

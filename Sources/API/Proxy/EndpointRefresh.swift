@@ -27,7 +27,7 @@ final class EndpointRefresh {
     private let eventLoop: any EventLoop
     private let directory: ProxyDirectory<PosixStorage>?
     /// Receives the client URLs.
-    private let take: ([EndpointURL]) -> Void
+    private let onEndpoints: ([EndpointURL]) -> Void
     private let hasEndpoints: () -> Bool
     private let log = Logger(label: Proxy.mainLabel)
 
@@ -36,7 +36,7 @@ final class EndpointRefresh {
     /// An endpoint failed during a request, so the answer may be outdated.
     private var mustAskAgain = false
     private var isStopped = false
-    private var askedAt: NIODeadline?
+    private var lastRequest: NIODeadline?
     private var timer: Scheduled<Void>?
     private var isSaving = false
     /// The peer URLs in the file.
@@ -50,7 +50,7 @@ final class EndpointRefresh {
     init(
         _ configuration: ProxyConfiguration, learnt: [EndpointURL],
         directory: ProxyDirectory<PosixStorage>?, eventLoop: any EventLoop,
-        hasEndpoints: @escaping () -> Bool, take: @escaping ([EndpointURL]) -> Void
+        hasEndpoints: @escaping () -> Bool, onEndpoints: @escaping ([EndpointURL]) -> Void
     ) {
         seeds = configuration.seeds
         self.learnt = learnt
@@ -60,11 +60,11 @@ final class EndpointRefresh {
         client = PeerClient(eventLoop: eventLoop, security: configuration.security)
         self.eventLoop = eventLoop
         self.directory = directory
-        (self.hasEndpoints, self.take) = (hasEndpoints, take)
+        (self.hasEndpoints, self.onEndpoints) = (hasEndpoints, onEndpoints)
     }
 
     /// The peer URLs to ask, in order.
-    private var asked: [EndpointURL] { learnt + seeds.filter { !learnt.contains($0) } }
+    private var candidates: [EndpointURL] { learnt + seeds.filter { !learnt.contains($0) } }
 
     func start() { ask() }
 
@@ -74,13 +74,13 @@ final class EndpointRefresh {
     }
 
     /// Asks soon, because a failed endpoint may mean that the members have changed.
-    func hurry() {
+    func refreshSoon() {
         guard !isStopped else { return }
         guard !isAsking else {
             mustAskAgain = true
             return
         }
-        let earliest = askedAt.map { $0 + Self.pause } ?? .now()
+        let earliest = lastRequest.map { $0 + Self.pause } ?? .now()
         schedule(after: max(earliest - NIODeadline.now(), .zero))
     }
 
@@ -95,14 +95,14 @@ final class EndpointRefresh {
     private func ask() {
         guard !isAsking, !isStopped else { return }
         (isAsking, mustAskAgain) = (true, false)
-        askedAt = .now()
-        let urls = asked
+        lastRequest = .now()
+        let urls = candidates
         client.fetchMembers(from: urls, timeout: Self.timeout).assumeIsolated().whenComplete {
             [weak self] result in
             guard let self, !self.isStopped else { return }
             self.isAsking = false
             switch result {
-            case .success(let answer): self.took(answer.cluster, answer.members)
+            case .success(let answer): self.handleMembers(answer.cluster, answer.members)
             case .failure(let error): self.failed("\(error)")
             }
             let isSettled = self.hasEndpoints() && !self.mustAskAgain
@@ -115,7 +115,7 @@ final class EndpointRefresh {
         log.warning("proxy: \(problem)")
     }
 
-    private func took(_ id: ClusterID, _ members: [Member]) {
+    private func handleMembers(_ id: ClusterID, _ members: [Member]) {
         problem = nil
         if let cluster, cluster != id {
             log.warning(
@@ -127,7 +127,7 @@ final class EndpointRefresh {
         }
         cluster = id
         let found = Self.read(members)
-        take(found.endpoints)
+        onEndpoints(found.endpoints)
         remember(found.peers)
     }
 

@@ -35,8 +35,8 @@ struct EndpointSelector {
 
     var urls: [EndpointURL] { endpoints.map(\.url) }
 
-    /// Updates the list from the cluster's members. Known endpoints keep their place and failure.
-    /// New ones follow in the order of `new`.
+    /// Updates the list from the cluster's members. Known endpoints keep their position and
+    /// failure. New ones follow in the order of `new`.
     ///
     /// Returns whether the set of endpoints has changed.
     mutating func update(_ new: [EndpointURL]) -> Bool {

@@ -89,7 +89,7 @@ extension FrontHandler {
         guard ended.framing.keepsAlive, !isLastAnswer else {
             return close(expectsInput: !ended.exchange.hasEnded)
         }
-        takeFromQueue()
+        processQueue()
         refuseIfDue()
         resumeReading()
     }

@@ -1,7 +1,7 @@
 internal import HTTPServer
 internal import NIOCore
 
-/// The ends of a connection. A client gets all of an answer, or can tell that it is incomplete.
+/// Closes a connection. A client gets all of an answer, or can tell that it is incomplete.
 extension FrontHandler {
     /// Closes the connection after the current answer, or now if there is none or it is a watch.
     func stop() {

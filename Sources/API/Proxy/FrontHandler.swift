@@ -78,7 +78,7 @@ final class FrontHandler: ChannelDuplexHandler {
         partsInRead += 1
         leftover.partsCount += 1
         queue.append(unwrapInboundIn(data))
-        takeFromQueue()
+        processQueue()
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -95,18 +95,18 @@ final class FrontHandler: ChannelDuplexHandler {
         queue.isEmpty && (current?.exchange.hasEnded ?? true)
     }
 
-    func takeFromQueue() {
+    func processQueue() {
         // Handling a part may end the request, which calls this method again.
         guard !isTakingFromQueue else { return }
         isTakingFromQueue = true
         defer { isTakingFromQueue = false }
         while !isEnding, current?.exchange.hasEnded != true, let part = queue.popFirst() {
-            take(part)
+            process(part)
         }
         if isEnding { queue.removeAll() }
     }
 
-    private func take(_ part: HTTPServerRequestPart) {
+    private func process(_ part: HTTPServerRequestPart) {
         switch part {
         case .head(var head):
             head.headers.trimValues()

@@ -31,7 +31,7 @@ package final class ProxyServer {
     private let log = Logger(label: Proxy.logLabel)
 
     private var connections: [ObjectIdentifier: FrontHandler] = [:]
-    private var patrol: RepeatedTask?
+    private var idleCheck: RepeatedTask?
     private(set) var isStopping = false
     private var stopped: EventLoopPromise<Void>?
     private var hasStopped = false
@@ -61,12 +61,12 @@ package final class ProxyServer {
         let refresh = EndpointRefresh(
             configuration, learnt: learnt, directory: directory, eventLoop: eventLoop,
             hasEndpoints: { [unowned self] in !candidates.isEmpty },
-            take: { [unowned self] urls in take(urls) })
+            onEndpoints: { [unowned self] urls in updateEndpoints(urls) })
         self.refresh = refresh
         refresh.start()
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        patrol = eventLoop.scheduleRepeatedTask(
-            initialDelay: patrolInterval, delay: patrolInterval
+        idleCheck = eventLoop.scheduleRepeatedTask(
+            initialDelay: idleCheckInterval, delay: idleCheckInterval
         ) { _ in bound.value.look() }
     }
 
@@ -99,7 +99,7 @@ package final class ProxyServer {
         self.stopped = stopped
         isStopping = true
         refresh?.stop()
-        patrol?.cancel()
+        idleCheck?.cancel()
         for connection in connections.values { connection.stop() }
         let timeout = TimeAmount(configuration.port.stopTimeout)
         let deadline = eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
@@ -175,7 +175,7 @@ package final class ProxyServer {
     }
 
     /// Short compared with the shortest timeout.
-    private var patrolInterval: TimeAmount {
+    private var idleCheckInterval: TimeAmount {
         let limits = [configuration.writeTimeout, configuration.readTimeout].compactMap { $0 }
         let shortest = limits.min().map { TimeAmount($0) } ?? .seconds(4)
         return min(.seconds(1), max(.milliseconds(10), .nanoseconds(shortest.nanoseconds / 4)))
@@ -183,7 +183,7 @@ package final class ProxyServer {
 
     private func look() {
         let now = now
-        for connection in connections.values { connection.patrol(now: now) }
+        for connection in connections.values { connection.checkTimeouts(now: now) }
         pool.closeUnused(endpoints: selector.urls)
     }
 
@@ -200,7 +200,7 @@ package final class ProxyServer {
     }
 
     /// Replaces the endpoints by the client URLs from the cluster.
-    func take(_ urls: [EndpointURL]) {
+    func updateEndpoints(_ urls: [EndpointURL]) {
         let others = urls.filter { url in
             guard own.contains(url) else { return true }
             log.notice("ignored endpoint \(url): it is this proxy")
@@ -221,7 +221,7 @@ package final class ProxyServer {
         meter.failedEndpoints += 1
         selector.failed(attempt.url, attempt.problem, now: now)
         log.warning("marked endpoint \(attempt.url) unavailable: \(attempt.problem)")
-        refresh?.hurry()
+        refresh?.refreshSoon()
     }
 
     /// Handles an endpoint's answer. Returns the reason to skip the endpoint, or nil if it works.

@@ -40,7 +40,7 @@ package struct LineLogHandler: LogHandler {
         let line = RepetitionLimit.Line(
             level: event.level, package: package, message: event.message.description)
         guard let limit else { return sink.write(line, metadata: shown) }
-        let decision = limit.take(line)
+        let decision = limit.admit(line)
         sink.write(decision.overdue)
         if let omission = decision.omission { sink.write(line, omission, metadata: shown) }
     }

@@ -33,7 +33,7 @@ package final class RepetitionLimit: Sendable {
         }
     }
 
-    /// Tells the caller of `take` which lines to write.
+    /// Tells the caller of `admit` which lines to write.
     struct Decision {
         /// The line's own omissions, or nil if the line is left out.
         var omission: Omission?
@@ -67,7 +67,7 @@ package final class RepetitionLimit: Sendable {
     }
 
     /// Decides whether to write a line. `now` is a parameter so that tests need not wait.
-    func take(_ line: Line, now: ContinuousClock.Instant = .now) -> Decision {
+    func admit(_ line: Line, now: ContinuousClock.Instant = .now) -> Decision {
         state.withLock { state in
             var decision = Decision()
             if var known = state.lines[line], now < known.writtenAt + interval {

@@ -18,7 +18,7 @@ package final class SerialWorker: Sendable {
     package init(named name: String, _ priority: WorkerThread.Priority) {
         let queue = queue
         let started = WorkerThread(named: name) {
-            WorkerThread.take(priority)
+            WorkerThread.adopt(priority)
             while case .job(let job) = Self.next(queue) { job() }
         }
         thread.withLock { $0 = started }

@@ -41,13 +41,13 @@ package final class WorkerThread: Sendable {
         case usual
         /// A small share of the processor and the disk.
         case background
-        /// Only processor time that no other thread wants, which can be none at all. For work
+        /// The thread gets only idle processor time, which can be none at all. Use it for work
         /// without locks that another thread can take over.
         case idle
     }
 
     /// Sets the priority of the calling thread. A thread cannot leave `.idle` without privileges.
-    static func take(_ priority: Priority) {
+    static func adopt(_ priority: Priority) {
         switch priority {
         case .usual: break
         case .background: kvd_lower_thread_priority()

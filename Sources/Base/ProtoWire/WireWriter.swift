@@ -25,9 +25,9 @@ public struct WireWriter {
     @inlinable @inline(__always)
     mutating func claim(_ size: Int) -> UnsafeMutableRawPointer {
         precondition(size <= end - cursor, "encodedSize was too small")
-        let place = cursor
-        cursor = place + size
-        return place
+        let destination = cursor
+        cursor = destination + size
+        return destination
     }
 
     @inlinable @inline(__always)
@@ -45,20 +45,20 @@ public struct WireWriter {
     mutating func longVarint(_ value: UInt64) {
         let room = end - cursor
         let size = WireSize.varint(value)
-        let place = claim(size)
-        guard room >= 10 else { return Self.storeByByte(value, size, place) }
+        let destination = claim(size)
+        guard room >= 10 else { return Self.storeByByte(value, size, destination) }
         let continued: UInt64 = 0x8080_8080_8080_8080
         let low = Self.spread(value)
         if size <= 8 {
             let bits = continued & ((UInt64(1) << UInt64(8 * (size - 1))) - 1)
-            place.storeBytes(of: (low | bits).littleEndian, as: UInt64.self)
+            destination.storeBytes(of: (low | bits).littleEndian, as: UInt64.self)
             return
         }
-        place.storeBytes(of: (low | continued).littleEndian, as: UInt64.self)
+        destination.storeBytes(of: (low | continued).littleEndian, as: UInt64.self)
         let high = UInt16(truncatingIfNeeded: value >> 56)
         // The ninth byte, and the one remaining bit in the tenth.
         let rest = high < 0x80 ? high : (high & 0x7f | 0x80 | (high >> 7) << 8)
-        place.storeBytes(of: rest.littleEndian, toByteOffset: 8, as: UInt16.self)
+        destination.storeBytes(of: rest.littleEndian, toByteOffset: 8, as: UInt16.self)
     }
 
     /// Spreads the low 56 bits of `value` over eight bytes, seven bits each: fours, then pairs,
@@ -70,15 +70,16 @@ public struct WireWriter {
         return (x & 0x007f_007f_007f_007f) | (x & 0x3f80_3f80_3f80_3f80) << 1
     }
 
-    private static func storeByByte(_ value: UInt64, _ size: Int, _ place: UnsafeMutableRawPointer)
-    {
+    private static func storeByByte(
+        _ value: UInt64, _ size: Int, _ destination: UnsafeMutableRawPointer
+    ) {
         var rest = value
         for i in 0..<(size - 1) {
-            place.storeBytes(
+            destination.storeBytes(
                 of: UInt8(truncatingIfNeeded: rest) | 0x80, toByteOffset: i, as: UInt8.self)
             rest >>= 7
         }
-        place.storeBytes(
+        destination.storeBytes(
             of: UInt8(truncatingIfNeeded: rest), toByteOffset: size - 1, as: UInt8.self)
     }
 
@@ -125,9 +126,9 @@ public struct WireWriter {
     /// Writes bytes without tag and length.
     @inlinable
     public mutating func raw(_ bytes: UnsafeRawBufferPointer) {
-        let place = claim(bytes.count)
+        let destination = claim(bytes.count)
         guard let source = bytes.baseAddress else { return }
-        place.copyMemory(from: source, byteCount: bytes.count)
+        destination.copyMemory(from: source, byteCount: bytes.count)
     }
 
     /// Writes a fixed-size integer, most significant byte first: the frame length of peer streams.

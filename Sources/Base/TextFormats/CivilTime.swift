@@ -143,25 +143,25 @@ package struct CivilTime: Equatable, Sendable {
         var time = CivilTime(unixSeconds: 0)
         (time.year, time.month, time.day) = (Int64(year), month, day)
         (time.hour, time.minute, time.second) = (hour, minute, second)
-        var place = 19
-        if bytes[place] == 0x2e {
+        var cursor = 19
+        if bytes[cursor] == 0x2e {
             var (scale, digits) = (100_000_000, 0)
-            place += 1
-            while place < bytes.count, (0x30...0x39).contains(bytes[place]) {
-                time.nanosecond += Int(bytes[place] - 0x30) * scale
-                (scale, digits, place) = (scale / 10, digits + 1, place + 1)
+            cursor += 1
+            while cursor < bytes.count, (0x30...0x39).contains(bytes[cursor]) {
+                time.nanosecond += Int(bytes[cursor] - 0x30) * scale
+                (scale, digits, cursor) = (scale / 10, digits + 1, cursor + 1)
             }
             guard digits > 0 else { return nil }
         }
-        guard place < bytes.count, let moment = time.unixNanoseconds else { return nil }
-        if bytes[place] | 0x20 == 0x7a { return place + 1 == bytes.count ? moment : nil }
-        guard bytes[place] == 0x2b || bytes[place] == 0x2d, bytes.count == place + 6,
-            bytes[place + 3] == 0x3a, let hours = number(place + 1..<place + 3),
-            let minutes = number(place + 4..<place + 6)
+        guard cursor < bytes.count, let moment = time.unixNanoseconds else { return nil }
+        if bytes[cursor] | 0x20 == 0x7a { return cursor + 1 == bytes.count ? moment : nil }
+        guard bytes[cursor] == 0x2b || bytes[cursor] == 0x2d, bytes.count == cursor + 6,
+            bytes[cursor + 3] == 0x3a, let hours = number(cursor + 1..<cursor + 3),
+            let minutes = number(cursor + 4..<cursor + 6)
         else { return nil }
         let offset = Int64(hours * 3600 + minutes * 60) * 1_000_000_000
         let (result, overflows) = moment.subtractingReportingOverflow(
-            bytes[place] == 0x2b ? offset : -offset)
+            bytes[cursor] == 0x2b ? offset : -offset)
         return overflows ? nil : result
     }
 }
@@ -198,8 +198,8 @@ private struct DateText {
 
     mutating func add(_ number: Int, digits: Int) {
         var rest = number
-        for place in (count..<count + digits).reversed() {
-            memory[place] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
+        for cursor in (count..<count + digits).reversed() {
+            memory[cursor] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
             rest /= 10
         }
         count += digits

@@ -1,4 +1,4 @@
-/// Writes one JSON object without white space. Its fields stand in the order of the calls.
+/// Writes one JSON object without white space. Its fields are in the order of the calls.
 package struct JSONObject: Sendable {
     private var text = JSONText()
     private var isEmpty = true

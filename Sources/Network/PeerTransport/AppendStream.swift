@@ -115,7 +115,7 @@ struct AppendStreamDecoder: FrameDecoder {
         (self.local, self.peer, self.frameBytesMax) = (local, peer, frameBytesMax)
     }
 
-    mutating func take(
+    mutating func decode(
         _ bytes: UnsafeRawBufferPointer, into messages: inout [Message]
     ) throws(StreamError) {
         switch unit {

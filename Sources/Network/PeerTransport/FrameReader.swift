@@ -9,7 +9,7 @@ protocol FrameDecoder {
 
     /// Takes the next unit, of exactly `wantedBytes` bytes. The decoder must not be used after it
     /// has thrown.
-    mutating func take(
+    mutating func decode(
         _ unit: UnsafeRawBufferPointer, into messages: inout [Message]
     ) throws(StreamError)
 }
@@ -43,7 +43,7 @@ struct FrameReader<Decoder: FrameDecoder> {
             if partial.readableBytes > 0 { return }
         }
         try bytes.readWithUnsafeReadableBytes { (memory) throws(StreamError) -> Int in
-            try takeUnits(memory, into: &messages)
+            try decodeUnits(memory, into: &messages)
         }
         guard bytes.readableBytes > 0 else { return }
         partial.reserveCapacity(min(decoder.wantedBytes, Self.reservedBytesMax))
@@ -63,7 +63,7 @@ struct FrameReader<Decoder: FrameDecoder> {
         var whole = partial
         partial = ByteBuffer()
         try whole.withUnsafeReadableBytes { (memory) throws(StreamError) in
-            _ = try takeUnits(memory, into: &messages)
+            _ = try decodeUnits(memory, into: &messages)
         }
         // Keeps the memory for the next unit, unless it is as large as a snapshot.
         if whole.capacity <= Self.reservedBytesMax {
@@ -73,7 +73,7 @@ struct FrameReader<Decoder: FrameDecoder> {
     }
 
     /// Decodes the whole units at the start of `memory`, and returns their size.
-    private mutating func takeUnits(
+    private mutating func decodeUnits(
         _ memory: UnsafeRawBufferPointer, into messages: inout [Message]
     ) throws(StreamError) -> Int {
         var taken = 0
@@ -81,7 +81,7 @@ struct FrameReader<Decoder: FrameDecoder> {
         while memory.count - taken >= decoder.wantedBytes {
             let end = taken + decoder.wantedBytes
             let unit = UnsafeRawBufferPointer(rebasing: memory[taken..<end])
-            do throws(StreamError) { try decoder.take(unit, into: &messages) } catch {
+            do throws(StreamError) { try decoder.decode(unit, into: &messages) } catch {
                 isFaulty = true
                 var located = error
                 located.offset = takenBytes

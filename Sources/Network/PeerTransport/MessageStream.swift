@@ -45,7 +45,7 @@ struct MessageStreamDecoder: FrameDecoder {
         self.messageBytesMax = messageBytesMax
     }
 
-    mutating func take(
+    mutating func decode(
         _ bytes: UnsafeRawBufferPointer, into messages: inout [Message]
     ) throws(StreamError) {
         switch unit {

@@ -32,7 +32,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     package static let supported = baseline.union(.orderedProposals)
 
     /// A member with these features counts as a kvd. The set never grows, so that all released
-    /// versions take each other for kvds.
+    /// versions recognize each other as kvds.
     package static let baseline: PeerFeatures = [
         .preVote, .checkQuorum, .readIndex, .leaderTransfer, .batchedProposals, .snapshots,
         .learners,

@@ -20,7 +20,7 @@ extension PeerLink {
     }
 
     func failed(
-        _ dialer: StreamDialer, _ fault: DialFault, at url: EndpointURL, wasOpen: Bool
+        _ dialer: StreamDialer, _ fault: StreamDialError, at url: EndpointURL, wasOpen: Bool
     ) {
         urls.failed(url)
         isIdentified = false
@@ -65,7 +65,7 @@ extension PeerLink {
         setActive()
     }
 
-    func postFailed(_ messages: [Message], at url: EndpointURL, _ fault: DialFault) {
+    func postFailed(_ messages: [Message], at url: EndpointURL, _ fault: StreamDialError) {
         guard !isStopped, !messages.isEmpty else { return }
         statistics.failedPostCount += UInt64(messages.count)
         for message in messages { sentMessages.failed(MessageKinds(message.kind), by: .post) }

@@ -103,7 +103,7 @@ final class PeerLink {
     }
 
     /// Whether the peer is a kvd at present. An etcd 2.x would follow any message of a higher term,
-    /// and take its sender for the leader.
+    /// and treat its sender as the leader.
     private var isKvd: Bool {
         messageStream?.isKvds ?? (isIdentified && features?.isEmpty == false)
     }

@@ -11,7 +11,7 @@ internal import RaftModel
 /// stream is the last one.
 ///
 /// A message of megabytes takes tens of milliseconds to decode. Another thread does that, so that
-/// the event loop goes on, and the connection waits for it.
+/// the event loop continues, and the connection waits for it.
 enum PeerServerConnection: ~Copyable {
     case idle
     /// The request's head has been read, and its plan is made.
@@ -92,7 +92,7 @@ enum PeerServerConnection: ~Copyable {
         /// Answer, and deliver the message.
         case deliver(Message, PeerCaller, Answer)
         /// Write more of a snapshot.
-        case takeSnapshot(ByteBuffer, SnapshotRequest)
+        case receiveSnapshot(ByteBuffer, SnapshotRequest)
         /// Install the complete snapshot, and answer with the result.
         case endSnapshot
         /// Answer, and use the connection as the peer's stream from then on.
@@ -132,7 +132,7 @@ enum PeerServerConnection: ~Copyable {
             case .body(let bytes):
                 if case .snapshot(let snapshot) = request.plan {
                     self = .reading(request, body: body)
-                    return .takeSnapshot(bytes, snapshot)
+                    return .receiveSnapshot(bytes, snapshot)
                 }
                 var bytes = bytes
                 guard body.readableBytes + bytes.readableBytes <= rules.bodyBytesMax else {

@@ -86,7 +86,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         guard case .body(let bytes) = part, reception == nil else { return true }
         postBytes += bytes.readableBytes
         if drain.isOpen || postBytes <= transport.configuration.bounds.smallPostBytesMax
-            || transport.takesLongPost(on: self)
+            || transport.admitsLongPost(on: self)
         {
             return true
         }
@@ -166,7 +166,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         case .refuseBody(let answer):
             releaseBody()
             send(answer, context)
-        case .deliver(let message, _, var answer) where !transport.takesPosts(from: message.from):
+        case .deliver(let message, _, var answer) where !transport.acceptsPosts(from: message.from):
             var refusal = PeerResponse.error(.notFound, "error sender not found")
             refusal.headers += answer.response.headers
             answer.response = refusal
@@ -178,7 +178,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             transport.learn(from: caller)
             transport.deliver([message], from: message.from)
         case .decode(let body): decode(body, context)
-        case .takeSnapshot(let bytes, let request): take(bytes, request, context)
+        case .receiveSnapshot(let bytes, let request): receive(bytes, request, context)
         case .endSnapshot: reception?.end()
         case .open(let request): open(request, context)
         case .refuseUnknown(let caller, let answer):
@@ -230,11 +230,11 @@ final class PeerServerHandler: ChannelInboundHandler {
         release(body)
     }
 
-    private func take(
+    private func receive(
         _ bytes: ByteBuffer, _ request: PeerServerConnection.SnapshotRequest,
         _ context: ChannelHandlerContext
     ) {
-        if let reception { return reception.take(bytes) }
+        if let reception { return reception.receive(bytes) }
         let channel = context.channel
         let new = SnapshotReception(transport, request) { [weak self] reads in
             self?.setReads(reads, channel)
@@ -245,7 +245,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             send(PeerServerConnection.Answer(response: response, closes: true), context)
         }
         reception = new
-        new.take(bytes)
+        new.receive(bytes)
     }
 
     private func send(_ answer: PeerServerConnection.Answer, _ context: ChannelHandlerContext) {

@@ -171,7 +171,7 @@ package final class PeerTransport {
 
     /// Sends messages, with one write for each stream. Ignores local kinds.
     ///
-    /// Never fails: a message that cannot be sent is dropped, and the delegate is told later.
+    /// Never fails: a message that cannot be sent is dropped, and the delegate is notified later.
     package func send(_ messages: [Message]) {
         eventLoop.preconditionInEventLoop()
         guard !isStopped else { return }
@@ -324,7 +324,7 @@ extension PeerTransport {
     }
 
     /// Whether `connection` may send a long body. One connection can at a time.
-    func takesLongPost(on connection: PeerServerHandler) -> Bool {
+    func admitsLongPost(on connection: PeerServerHandler) -> Bool {
         if longPost == nil { longPost = connection }
         return longPost === connection
     }

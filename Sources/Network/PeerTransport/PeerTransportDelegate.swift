@@ -39,7 +39,7 @@ package protocol PeerTransportDelegate: AnyObject {
     var members: [Member] { get }
     /// For `GET /version`; nil until the cluster has agreed on one.
     var clusterVersion: SemanticVersion? { get }
-    /// For the other members: what this one says of itself, as JSON.
+    /// Returns this member's description of itself for the other members, as JSON.
     var status: [UInt8] { get }
 }
 

@@ -25,18 +25,18 @@ package struct SentMessages: Equatable, Sendable {
 
     mutating func left(_ kinds: MessageKinds, by way: Way, after latency: TimeAmount) {
         for (kind, count) in kinds.counts {
-            series[place(of: kind, way)].latencies.record(
+            series[index(of: kind, way)].latencies.record(
                 nanoseconds: latency.nanoseconds, count: UInt64(count))
         }
     }
 
     mutating func failed(_ kinds: MessageKinds, by way: Way) {
         for (kind, count) in kinds.counts {
-            series[place(of: kind, way)].failureCount += UInt64(count)
+            series[index(of: kind, way)].failureCount += UInt64(count)
         }
     }
 
-    private mutating func place(of kind: Message.Kind, _ way: Way) -> Int {
+    private mutating func index(of kind: Message.Kind, _ way: Way) -> Int {
         if let known = series.firstIndex(where: { $0.kind == kind && $0.way == way }) {
             return known
         }

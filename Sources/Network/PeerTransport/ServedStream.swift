@@ -91,7 +91,7 @@ final class ServedStream {
         return bytes
     }
 
-    /// Gives the channel what the socket did not take of a chunk with `count` messages.
+    /// Gives the channel the unsent rest of a chunk with `count` messages.
     private func queueChunk(count: Int, _ kinds: MessageKinds) {
         socket.noteQueued()
         queuedMessageCount += count
@@ -157,9 +157,9 @@ final class ServedStream {
         var size = chunk.readableBytes - Self.chunkHeadBytes
         precondition(size > 0 && size <= Int(UInt32.max), "a chunk's length has 8 digits")
         let start = chunk.readerIndex
-        for place in (start..<start + 8).reversed() {
+        for position in (start..<start + 8).reversed() {
             let digit = UInt8(size & 15)
-            chunk.setInteger(digit < 10 ? 0x30 + digit : 0x57 + digit, at: place)
+            chunk.setInteger(digit < 10 ? 0x30 + digit : 0x57 + digit, at: position)
             size >>= 4
         }
         chunk.setInteger(UInt16(0x0D0A), at: start + 8)

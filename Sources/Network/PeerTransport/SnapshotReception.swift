@@ -46,7 +46,7 @@ final class SnapshotReception {
     /// Whether the disk is busy. The socket may be silent because it is not read.
     var isWorking: Bool { isWriting }
 
-    func take(_ bytes: ByteBuffer) {
+    func receive(_ bytes: ByteBuffer) {
         switch stage {
         case .over: break
         case .message(var head):
@@ -82,7 +82,7 @@ final class SnapshotReception {
         let local = transport.configuration.member
         guard MessageCheck.check(message, local: local, peer: nil) == .deliver,
             transport.standing(of: message.from) != .removed,
-            transport.takesPosts(from: message.from)
+            transport.acceptsPosts(from: message.from)
         else {
             transport.refused(message)
             return refuse(.preconditionFailed, "the message is not from a member to this one")
@@ -99,7 +99,7 @@ final class SnapshotReception {
             stage = .file(message, sink)
             transport.receivingFrom.append(message.from)
             peer = message.from
-            if rest.readableBytes > 0 { take(rest) }
+            if rest.readableBytes > 0 { receive(rest) }
         }
     }
 

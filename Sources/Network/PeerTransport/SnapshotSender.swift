@@ -39,7 +39,7 @@ final class SnapshotSender: ChannelInboundHandler {
         self.url = url
     }
 
-    /// Asks the peer first how much of the file it has. Starts at byte 0 if it does not tell.
+    /// Asks the peer first how much of the file it has. Starts at byte 0 if the peer does not say.
     func start() {
         let timing = transport.configuration.timing
         transport.client.get(
@@ -191,7 +191,7 @@ final class SnapshotSender: ChannelInboundHandler {
         channel?.close(promise: nil)
     }
 
-    /// - Parameter problem: nil if the peer has taken the snapshot.
+    /// - Parameter problem: nil if the peer has accepted the snapshot.
     private func end(_ problem: String?) {
         guard !isOver else { return }
         isOver = true
@@ -200,7 +200,7 @@ final class SnapshotSender: ChannelInboundHandler {
             transport.logger.warning(
                 "cannot send the snapshot at index \(index) to \(message.to): \(problem)")
         } else {
-            transport.logger.info("\(message.to) has taken the snapshot at index \(index)")
+            transport.logger.info("\(message.to) has accepted the snapshot at index \(index)")
         }
         let member = message.to
         transport.notify { $0.snapshotFinished(member, succeeded: problem == nil) }

@@ -33,8 +33,8 @@ package enum SnapshotTransfer {
     static let messageBytesMax = 1 << 20
     /// Transfers to this member at a time, one from each sender.
     static let receptionsMax = 2
-    /// For calls that block on the disk. Verifying a large snapshot takes seconds, which would hold
-    /// up other users of NIO's shared pool.
+    /// Runs calls that block on the disk. Verifying a large snapshot takes seconds, which would
+    /// hold up other users of NIO's shared pool.
     static let threads = {
         let pool = NIOThreadPool(numberOfThreads: 4)
         pool.start()

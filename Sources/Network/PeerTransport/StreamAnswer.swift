@@ -13,7 +13,7 @@ enum StreamAnswer: ~Copyable {
         /// The stream begins. The features are those of the answer's header.
         case open(PeerFeatures)
         case read(ByteBuffer)
-        case fail(DialFault)
+        case fail(StreamDialError)
     }
 
     /// How much of a refusal's text is kept.
@@ -53,7 +53,7 @@ enum StreamAnswer: ~Copyable {
     }
 
     /// The connection is closed, or will be, because of `fault`.
-    mutating func closed(_ fault: DialFault) -> Action {
+    mutating func closed(_ fault: StreamDialError) -> Action {
         switch consume self {
         case .awaited:
             self = .over
@@ -70,7 +70,7 @@ enum StreamAnswer: ~Copyable {
         }
     }
 
-    private static func fault(_ status: UInt, _ text: ByteBuffer) -> DialFault {
+    private static func fault(_ status: UInt, _ text: ByteBuffer) -> StreamDialError {
         let shown = String(buffer: text).prefix { !$0.isNewline }
         switch status {
         case 404: return .notRecognised(String(shown))

@@ -12,7 +12,7 @@ final class StreamDialer {
     private var url: EndpointURL?
     private var channel: (any Channel)?
     private var lastReadAt = NIODeadline.now()
-    private(set) var lastFault: DialFault?
+    private(set) var lastFault: StreamDialError?
 
     init(_ kind: StreamKind, _ link: PeerLink) {
         self.kind = kind
@@ -125,7 +125,7 @@ final class StreamDialer {
         link.received(messages, bytes: bytes)
     }
 
-    func fail(_ fault: DialFault, attempt: UInt64) {
+    func fail(_ fault: StreamDialError, attempt: UInt64) {
         guard dial.isCurrent(attempt) else { return }
         let wasOpen = isOpen
         channel = nil

@@ -51,7 +51,7 @@ final class StreamReadHandler<Decoder: FrameDecoder>: ChannelInboundHandler {
         run(answer.closed(Self.fault(error)), context)
     }
 
-    private static func fault(_ error: any Error) -> DialFault {
+    private static func fault(_ error: any Error) -> StreamDialError {
         switch error {
         case HTTPParserError.invalidEOFState: .cut
         case is HTTPParserError: .notHTTP("\(error)")

@@ -49,8 +49,8 @@ struct URLPicker {
         guard !own.elementsEqual(new) else { return false }
         let old = current
         (all, former, untried) = (new, nil, [])
-        if let place = new.firstIndex(of: old) {
-            position = place
+        if let index = new.firstIndex(of: old) {
+            position = index
             return false
         }
         all.append(old)
@@ -71,10 +71,10 @@ struct URLPicker {
     ///
     /// The probes end here. Each move closes the streams, and the URL may give no new ones.
     mutating func use(_ url: EndpointURL) -> Bool {
-        guard current == former, untried.contains(url), let place = all.firstIndex(of: url) else {
+        guard current == former, untried.contains(url), let index = all.firstIndex(of: url) else {
             return false
         }
-        position = place
+        position = index
         untried = []
         return true
     }

@@ -15,7 +15,7 @@ internal import RaftModel
 final class UnknownSenders {
     /// Members that another member has confirmed, and that are not in this one's log yet.
     private var confirmed: Set<MemberID> = []
-    private var askedAt: NIODeadline?
+    private var lastLookup: NIODeadline?
 
     static let confirmedMax = 64
     static let pause = TimeAmount.seconds(1)
@@ -32,15 +32,15 @@ final class UnknownSenders {
 
     /// Whether to ask about a sender now. Limits the rate of questions.
     func mayAsk(now: NIODeadline) -> Bool {
-        if let askedAt, now - askedAt < Self.pause { return false }
-        askedAt = now
+        if let lastLookup, now - lastLookup < Self.pause { return false }
+        lastLookup = now
         return true
     }
 }
 
 extension PeerTransport {
     /// Whether to accept messages from `sender`, which is not a removed member.
-    func takesPosts(from sender: MemberID) -> Bool {
+    func acceptsPosts(from sender: MemberID) -> Bool {
         self[member: sender] != nil || unknownSenders.isConfirmed(sender) || knowsNoMember
     }
 
@@ -52,22 +52,22 @@ extension PeerTransport {
             "refused a message of \(message.kind): its sender is no member that is known here",
             metadata: ["sender": "\(sender)", "term": "\(message.term)"])
         guard sender != configuration.member, unknownSenders.mayAsk(now: .now()) else { return }
-        let asked = memberURLs + configuration.configuredMemberURLs.map { [$0] }
-        let answers = asked.map { urls in
+        let candidates = memberURLs + configuration.configuredMemberURLs.map { [$0] }
+        let answers = candidates.map { urls in
             client.fetchMembers(from: urls, timeout: .seconds(2)).assumeIsolated().map {
                 [weak self] answer in
-                self?.take(answer.members, of: answer.cluster, about: sender) ?? false
+                self?.handleMembers(answer.members, of: answer.cluster, about: sender) ?? false
             }.nonisolated()
         }
         EventLoopFuture.whenAllComplete(answers, on: eventLoop).assumeIsolated().whenSuccess {
             [weak self] results in
             let isAnswered = results.contains { (try? $0.get()) ?? false }
-            if !isAnswered { self?.foundNoMember(at: asked.flatMap { $0 }) }
+            if !isAnswered { self?.foundNoMember(at: candidates.flatMap { $0 }) }
         }
     }
 
     /// Takes another server's member list. Returns whether it belongs to this cluster.
-    private func take(
+    private func handleMembers(
         _ members: [Member], of cluster: ClusterID, about sender: MemberID
     ) -> Bool {
         guard cluster == configuration.cluster else { return false }

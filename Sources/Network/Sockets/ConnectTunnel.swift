@@ -2,7 +2,7 @@ internal import Addresses
 internal import NIOCore
 
 /// Asks an HTTP proxy for a connection to another server, and removes itself when the tunnel
-/// stands. No bytes of the server follow the proxy's answer directly: it waits for the client.
+/// is open. No bytes of the server follow the proxy's answer directly: it waits for the client.
 ///
 ///     CONNECT disc.example:443 HTTP/1.1 ──▶
 ///                                       ◀── HTTP/1.1 200 Connection established
@@ -24,7 +24,7 @@ final class ConnectTunnel: ChannelInboundHandler, RemovableChannelHandler {
 
     private static let answerBytesMax = 16 << 10
 
-    /// - Parameter promise: succeeds when the tunnel stands.
+    /// - Parameter promise: succeeds when the tunnel is open.
     init(
         to target: EndpointURL, through proxy: HTTPProxy, timeout: TimeAmount,
         _ promise: EventLoopPromise<Void>

@@ -24,7 +24,7 @@ package struct HTTPCall: Equatable, Sendable {
     /// A body of type `application/x-www-form-urlencoded`.
     package var form: String?
     package var connectTimeout: Duration
-    /// From the connection to the end of the answer. nil waits as long as the other machine is
+    /// From the connection to the end of the response. nil waits as long as the other machine is
     /// reachable.
     package var answerTimeout: Duration?
 

@@ -3,7 +3,7 @@ internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 
-/// Sends one request, and closes the connection after the answer.
+/// Sends one request, and closes the connection after the response.
 final class HTTPCallHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart
@@ -14,7 +14,7 @@ final class HTTPCallHandler: ChannelInboundHandler {
     private let bytesMax: Int
     private let timeout: TimeAmount?
     private var promise: EventLoopPromise<HTTPCall.Response>?
-    private var answer: HTTPCall.Response?
+    private var response: HTTPCall.Response?
     private var sentAt = NIODeadline.now()
 
     init(
@@ -54,18 +54,18 @@ final class HTTPCallHandler: ChannelInboundHandler {
         switch unwrapInboundIn(data) {
         case .head(var head):
             head.headers.trimValues()
-            answer = HTTPCall.Response(status: Int(head.status.code), headers: head.headers)
+            response = HTTPCall.Response(status: Int(head.status.code), headers: head.headers)
         case .body(let bytes):
-            guard let length = answer?.body.count, length + bytes.readableBytes <= bytesMax else {
+            guard let length = response?.body.count, length + bytes.readableBytes <= bytesMax else {
                 fail("its answer is longer than \(bytesMax) bytes")
                 return context.close(promise: nil)
             }
-            answer?.body.append(contentsOf: bytes.readableBytesView)
+            response?.body.append(contentsOf: bytes.readableBytesView)
         case .end:
-            guard var answer, let promise else { return }
-            answer.roundTrip = .nanoseconds((NIODeadline.now() - sentAt).nanoseconds)
+            guard var response, let promise else { return }
+            response.roundTrip = .nanoseconds((NIODeadline.now() - sentAt).nanoseconds)
             self.promise = nil
-            promise.succeed(answer)
+            promise.succeed(response)
             context.close(promise: nil)
         }
     }

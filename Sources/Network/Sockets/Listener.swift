@@ -15,7 +15,7 @@ package struct Listener: Sendable {
     /// Sets up one accepted connection, on its event loop.
     package typealias Setup = @Sendable (any Channel) throws -> Void
 
-    /// The requested URL with the bound port: port 0 takes a free one.
+    /// The requested URL with the bound port: port 0 selects a free one.
     package let url: EndpointURL
     private let channel: any Channel
 

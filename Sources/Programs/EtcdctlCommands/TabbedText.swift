@@ -1,6 +1,6 @@
 /// Aligns text at its tabs, as Go's `tabwriter` does with tab stops of 8 and a padding of 1.
 ///
-/// A column is a run of lines that all have a tab in the same place. So each block of lines is
+/// A column is a run of lines that all have a tab in the same position. So each block of lines is
 /// aligned by itself, and what follows a line's last tab belongs to no column.
 struct TabbedText {
     private let lines: [[Substring]]

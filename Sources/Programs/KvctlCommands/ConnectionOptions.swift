@@ -48,7 +48,7 @@ struct ConnectionOptions: ParsableArguments {
             configuration.observer = { Console.error(line.text($0)) }
         }
         do throws(KVClientError) { return try KVClient(configuration) } catch {
-            throw Failure.usage(error.description)
+            throw CommandError.usage(error.description)
         }
     }
 

@@ -32,11 +32,11 @@ struct KeyImport: Sendable {
     /// Writes a group. Returns the outcome for each node.
     func write(_ group: [ExportedNode]) async throws -> [Outcome] {
         try await withThrowingTaskGroup(of: (Int, Outcome).self) { tasks in
-            for (place, node) in group.enumerated() {
-                tasks.addTask { (place, try await write(node)) }
+            for (position, node) in group.enumerated() {
+                tasks.addTask { (position, try await write(node)) }
             }
             var outcomes = [Outcome](repeating: .same, count: group.count)
-            for try await (place, outcome) in tasks { outcomes[place] = outcome }
+            for try await (position, outcome) in tasks { outcomes[position] = outcome }
             return outcomes
         }
     }

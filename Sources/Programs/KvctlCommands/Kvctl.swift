@@ -66,7 +66,7 @@ struct Kvctl: AsyncParsableCommand {
         if words.isEmpty, Console.isTerminal { return await Shell().run() }
         do {
             if let name = words.first, !name.hasPrefix("-"), !commandNames.contains(name) {
-                throw Failure.usage("there is no command \(name). See kvctl --help")
+                throw CommandError.usage("there is no command \(name). See kvctl --help")
             }
             var command = try parseAsRoot(commandFirst(words))
             if var command = command as? any AsyncParsableCommand {
@@ -80,7 +80,7 @@ struct Kvctl: AsyncParsableCommand {
         } catch let error as KVClientError {
             Console.error("kvctl: \(error)")
             return 1
-        } catch let error as Failure {
+        } catch let error as CommandError {
             Console.error("kvctl: \(error)")
             return error.isUsage ? 2 : 1
         } catch {
@@ -100,14 +100,14 @@ struct Kvctl: AsyncParsableCommand {
 }
 
 /// A command's error, with advice on how to fix it.
-struct Failure: Error, Equatable, CustomStringConvertible {
+struct CommandError: Error, Equatable, CustomStringConvertible {
     var description: String
     var isUsage = false
 
     init(_ description: String) { self.description = description }
 
-    static func usage(_ description: String) -> Failure {
-        var failure = Failure(description)
+    static func usage(_ description: String) -> CommandError {
+        var failure = CommandError(description)
         failure.isUsage = true
         return failure
     }

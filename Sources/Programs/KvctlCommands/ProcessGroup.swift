@@ -39,14 +39,14 @@ struct ProcessGroup: Sendable {
             input: ends[1])
         let leader = try ChildProcess.start(command, adding: adding, leadsGroup: true)
         let group = ProcessGroup(id: leader.id, graceSeconds: graceSeconds, guardSocket: ends[0])
-        group.tellGuard("\(leader.id)\n")
+        group.sendToGuard("\(leader.id)\n")
         return group
     }
 
     /// Lets the rest of the group outlive this process.
-    func dismissGuard() { tellGuard("\n") }
+    func dismissGuard() { sendToGuard("\n") }
 
-    private func tellGuard(_ line: String) { _ = write(guardSocket, line, line.utf8.count) }
+    private func sendToGuard(_ line: String) { _ = write(guardSocket, line, line.utf8.count) }
 
     /// Sends SIGTERM, and SIGKILL if the group has not ended in time. Cannot be cancelled.
     func terminate() async {

@@ -20,7 +20,8 @@ struct WriteArguments: ParsableArguments {
         if let value { return value }
         let bytes = Console.readAll()
         guard let text = String(validating: bytes, as: UTF8.self) else {
-            throw Failure("standard input is not UTF-8. Values that are not come back changed.")
+            throw CommandError(
+                "standard input is not UTF-8. Values that are not come back changed.")
         }
         return text
     }

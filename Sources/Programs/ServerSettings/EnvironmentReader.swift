@@ -29,7 +29,7 @@ enum EnvironmentReader {
                     continue
                 }
                 winner = key
-                take(value, of: key, for: flag, addresses, into: &values, faults: &faults)
+                apply(value, of: key, for: flag, addresses, into: &values, faults: &faults)
             }
         }
         for (key, value) in environment.sorted(by: { $0.key < $1.key }) where !known.contains(key) {
@@ -38,7 +38,7 @@ enum EnvironmentReader {
         }
     }
 
-    private static func take(
+    private static func apply(
         _ value: String, of key: String, for flag: FlagDefinition,
         _ addresses: AddressPlaceholders, into values: inout FlagValues,
         faults: inout [ConfigurationError]

@@ -125,14 +125,14 @@ package struct Membership: Equatable, Sendable {
             }
             let wasEnrolled = enrolled(member.id) != nil
             member.isEtcdLearner = change.isLearner
-            place(member)
+            insertOrReplace(member)
             return wasEnrolled ? .updated(member) : .added(member)
         case (.update, let wanted?):
             guard var member = enrolled(change.member) else {
                 throw MembershipError(.idNotFound, change.member)
             }
             member.peerURLs = wanted.peerURLs
-            place(member)
+            insertOrReplace(member)
             return .updated(member)
         case (.remove, _):
             members.removeAll { $0.id == change.member }
@@ -149,7 +149,7 @@ package struct Membership: Equatable, Sendable {
     package mutating func publish(_ attributes: MemberAttributes, of id: MemberID) {
         guard var member = enrolled(id) else { return }
         (member.name, member.clientURLs) = (attributes.name, attributes.clientURLs)
-        place(member)
+        insertOrReplace(member)
     }
 
     /// The effect of an applied conf change.
@@ -192,7 +192,7 @@ package struct Membership: Equatable, Sendable {
     }
 
     /// Adds a voter or a learner of etcd 3, in place of any member with its id.
-    private mutating func place(_ member: Member) {
+    private mutating func insertOrReplace(_ member: Member) {
         members.removeAll { $0.id == member.id }
         learners.removeAll { $0.id == member.id }
         func insert(into list: inout [Member]) {
@@ -205,7 +205,7 @@ package struct Membership: Equatable, Sendable {
         guard var member = enrolled(id) else { throw MembershipError(.idNotFound, id) }
         guard member.isEtcdLearner else { throw MembershipError(.idExists, id) }
         member.isEtcdLearner = false
-        place(member)
+        insertOrReplace(member)
         return member
     }
 
@@ -229,7 +229,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case peerURLExists
         /// The conf change does not contain the member that it adds or updates.
         case unreadableContext
-        /// Only in logs of etcd 3.
+        /// This occurs only in logs of etcd 3.
         case tooManyLearners
     }
 

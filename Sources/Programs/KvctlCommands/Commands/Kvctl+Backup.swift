@@ -20,7 +20,7 @@ extension Kvctl {
             let (storage, temporary) = (PosixStorage(), "\(file).part")
             // The rename would replace a device or a pipe.
             guard try storage.kind(of: file) ?? .file == .file else {
-                throw Failure.usage("\(file) is no regular file. Give the name of one.")
+                throw CommandError.usage("\(file) is no regular file. Give the name of one.")
             }
             let stream = try await connection.client().download("/v2/admin/backup")
             let output = try storage.open(temporary, for: .replacing)
@@ -74,7 +74,7 @@ extension Kvctl {
             } catch {
                 // kvd-dump has another name for the same option.
                 let text = "\(error)".replacing("--to ", with: "--data-dir ")
-                throw error.isUsage ? Failure.usage(text) : Failure(text)
+                throw error.isUsage ? CommandError.usage(text) : CommandError(text)
             }
             output.flush()
         }

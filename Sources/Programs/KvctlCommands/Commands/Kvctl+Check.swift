@@ -35,9 +35,9 @@ extension Kvctl {
             try file.preallocate(sizeBytes: piece.count * count)
             try file.sync()
             var times: [Duration] = []
-            for place in 0..<count {
+            for position in 0..<count {
                 let start = ContinuousClock.now
-                try file.write(piece, at: place * piece.count)
+                try file.write(piece, at: position * piece.count)
                 try file.sync()
                 times.append(ContinuousClock.now - start)
             }

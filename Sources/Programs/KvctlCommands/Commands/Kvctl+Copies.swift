@@ -85,7 +85,7 @@ extension Kvctl {
         private func read() throws -> [UInt8] {
             if file == "-" { return Console.readAll() }
             guard let data = FileManager.default.contents(atPath: file) else {
-                throw Failure("cannot read \(file)")
+                throw CommandError("cannot read \(file)")
             }
             return Array(data)
         }
@@ -101,7 +101,7 @@ extension Kvctl {
                     guard let node = try? decoder.decode(ExportedNode.self, from: Data(line)),
                         node.key.hasPrefix("/"), node.value != nil || node.dir == true
                     else {
-                        throw Failure(
+                        throw CommandError(
                             "line \(number + 1) is none of an export: it needs a key that begins "
                                 + "with / and a value. Nothing was written.")
                     }

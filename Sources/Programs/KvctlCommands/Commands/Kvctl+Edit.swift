@@ -39,7 +39,7 @@ extension Kvctl {
                 }
             } catch {
                 guard error.code == .compareFailed || error.code == .keyExists else {
-                    throw Failure("\(error). Your text is in \(file.path)")
+                    throw CommandError("\(error). Your text is in \(file.path)")
                 }
                 try await showDifference(client, file)
                 throw Exit(1)
@@ -55,14 +55,14 @@ extension Kvctl {
                 guard error.code == .keyNotFound else { throw error }
                 return nil
             }
-            throw Failure("\(key) is a directory")
+            throw CommandError("\(key) is a directory")
         }
 
         private func write(_ text: String, to file: URL) throws {
             let isThere = FileManager.default.createFile(
                 atPath: file.path, contents: Data(text.utf8),
                 attributes: [.posixPermissions: 0o600])
-            guard isThere else { throw Failure("cannot write \(file.path)") }
+            guard isThere else { throw CommandError("cannot write \(file.path)") }
         }
 
         private func textAfterEditing(_ file: URL) async throws -> String {
@@ -74,7 +74,7 @@ extension Kvctl {
             ])
             let status = await child.end()
             guard status == 0 else {
-                throw Failure("\(editor) ended with \(status); \(key) is unchanged")
+                throw CommandError("\(editor) ended with \(status); \(key) is unchanged")
             }
             return try String(contentsOf: file, encoding: .utf8)
         }

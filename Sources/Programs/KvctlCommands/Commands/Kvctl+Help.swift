@@ -15,7 +15,7 @@ extension Kvctl {
 
         func run() async throws {
             guard let shell = CompletionShell(rawValue: shell) else {
-                throw Failure.usage("\(shell) is none of bash, zsh and fish")
+                throw CommandError.usage("\(shell) is none of bash, zsh and fish")
             }
             Console.print(Kvctl.completionScript(for: shell))
         }

@@ -30,7 +30,7 @@ extension Kvctl {
         var command: [String]
 
         func validate() throws {
-            // Such a key would be the directory of all locks, or lie outside of it.
+            // Such a key would be the directory of all locks, or be outside of it.
             let parts = name.split(separator: "/")
             guard parts.contains(where: { $0 != "." }), !parts.contains("..") else {
                 throw ValidationError("The name of a lock must not be empty or contain /../.")
@@ -43,16 +43,16 @@ extension Kvctl {
 
         func run() async throws {
             let words = command.first == "--" ? Array(command.dropFirst()) : command
-            guard let program = words.first else { throw Failure.usage("no command is given") }
+            guard let program = words.first else { throw CommandError.usage("no command is given") }
             guard command.first == "--" || !program.hasPrefix("-") else {
-                throw Failure.usage("\(program) comes too late. Put options before the name.")
+                throw CommandError.usage("\(program) comes too late. Put options before the name.")
             }
             // After a member that does not answer, a renewal has time for another one.
             let client = try connection.client(
                 learnsMembers: true, answerTimeout: .seconds(min(ttl, 30)) / 3)
             let lock = KeyLock(client: client, name: name, ttl: .seconds(ttl))
             guard let holding = try await lock.acquire(waits: !noWait) else {
-                throw Failure("\(name) is held by \(await lock.holder() ?? "another client")")
+                throw CommandError("\(name) is held by \(await lock.holder() ?? "another client")")
             }
             let group: ProcessGroup
             do {
@@ -63,7 +63,7 @@ extension Kvctl {
                     ], graceSeconds: Int(killAfter))
             } catch {
                 await lock.release()
-                throw Failure("\(error)")
+                throw CommandError("\(error)")
             }
             throw Exit(await supervise(group, lock, holding))
         }

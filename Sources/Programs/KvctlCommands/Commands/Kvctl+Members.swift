@@ -102,7 +102,7 @@ extension KVClient {
         guard let member = found.first, found.count == 1 else {
             let names = members.map { "\($0.name.isEmpty ? "not started" : $0.name) (\($0.id))" }
                 .joined(separator: ", ")
-            throw Failure(
+            throw CommandError(
                 found.isEmpty
                     ? "\(text) is no member. These are: \(names)"
                     : "\(text) is the name of \(found.count) members. Give the ID: \(names)")

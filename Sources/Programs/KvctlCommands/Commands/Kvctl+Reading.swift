@@ -15,7 +15,7 @@ extension Kvctl {
             let connection = wanted.connection
             let node = try await connection.client().get(wanted.key, quorum: quorum).node
             guard !node.isDirectory else {
-                throw Failure("\(node.key) is a directory. List it with kvctl ls \(node.key)")
+                throw CommandError("\(node.key) is a directory. List it with kvctl ls \(node.key)")
             }
             if connection.output == .json { return try JSONOutput.show(node) }
             Console.print(node.value ?? "")
@@ -105,8 +105,8 @@ extension Kvctl {
         }
 
         private func add(_ nodes: [Node], _ indent: String, to lines: inout [String]) {
-            for (place, node) in nodes.enumerated() {
-                let isLast = place == nodes.count - 1
+            for (position, node) in nodes.enumerated() {
+                let isLast = position == nodes.count - 1
                 var line = indent + (isLast ? "└── " : "├── ") + node.name
                 if node.isDirectory { line += "/" }
                 if let ttl = node.secondsToLive { line += "  (\(ttl)s)" }

@@ -33,7 +33,8 @@ extension Kvctl {
 
         func run() async throws {
             guard !command.isEmpty else {
-                throw Failure.usage("no command is given: kvctl exec-watch \(watched.key) -- CMD")
+                throw CommandError.usage(
+                    "no command is given: kvctl exec-watch \(watched.key) -- CMD")
             }
             try await watched.follow(command, isOnce: false)
         }

@@ -40,11 +40,11 @@ final class Etcd3API: Sendable {
             let text = version?.etcdserver ?? "something else"
             let numbers = text.split(separator: ".").compactMap { Int($0) }
             guard numbers.count > 1, numbers[0] == 3, numbers[1] > 2 else {
-                throw Failure("\(endpoint) is \(text). Give an etcd of version 3.3 or later.")
+                throw CommandError("\(endpoint) is \(text). Give an etcd of version 3.3 or later.")
             }
             return numbers[1] == 3 ? "/v3beta/" : "/v3/"
         }
-        throw Failure("no etcd 3 can be reached: \(reasons.joined(separator: "; "))")
+        throw CommandError("no etcd 3 can be reached: \(reasons.joined(separator: "; "))")
     }
 
     /// A field of a request.

@@ -31,7 +31,7 @@ enum MirrorEnds {
             if from != nil, to != nil, from != to { return }
             guard try await shareKeys(source, target, directory) else { return }
         }
-        throw Failure.usage(
+        throw CommandError.usage(
             "--from and --endpoints name the same cluster. Give --endpoints the target.")
     }
 

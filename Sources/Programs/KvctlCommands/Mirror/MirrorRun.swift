@@ -135,20 +135,20 @@ struct MirrorRun: Sendable {
     ) async throws {
         let renewing = Task { await renew(sessions, pending) }
         defer { renewing.cancel() }
-        let writer = MirrorWriter(target: target, noteExpired: { sessions.noteExpired($0) })
+        let writer = MirrorWriter(target: target, recordExpired: { sessions.recordExpired($0) })
         while var batch = await pending.next() {
             batch.dropRenewals(unless: sessions.contains)
             for (key, change) in batch.changes {
                 switch change {
                 case .put(let node):
                     mirrored.insert(key)
-                    sessions.note(key, node)
-                case .renew(let node): sessions.note(key, node)
+                    sessions.record(key, node)
+                case .renew(let node): sessions.record(key, node)
                 case .remove: sessions.forget(key)
                 }
             }
             try await writer.write(batch)
-            for key in sessions.takeExpired() { try await copyAgain(key, sessions) }
+            for key in sessions.drainExpired() { try await copyAgain(key, sessions) }
         }
     }
 
@@ -161,7 +161,7 @@ struct MirrorRun: Sendable {
         guard root.secondsToLive != nil else { return }
         let nodes = ([root] + root.descendants).map { ($0.key, MirroredNode($0)) }
         try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
-        for (key, node) in nodes { sessions.note(key, node) }
+        for (key, node) in nodes { sessions.record(key, node) }
     }
 
     /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.

@@ -5,7 +5,7 @@ internal import KVClient
 struct MirrorWriter: Sendable {
     let target: any MirrorTarget
     /// Is called with each key that could not be renewed, because it has expired on the target.
-    var noteExpired: @Sendable (String) -> Void = { _ in }
+    var recordExpired: @Sendable (String) -> Void = { _ in }
 
     private static let parallelMax = 64
 
@@ -18,7 +18,7 @@ struct MirrorWriter: Sendable {
             let obstructed = try await writeOnce(left)
             // If all changes come from one source, this pass has resolved the conflicts.
             guard obstructed.count < left.count || attempt < 3 else {
-                throw Failure("\(obstructed[0].change.key): \(obstructed[0].reason)")
+                throw CommandError("\(obstructed[0].change.key): \(obstructed[0].reason)")
             }
             left = obstructed.map(\.change)
         }
@@ -61,7 +61,7 @@ struct MirrorWriter: Sendable {
             } catch {
                 switch error {
                 case .obstructed(let reason): return (change, reason)
-                case .refused(let reason): throw Failure("\(change.key): \(reason)")
+                case .refused(let reason): throw CommandError("\(change.key): \(reason)")
                 case .unavailable(let reason):
                     if pause > .seconds(1) {
                         Console.error("kvctl: waiting for the target: \(reason)")
@@ -76,7 +76,7 @@ struct MirrorWriter: Sendable {
     private func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
         do throws(MirrorError) { try await target.renew(key, node) } catch {
             if case .unavailable = error { throw error }
-            noteExpired(key)
+            recordExpired(key)
         }
     }
 }

@@ -6,9 +6,9 @@ final class MirroredSessions: Sendable {
     private let expired = Mutex<[String]>([])
 
     /// Records a key that the target has lost, although the source may still have it.
-    func noteExpired(_ key: String) { expired.withLock { $0.append(key) } }
+    func recordExpired(_ key: String) { expired.withLock { $0.append(key) } }
 
-    func takeExpired() -> [String] {
+    func drainExpired() -> [String] {
         expired.withLock { expired in
             defer { expired = [] }
             return expired
@@ -17,10 +17,10 @@ final class MirroredSessions: Sendable {
 
     func replace(with nodes: [String: MirroredNode]) {
         dueAt.withLock { $0 = [:] }
-        for (key, node) in nodes { note(key, node) }
+        for (key, node) in nodes { record(key, node) }
     }
 
-    func note(_ key: String, _ node: MirroredNode) {
+    func record(_ key: String, _ node: MirroredNode) {
         let time = node.ttl.map { ContinuousClock.now + .milliseconds($0 * 500) }
         dueAt.withLock { $0[key] = time }
     }

@@ -25,7 +25,7 @@ final class LineEditor {
         guard let terminal = RawTerminal() else { return nil }
         defer { terminal.restore() }
         var line = LineBuffer()
-        var place = history.count
+        var index = history.count
         while true {
             show(prompt, line)
             guard let key = RawTerminal.nextKey() else { return nil }
@@ -50,12 +50,12 @@ final class LineEditor {
             case .cutStart: line.deleteToStart()
             case .cutWord: line.deleteWord()
             case .clear: Console.print("\u{1b}[H\u{1b}[2J", terminator: "")
-            case .up where place > 0:
-                place -= 1
-                line = LineBuffer(history[place])
-            case .down where place < history.count:
-                place += 1
-                line = LineBuffer(place < history.count ? history[place] : "")
+            case .up where index > 0:
+                index -= 1
+                line = LineBuffer(history[index])
+            case .down where index < history.count:
+                index += 1
+                line = LineBuffer(index < history.count ? history[index] : "")
             case .tab: await expand(&line)
             case .up, .down, .other: break
             }

@@ -12,7 +12,7 @@ extension FrontHandler {
     var lastUsedAt: Int64 { timeouts.lastUsedAt }
 
     /// Checks the timeouts. Called several times a second.
-    func patrol(now: Int64) {
+    func checkTimeouts(now: Int64) {
         guard let context, !isEnding else { return }
         let limits = server.configuration.port
         if let problem = current?.backend?.overdue(
@@ -27,7 +27,7 @@ extension FrontHandler {
             return refuse(.tooSlow)
         }
         let channel = context.channel
-        // A watcher may be behind by as much as the channel takes.
+        // A watcher may be behind by as much as the channel buffers.
         let isBehind = current?.isWatch == true ? !channel.isWritable : channel.queuedBytes > 0
         guard isBehind else { return timeouts.isTaking() }
         guard timeouts.isAnswerUnread(unsent: channel.undeliveredBytes, limits, now: now) else {

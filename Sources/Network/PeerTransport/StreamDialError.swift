@@ -2,7 +2,7 @@ internal import NIOCore
 internal import RaftModel
 
 /// Why a stream from a peer, or a POST to it, failed.
-enum DialFault: Error, Equatable, CustomStringConvertible {
+enum StreamDialError: Error, Equatable, CustomStringConvertible {
     /// TCP or TLS failed.
     case connection(String)
     /// 404: the peer does not know this member yet.
