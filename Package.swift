@@ -99,16 +99,16 @@ let swiftTargets: [Target] = [
         "Sources/Member/MemberDriver",
         [
             "Cluster", "EtcdFiles", "MemberEngine", "Platform", "Raft", "RaftModel", "StateMachine",
-            "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+            "StateRecovery", "Storage", "StorageIO", log,
         ]),
     module(
         "Sources/Member/MemberEngine",
-        ["Cluster", "Platform", "Raft", "RaftModel", "StateMachine", "V2Store", deque, log]),
+        ["Cluster", "Platform", "Raft", "RaftModel", "StateMachine", deque, log]),
     module(
         "Sources/Member/StateRecovery",
         [
             "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO",
-            "V2Store", log,
+            log,
         ]),
 
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
@@ -130,7 +130,7 @@ let swiftTargets: [Target] = [
         "Sources/API/Discovery",
         [
             "Addresses", "Cluster", "DNSWire", "LogOutput", "MemberEngine", "Platform", "RaftModel",
-            "Sockets", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "Sockets", "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/Proxy",
@@ -143,8 +143,8 @@ let swiftTargets: [Target] = [
         "Sources/API/V2API",
         [
             "Addresses", "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics",
-            "Platform", "Raft", "RaftModel", "TextFormats", "V2Auth", "V2Store", "WebPage", log,
-            nioCore, nioHTTP, nioPosix,
+            "Platform", "Raft", "RaftModel", "StateMachine", "TextFormats", "V2Auth", "V2Store",
+            "WebPage", log, nioCore, nioHTTP, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -157,8 +157,7 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "HTTPServer",
             "LogOutput", "MemberDriver", "MemberEngine", "Metrics", "PeerTransport", "Platform",
             "Proxy", "RaftModel", "ServerSettings", "Sockets", "StateMachine", "StateRecovery",
-            "Storage", "StorageIO", "TLS", "TextFormats", "V2API", "V2Store", log, nioCore,
-            nioPosix,
+            "Storage", "StorageIO", "TLS", "TextFormats", "V2API", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -353,8 +352,8 @@ let swiftTargets: [Target] = [
         [
             "Cluster", "FixtureSupport", "GoldenSupport", "HTTPServer", "Linearizability",
             "LogOutput", "MemberEngine", "Metrics", "ProcessSupport", "Raft", "RaftModel",
-            "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP,
-            nioPosix,
+            "StateMachine", "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded,
+            nioHTTP, nioPosix,
         ]),
     tests("V2AuthTests", ["RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),

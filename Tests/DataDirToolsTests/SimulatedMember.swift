@@ -26,7 +26,7 @@ final class SimulatedMember {
         var wal = WALOptions()
         (wal.segmentBytes, wal.writesZerosAhead, wal.keepsReserve) = (4096, false, false)
         options = Recovery.Options(
-            store: Store.Options(), wal: wal, monotonic: 0, unixSeconds: 1)
+            store: StateOptions(), wal: wal, monotonic: 0, unixSeconds: 1)
         directory = try DataDirectory.open("/data", storage: storage)
         self.wal = try WAL.create(
             in: directory.walPath, storage: storage, metadata: VerificationTests.ids, options: wal)

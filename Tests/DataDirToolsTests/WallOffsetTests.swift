@@ -53,7 +53,7 @@ import Testing
         let state = MemberState()
         state.restore(
             try snapshots.load(try #require(try snapshots.list().first)).image, monotonic: 0)
-        let node = try Array("/1/lock".utf8).withUnsafeBytes { try state.store.tree.node(at: $0) }
+        let node = try Array("/1/lock".utf8).withUnsafeBytes { try state.v2Store.tree.node(at: $0) }
         #expect(node.expiration == wanted)
         let log = try LogReader.read(
             "\(made.target)/member/wal", storage: member.storage,

@@ -18,7 +18,7 @@ final class WritingMember {
         wal.segmentFilesMax = 2
         let silent = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         var options = Recovery<SimulatedStorage>.Options(
-            store: Store.Options(), wal: wal, monotonic: 0, unixSeconds: 1, logger: silent)
+            store: StateOptions(), wal: wal, monotonic: 0, unixSeconds: 1, logger: silent)
         options.walLog = silent
         return options
     }

@@ -236,13 +236,12 @@ extension ClusterNode: MemberIO {
         jobs.append { then(Dictionary(uniqueKeysWithValues: all)) }
     }
 
-    func deliver(answers: [(Ticket, Outcome)], notifications: [V2Store.Notification]) {
+    func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
         for (ticket, outcome) in answers { self.answers[ticket] = outcome }
-        self.notifications += notifications
+        notifications += changes.v2Notifications
     }
 
-    func endWatches(_ watchers: [WatcherID]) {}
-    func discard(_ content: [RemovedContent]) {}
+    func discard(_ content: [Garbage]) {}
     func refuseClients() {}
     func stop(for reason: StopReason) {}
 

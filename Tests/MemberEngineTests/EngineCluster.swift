@@ -1,3 +1,4 @@
+import StateMachine
 import Cluster
 import MemberEngine
 import V2Store
@@ -216,7 +217,9 @@ final class EngineCluster {
         let request = Request(method: .put, path: Array("/1\(key)".utf8), value: Array(value.utf8))
         let timeToLive = ttlSeconds.map { $0 * 1_000_000_000 }
         members[i].driver?.advance()
-        request.withView { self[i].propose($0, timeToLive: timeToLive, ticket: ticket) }
+        request.withView {
+            self[i].propose(Proposal(.v2($0), timeToLive: timeToLive), ticket: ticket)
+        }
         return ticket
     }
 
@@ -236,14 +239,14 @@ final class EngineCluster {
     func value(of key: String, on i: Int) -> String? {
         let path = Array("/1\(key)".utf8)
         return path.withUnsafeBytes { path in
-            guard let node = try? self[i].store.tree.node(at: path) else { return nil }
+            guard let node = try? self[i].state.v2Store.tree.node(at: path) else { return nil }
             return node.withValue { String(decoding: $0, as: UTF8.self) }
         }
     }
 }
 
 extension Outcome {
-    var isApplied: Bool { if case .applied = self { true } else { false } }
+    var isApplied: Bool { if case .applied(.v2Event, _) = self { true } else { false } }
     var isReadable: Bool { if case .readable = self { true } else { false } }
     var refusal: Refusal? { if case .refused(let refusal) = self { refusal } else { nil } }
 }

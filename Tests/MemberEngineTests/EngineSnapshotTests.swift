@@ -155,7 +155,7 @@ import Testing
         fill(cluster, on: leader, 0..<20)
         let path = Array("/1/k3".utf8)
         try path.withUnsafeBytes { path in
-            _ = try cluster[victim].store.set(path, Update(value: path), now: 0)
+            _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
         }
         let other = (victim + 1) % 3
         #expect(cluster[victim].state.contentHash != cluster[other].state.contentHash)
@@ -183,7 +183,7 @@ import Testing
         }
         let victim = (leader + 1) % 3
         try Array("/1/odd".utf8).withUnsafeBytes { path in
-            _ = try cluster[victim].store.set(path, Update(value: path), now: 0)
+            _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
         }
         for _ in 0..<100 {
             _ = cluster.put("/k", "v", on: leader)
@@ -198,7 +198,7 @@ import Testing
         let victim = (leader + 1) % 3
         let path = Array("/1/odd".utf8)
         try path.withUnsafeBytes { path in
-            _ = try cluster[victim].store.set(path, Update(value: path), now: 0)
+            _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
         }
         fill(cluster, on: leader, 0..<30)
         #expect(cluster.members[victim].wasVoid)

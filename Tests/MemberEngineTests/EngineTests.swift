@@ -22,7 +22,7 @@ import Testing
     @Test func aNewClusterHasTheSameIndexAsEtcds() throws {
         let (cluster, leader) = try EngineCluster.started(size: 3)
         // Each member takes two indices and the version one, so the first user key gets 8.
-        #expect(cluster[leader].store.currentIndex == 7)
+        #expect(cluster[leader].state.v2Store.currentIndex == 7)
         #expect(cluster[leader].clusterVersion == SemanticVersion(2, 3))
     }
 

@@ -53,7 +53,7 @@ final class Etcd23Models {
             }
             let state = MemberState()
             state.restore(read, monotonic: 1)
-            checkMembers(in: state.store)
+            checkMembers(in: state.v2Store)
         } catch {
             Issue.record(error)
         }

@@ -47,7 +47,7 @@ import Testing
                 cluster.put("/new", "v", on: i, ttlSeconds: 10), cluster.wall + 10 * Self.second
             )
             try #require(cluster.tick(until: { cluster.answer(ticket, on: i) != nil }))
-            guard case .applied(let event, _)? = cluster.answer(ticket, on: i) else {
+            guard case .applied(.v2Event(let event), _)? = cluster.answer(ticket, on: i) else {
                 Issue.record("member \(i) refuses the key", sourceLocation: location)
                 continue
             }

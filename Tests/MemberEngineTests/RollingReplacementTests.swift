@@ -189,7 +189,9 @@ import Testing
             }
             try #require(acknowledged.count > written.count / 2)
             for i in running {
-                #expect(cluster[i].store.contentHash == cluster[running[0]].store.contentHash)
+                #expect(
+                    cluster[i].state.v2Store.contentHash
+                        == cluster[running[0]].state.v2Store.contentHash)
                 #expect(cluster[i].membership == cluster[running[0]].membership)
             }
             for one in acknowledged {

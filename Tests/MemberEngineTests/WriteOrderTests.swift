@@ -1,3 +1,4 @@
+import StateMachine
 import MemberEngine
 import V2Store
 import RaftModel
@@ -14,11 +15,13 @@ import Testing
                 until: { tickets.allSatisfy { cluster.answer($0, on: i) != nil } }, limit: limit),
             sourceLocation: location)
         let indices = tickets.compactMap { ticket -> UInt64? in
-            guard case .applied(let event, _)? = cluster.answer(ticket, on: i) else { return nil }
+            guard case .applied(.v2Event(let event), _)? = cluster.answer(ticket, on: i) else {
+                return nil
+            }
             return event.index
         }
         for _ in 0..<5 { cluster.tick() }
-        let last = cluster[i].store.currentIndex
+        let last = cluster[i].state.v2Store.currentIndex
         #expect(indices == Array(last + 1 - UInt64(tickets.count)...last), sourceLocation: location)
     }
 

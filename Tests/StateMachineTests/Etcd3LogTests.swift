@@ -54,21 +54,21 @@ import Testing
         #expect(state.membership.ids == [MemberID(1)])
         #expect(state.membership.enrolled(MemberID(2))?.isEtcdLearner == true)
         expectSameAfterASnapshot()
-        let index = state.store.currentIndex
+        let index = state.v2Store.currentIndex
         add(2, context: #"{"id":2,"peerURLs":null,"isPromote":true}"#)
         #expect(state.membership[MemberID(2)]?.peerURLs == ["http://m2:1"])
-        #expect(state.membership.learners.isEmpty && state.store.currentIndex == index + 1)
+        #expect(state.membership.learners.isEmpty && state.v2Store.currentIndex == index + 1)
         expectSameAfterASnapshot()
     }
 
     @Test func changesThatEtcdRefusedChangeNothing() {
         add(1)
         add(2, isLearner: true)
-        let (membership, index) = (state.membership, state.store.currentIndex)
+        let (membership, index) = (state.membership, state.v2Store.currentIndex)
         add(3, isLearner: true)
         add(1, context: #"{"id":1,"peerURLs":null,"isPromote":true}"#)
         add(4, context: #"{"id":4,"peerURLs":null,"isPromote":true}"#)
-        #expect(state.membership == membership && state.store.currentIndex == index)
+        #expect(state.membership == membership && state.v2Store.currentIndex == index)
     }
 
     @Test func aLearnerIsRemovedByAConfChange() {

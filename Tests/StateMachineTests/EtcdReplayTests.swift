@@ -74,7 +74,7 @@ import TextFormats
 
     /// Returns descriptions of the nodes below `/1` by key.
     private func nodes(_ state: MemberState) throws -> [String: String] {
-        let root = try Array("/1".utf8).withUnsafeBytes { try state.store.tree.node(at: $0) }
+        let root = try Array("/1".utf8).withUnsafeBytes { try state.v2Store.tree.node(at: $0) }
         var walk = root.walk(isRecursive: true, skipsHidden: true)
         var (path, found): ([String], [String: String]) = ([], [:])
         while let step = walk.next() {
@@ -132,7 +132,7 @@ import TextFormats
     private func compareCluster(_ state: MemberState, _ expected: Expected) throws {
         #expect(state.appliedIndex == (try expected.number("appliedIndex")))
         #expect(state.appliedTerm == (try expected.number("appliedTerm")))
-        #expect(state.store.tree.index == (try expected.number("storeIndex")))
+        #expect(state.v2Store.tree.index == (try expected.number("storeIndex")))
         let members = try #require(expected.facts["members"] as? [[String: Any]])
         let theirs = try members.map { member in
             let peers = try #require(member["peerURLs"] as? [String])
@@ -166,21 +166,21 @@ import TextFormats
             try compareCluster(state, expected)
             if dir.name == "v2.3.8-torn-tail" { expireAsEtcdDid(state) }
             try compareTree(state, expected, dir)
-            #expect(state.store.image.recomputedHash() == state.store.image.contentHash)
+            #expect(state.v2Store.image.recomputedHash() == state.v2Store.image.contentHash)
         }
     }
 
     /// The expected answer comes from a 2.3.8 that had opened the dir. Its first SYNC, which is not
     /// in the log, had removed two expired keys.
     private func expireAsEtcdDid(_ state: MemberState) {
-        let before = state.store.tree.index
+        let before = state.v2Store.tree.index
         let time: Int64 = 1_795_431_600_000_000_000  // 2026-11-23T11:00:00Z
         var sync = Request(method: .sync)
         sync.time = time
         let entry = Entry(
             term: state.appliedTerm, index: state.appliedIndex + 1, data: sync.encoded())
         apply([entry], upTo: entry.index, state)
-        #expect(state.store.tree.index == before + 2)
+        #expect(state.v2Store.tree.index == before + 2)
     }
 
     private func compareTree(_ state: MemberState, _ expected: Expected, _ dir: Dir) throws {
@@ -213,9 +213,9 @@ import TextFormats
             for image in images.reversed() {
                 apply(log.entries, upTo: image.index, state)
                 #expect(state.appliedIndex == image.index && state.appliedTerm == image.term)
-                #expect(state.store.tree.index == image.store.currentIndex)
-                #expect(state.store.image.nodeCount == image.nodeCount)
-                #expect(state.store.image.contentHash == image.contentHash, "at \(image.index)")
+                #expect(state.v2Store.tree.index == image.store.currentIndex)
+                #expect(state.v2Store.image.nodeCount == image.nodeCount)
+                #expect(state.v2Store.image.contentHash == image.contentHash, "at \(image.index)")
                 #expect(state.membership.ids.sorted() == image.confState.members.sorted())
                 let restored = newState(dir)
                 restored.restore(image, monotonic: 0)

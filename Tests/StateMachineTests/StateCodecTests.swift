@@ -54,20 +54,20 @@ import Testing
 
     /// After a restart, watchers that missed no event are still accepted.
     @Test func keepsTheIndexOfDroppedEvents() throws {
-        let state = MemberState(options: Self.shortHistory)
+        let state = MemberState(options: StateOptions(v2: Self.shortHistory))
         var random = RandomState(seed: 3)
         random.put(state, "/1/config/db", "1")
-        let since = state.store.currentIndex + 1
+        let since = state.v2Store.currentIndex + 1
         for number in 0..<400 { random.put(state, "/1/jobs/\(number % 70)", "") }
-        #expect(!state.store.history.dropped.records.isEmpty)
+        #expect(!state.v2Store.history.dropped.records.isEmpty)
         let image = state.image()
         let decoded = try decode(StateEncoder.bytes(image), pieces: 37, of: image)
         #expect(same(decoded, image))
-        let restored = MemberState(options: Self.shortHistory)
+        let restored = MemberState(options: StateOptions(v2: Self.shortHistory))
         restored.restore(decoded, monotonic: 0)
         func watch(_ path: String, _ since: UInt64) throws -> WatchStart {
             try Array(path.utf8).withUnsafeBytes { path in
-                try restored.store.watch(
+                try restored.v2Store.watch(
                     path, as: WatcherID(since), isRecursive: true, isStream: false,
                     sinceIndex: since)
             }
@@ -81,13 +81,13 @@ import Testing
     @Test func boundsTheIndexOfDroppedEvents() throws {
         var options = Self.shortHistory
         options.historyKeysMax = 64
-        var state = MemberState(options: options)
+        var state = MemberState(options: StateOptions(v2: options))
         var random = RandomState(seed: 4)
         var keyCounts: [Int] = []
         for life in 0..<5 {
             for number in 0..<60 { random.put(state, "/1/queue/\(life)-\(number)", "") }
             let image = state.image()
-            let restored = MemberState(options: options)
+            let restored = MemberState(options: StateOptions(v2: options))
             restored.restore(try decode(StateEncoder.bytes(image), of: image), monotonic: 0)
             #expect(same(restored.image(), image))
             keyCounts += image.store.history.dropped.records.map(\.keys.count)

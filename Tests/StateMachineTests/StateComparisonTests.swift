@@ -32,7 +32,7 @@ import Testing
     private func image(seed: UInt64, commands: Int, historyEventsMax: Int = 1000) -> StateImage {
         var options = Store.Options()
         options.historyEventsMax = historyEventsMax
-        let state = MemberState(options: options)
+        let state = MemberState(options: StateOptions(v2: options))
         var random = RandomState(seed: seed)
         for _ in 0..<commands { random.step(state) }
         return state.image()
@@ -54,11 +54,11 @@ import Testing
         let path = Array("/1/a".utf8)
         for id in 1...3 as ClosedRange<UInt64> {
             _ = try path.withUnsafeBytes { path in
-                try state.store.watch(
+                try state.v2Store.watch(
                     path, as: WatcherID(id), isRecursive: id > 1, isStream: id > 2, sinceIndex: 0)
             }
         }
-        #expect(state.store.statistics.watchers == 3)
+        #expect(state.v2Store.statistics.watchers == 3)
         let image = state.image()
         try compare(StateEncoder.bytes(image), with: image)
     }

@@ -1,3 +1,4 @@
+import StateMachine
 import V2Store
 import RaftModel
 import StateRecovery
@@ -38,6 +39,6 @@ extension Recovery<SimulatedStorage>.Options {
     static var forTests: Self {
         var wal = WALOptions()
         wal.segmentBytes = 1 << 16
-        return Self(store: Store.Options(), wal: wal, monotonic: 0, unixSeconds: 1)
+        return Self(store: StateOptions(), wal: wal, monotonic: 0, unixSeconds: 1)
     }
 }

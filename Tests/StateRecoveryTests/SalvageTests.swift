@@ -1,3 +1,4 @@
+import StateMachine
 import Cluster
 import V2Store
 import Logging
@@ -16,7 +17,7 @@ import Testing
         var wal = WALOptions()
         wal.segmentBytes = 4096
         var options = Recovery<SimulatedStorage>.Options(
-            store: Store.Options(), wal: wal, monotonic: 0, unixSeconds: 1)
+            store: StateOptions(), wal: wal, monotonic: 0, unixSeconds: 1)
         options.rejoins = true
         return options
     }

@@ -1,3 +1,4 @@
+import StateMachine
 import V2API
 import GoldenSupport
 import MemberEngine
@@ -163,7 +164,7 @@ import Testing
             let second = try client.response()
             for watcher in watchers { try Self.expectEnd(of: watcher) }
             #expect(try roots.chunk() == second.body)
-            let watching = try node.onLoop { engine, _ in engine.store.statistics.watchers }
+            let watching = try node.onLoop { engine, _ in engine.state.v2Store.statistics.watchers }
             #expect(watching == 1)
         }
     }
@@ -322,7 +323,8 @@ import Testing
                 try node.onLoop { engine, _ in
                     Request(method: .put, path: Array(path.utf8), value: Array(value.utf8))
                         .withView {
-                            engine.propose($0, ticket: Ticket(connection: .max, request: 0))
+                            engine.propose(
+                                Proposal(.v2($0)), ticket: Ticket(connection: .max, request: 0))
                         }
                 }
                 // It is applied before the next write.

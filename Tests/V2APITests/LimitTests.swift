@@ -1,3 +1,4 @@
+import StateMachine
 import FixtureSupport
 import GoldenSupport
 import HTTPServer
@@ -237,7 +238,7 @@ import Testing
             }
             #expect(client.endsWithin(milliseconds: 10_000))
             // The requests arrived together, but the server did not process all of them.
-            let reads = try node.onLoop { engine, _ in engine.store.statistics.getsSuccess }
+            let reads = try node.onLoop { engine, _ in engine.state.v2Store.statistics.getsSuccess }
             #expect(reads < 20)
         }
     }

@@ -1,3 +1,4 @@
+import StateMachine
 import V2API
 import Cluster
 import Foundation
@@ -177,7 +178,7 @@ final class SingleNodeLoop {
             isDone = effects.persist.isEmpty && !effects.wantsVersions
             for batch in effects.persist { engine.persisted(through: batch.sequence) }
             if effects.wantsVersions { engine.versionsLearnt([:]) }
-            port.deliver(answers: effects.answers, notifications: effects.notifications)
+            port.deliver(answers: effects.answers, changes: effects.changes)
         }
     }
 

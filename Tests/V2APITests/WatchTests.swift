@@ -1,3 +1,4 @@
+import StateMachine
 import V2API
 import GoldenSupport
 import HTTPServer
@@ -23,7 +24,7 @@ import Testing
     /// Waits until the store has `count` watchers.
     private func waitForWatchers(_ count: UInt64, _ node: SingleNode) throws {
         for _ in 0..<100_000 {
-            let watchers = try node.onLoop { engine, _ in engine.store.statistics.watchers }
+            let watchers = try node.onLoop { engine, _ in engine.state.v2Store.statistics.watchers }
             if watchers == count { return }
         }
         Issue.record("the store never has \(count) watchers")
@@ -333,7 +334,7 @@ import Testing
             // The data far exceeds the socket buffers.
             let value = String(repeating: "v", count: 1 << 20)
             var rounds = 0
-            while try node.onLoop({ engine, _ in engine.store.statistics.watchers }) > 0 {
+            while try node.onLoop({ engine, _ in engine.state.v2Store.statistics.watchers }) > 0 {
                 _ = try writer.request("PUT", "/v2/keys/big", form: "value=\(value)")
                 rounds += 1
                 if rounds > 100 { break }

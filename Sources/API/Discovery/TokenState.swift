@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import MemberEngine
 internal import V2Store
 
@@ -32,7 +33,7 @@ struct TokenState: Equatable {
 
     private static func node(_ key: String, _ engine: Engine) -> Node? {
         var path = "/1" + key
-        return path.withUTF8 { try? engine.store.tree.node(at: UnsafeRawBufferPointer($0)) }
+        return path.withUTF8 { try? engine.state.v2Store.tree.node(at: UnsafeRawBufferPointer($0)) }
     }
 }
 

@@ -1,5 +1,6 @@
 package import MemberEngine
-package import V2Store
+package import StateMachine
+internal import V2Store
 package import NIOCore
 internal import Platform
 internal import RaftModel
@@ -143,7 +144,12 @@ package final class ClientPort {
 
     /// Hands over the outcome of a pump; to be called after each. The new state is published before
     /// any answer leaves, so that a client sees its own writes on all connections to this member.
-    package func deliver(answers: [(Ticket, Outcome)], notifications: [Notification]) {
+    package func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
+        deliver(answers: answers, notifications: changes.v2Notifications)
+        endWatches(changes.v2EndedWatches)
+    }
+
+    private func deliver(answers: [(Ticket, Outcome)], notifications: [Notification]) {
         eventLoop.assertInEventLoop()
         if let home {
             guard !answers.isEmpty || !notifications.isEmpty || home.hasToRecheckWatches else {
@@ -171,9 +177,11 @@ package final class ClientPort {
     }
 
     /// Ends watches that the store gave up: a snapshot replaced its state, and they missed events.
-    package func endWatches(_ watchers: [WatcherID]) {
+    private func endWatches(_ watchers: [WatcherID]) {
         guard !watchers.isEmpty else { return }
-        let (oldest, index) = (engine.store.history.oldestIndex, engine.store.currentIndex)
+        let (oldest, index) = (
+            engine.state.v2Store.history.oldestIndex, engine.state.v2Store.currentIndex
+        )
         if let home {
             return home.endWatches(
                 EndedWatches(watchers: watchers, oldestIndex: oldest, storeIndex: index))
@@ -206,11 +214,8 @@ package final class ClientPort {
             return threads[ticket.thread].delivery.answers.append((ticket, .refused(.stopped)))
         }
         switch request {
-        case .write(let ticket, let command, let lifetime):
-            command.withUnsafeBytes { bytes in
-                guard let view = try? RequestView.decode(bytes) else { return }
-                engine.propose(view, timeToLive: lifetime, ticket: ticket)
-            }
+        case .write(let ticket, let proposal):
+            proposal.withProposal { engine.propose($0, ticket: ticket) }
         case .changeMembers(let ticket, let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .readLinearizably(let ticket): engine.readLinearizably(ticket: ticket)
@@ -220,7 +225,7 @@ package final class ClientPort {
             let reply = engine.register(
                 query, ticket: ticket, watchersMax: configuration.watchersMax)
             threads[ticket.thread].delivery.watches.append((ticket, reply))
-        case .cancelWatch(let ticket): engine.store.cancelWatch(ticket.watcher)
+        case .cancelWatch(let ticket): engine.state.v2Store.cancelWatch(ticket.watcher)
         case .page(let ticket, let endpoint): makePage(endpoint, for: ticket)
         }
     }
@@ -246,8 +251,8 @@ package final class ClientPort {
             guard new != old else { continue }
             threads[thread].countsSeen = new
             engine.noteClient()
-            engine.store.countGets(new.getsFound - old.getsFound, found: true)
-            engine.store.countGets(new.getsMissing - old.getsMissing, found: false)
+            engine.state.v2Store.countGets(new.getsFound - old.getsFound, found: true)
+            engine.state.v2Store.countGets(new.getsMissing - old.getsMissing, found: false)
         }
     }
 

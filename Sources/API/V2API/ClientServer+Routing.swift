@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine
 internal import V2Store
@@ -31,7 +32,7 @@ extension ClientServer {
             }
         case .page(let page): return .answer(answer(page))
         case .noSuchKey(let key):
-            let index = engine.store.currentIndex
+            let index = engine.state.v2Store.currentIndex
             return .answer(keysError(.keyNotFound, cause: key, index: index))
         case .write(let writes, let page, let otherwise):
             guard let last = writes.last else { return .answer(answer(page)) }
@@ -43,14 +44,14 @@ extension ClientServer {
 
     func answer(to outcome: Outcome, _ pages: PageAfterWrite) -> Answer {
         body.removeAll()
-        guard case .applied = outcome else { return answer(pages.failure) }
+        guard case .applied(.v2Event, _) = outcome else { return answer(pages.failure) }
         return answer(pages.success)
     }
 
     /// Makes the writes that the router wants after the writes of clients.
     func followUp(_ answers: [(Ticket, Outcome)], _ router: any RequestRouter) {
         guard case .direct(let engine, _) = engine else { return }
-        for case (_, .applied(let event, _)) in answers {
+        for case (_, .applied(.v2Event(let event), _)) in answers {
             for write in router.writes(after: event, engine) {
                 propose(write, ticket: Self.dropped)
             }

@@ -163,11 +163,9 @@ package final class MemberDriver<IO: MemberIO> {
         // members change, so that a removed member still gets the last ones.
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }
-        // A watch ends after the events that it still gets.
-        io.deliver(answers: effects.answers, notifications: effects.notifications)
-        if !effects.endedWatches.isEmpty { io.endWatches(effects.endedWatches) }
+        io.deliver(answers: effects.answers, changes: effects.changes)
         // Nothing waits for the rest.
-        if !effects.removedContent.isEmpty { io.discard(effects.removedContent) }
+        if !effects.garbage.isEmpty { io.discard(effects.garbage) }
         if effects.wantsVersions { askVersions() }
         if let image = effects.snapshot.take() { save(image) }
         if !effects.snapshotsWanted.isEmpty { send(effects.snapshotsWanted) }

@@ -1,6 +1,6 @@
 package import Cluster
 package import MemberEngine
-package import V2Store
+package import StateMachine
 package import RaftModel
 package import Storage
 package import StorageIO
@@ -52,13 +52,10 @@ package protocol MemberIO: AnyObject {
     // MARK: Clients
 
     /// Called every turn, even if there is nothing to deliver.
-    func deliver(answers: [(Ticket, Outcome)], notifications: [Notification])
+    func deliver(answers: [(Ticket, Outcome)], changes: StateChanges)
 
-    /// Ends watches that cannot continue. Their clients have to watch again.
-    func endWatches(_ watchers: [WatcherID])
-
-    /// Frees `content` on a thread that can block.
-    func discard(_ content: [RemovedContent])
+    /// Frees `garbage` on a thread that can block.
+    func discard(_ garbage: [Garbage])
 
     /// Accepts no more requests. Waiting ones are still answered.
     func refuseClients()

@@ -1,4 +1,3 @@
-package import V2Store
 package import Raft
 package import RaftModel
 package import StateMachine
@@ -22,12 +21,8 @@ package struct Effects {
     /// To other members. Any of them may get lost.
     package var messages: [Message] = []
     package var answers: [(Ticket, Outcome)] = []
-    package var notifications: [Notification] = []
-    /// Watches that cannot continue after a leader's snapshot replaced the state. They end after
-    /// `notifications`.
-    package var endedWatches: [WatcherID] = []
-    /// Content of removed directories. Freeing it can take long, so another thread does it.
-    package var removedContent: [RemovedContent] = []
+    package var changes = StateChanges()
+    package var garbage: [Garbage] = []
     /// `Engine.membership` has changed.
     package var peersChanged = false
     /// The owner has to ask every other member for its versions, and report them to
@@ -43,9 +38,8 @@ package struct Effects {
         persist.removeAll(keepingCapacity: true)
         messages.removeAll(keepingCapacity: true)
         answers.removeAll(keepingCapacity: true)
-        notifications.removeAll(keepingCapacity: true)
-        endedWatches.removeAll()
-        removedContent.removeAll()
+        changes.removeAll()
+        garbage.removeAll()
         snapshot = nil
         snapshotsWanted.removeAll()
         (stateIsVoid, hasRejoined) = (false, false)

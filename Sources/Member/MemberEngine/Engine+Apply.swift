@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import Logging
 import Raft
 import RaftModel
@@ -24,18 +23,13 @@ extension Engine {
             guard stopReason == nil, !raft.needsStateTransfer else { break }
         }
         if isEstablishedLeader { catchingUp.learnt(appliedIndex) }
-        if store.hasNotifications { effects.notifications += store.takeNotifications() }
-        if store.hasRemovedContent { effects.removedContent.append(store.takeRemovedContent()) }
+        state.moveChanges(into: &effects.changes)
+        if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }
     }
 
     private func commandApplied(_ command: Applied.Outcome, _ entry: Entry) {
-        let outcome: Outcome
-        switch command.result {
-        case .event(let event):
-            outcome = .applied(event, AppliedAt(raftIndex: entry.index, raftTerm: entry.term))
-        case .failed(let error): outcome = .failed(error)
-        case .done: outcome = .readable
-        }
+        let at = AppliedAt(raftIndex: entry.index, raftTerm: entry.term)
+        let outcome: Outcome = command.result.map { .applied($0, at) } ?? .readable
         if let note = command.note { take(note) }
         guard let owner = pending.take(command.id) else { return }
         settleSent(through: command.id)

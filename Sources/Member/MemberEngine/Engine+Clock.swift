@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import Logging
 import Raft
 import RaftModel
@@ -55,7 +54,7 @@ extension Engine {
     /// while there are clients. Otherwise they only carry the clock over changes of leader.
     private var syncInterval: Int64 {
         let isNeeded =
-            store.hasExpiringNodes || raft.features != .kvd
+            state.hasExpirations || raft.features != .kvd
             || now - clientSeenAt < Self.clientPresence || state.clock.term != raft.term
             || wallClocks.lastJump.map { $0.at >= lastSyncProposedAt } ?? false
         guard isNeeded else { return Self.idleSyncInterval }

@@ -1,5 +1,4 @@
 package import Cluster
-import V2Store
 import Logging
 import Raft
 package import RaftModel

@@ -1,6 +1,7 @@
 import Cluster
 import Raft
 package import RaftModel
+package import StateMachine
 
 /// An encoded command that waits to be proposed.
 struct QueuedCommand {
@@ -39,13 +40,11 @@ extension Engine {
     ///
     /// - Parameter timeToLive: nanoseconds from now (call `advance` before), or nil. Overflow
     ///   wraps, as in etcd.
-    package func propose(_ view: RequestView, timeToLive: Int64? = nil, ticket: Ticket) {
+    package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
-        guard let timeToLive else { return enqueue(view, owner: .client(ticket)) }
-        var view = view
-        view.expiration = clusterTime &+ timeToLive
-        enqueue(view, owner: .client(ticket))
-        guard !isTimeKnown else { return }
+        let expiration = proposal.timeToLive.map { clusterTime &+ $0 }
+        enqueue(owner: .client(ticket)) { proposal.entryData(id: $0, expiration: expiration) }
+        guard let timeToLive = proposal.timeToLive, !isTimeKnown else { return }
         queue[queue.count - 1].timeToLive = .init(nanoseconds: timeToLive, since: now)
         isTimeAwaited = true
     }
@@ -66,10 +65,17 @@ extension Engine {
     /// Sets a command's id and queues it. The next pump proposes all queued commands.
     func enqueue(_ view: RequestView, owner: PendingRequests.Owner?) {
         var view = view
-        view.id = requestIDs.next()
-        var command = QueuedCommand(id: view.id, entry: Entry(data: view.encoded()))
+        enqueue(owner: owner) { id in
+            view.id = id
+            return view.encoded()
+        }
+    }
+
+    func enqueue(owner: PendingRequests.Owner?, _ encode: (UInt64) -> [UInt8]) {
+        let id = requestIDs.next()
+        var command = QueuedCommand(id: id, entry: Entry(data: encode(id)))
         if let owner {
-            pending.add(owner, id: view.id, deadline: now + requestTimeout)
+            pending.add(owner, id: id, deadline: now + requestTimeout)
             command.isAwaited = true
             if case .client(let ticket) = owner { command.connection = ticket.connection }
         }

@@ -1,7 +1,7 @@
 import Cluster
-import V2Store
 import Raft
 import RaftModel
+import StateMachine
 
 extension Engine {
     /// The store is damaged and is being replaced by the leader's. No request is answered
@@ -51,7 +51,7 @@ extension Engine {
 
     /// Whether plain reads can be answered, from a store that has reached `storeIndex`.
     package func isReadable(at storeIndex: UInt64) -> Bool {
-        store.currentIndex >= storeIndex && isReadable
+        state.storeIndex >= storeIndex && isReadable
     }
 
     /// Answers `.readable` once `isReadable(at: storeIndex)` holds, in the next pump at the
@@ -121,7 +121,7 @@ extension Engine {
     func answerReads() {
         reads.takeReadable(applied: appliedIndex) { effects.answers.append(($0, .readable)) }
         guard !delayedReads.isEmpty, isReadable else { return }
-        let storeIndex = store.currentIndex
+        let storeIndex = state.storeIndex
         delayedReads.removeAll { read in
             guard read.storeIndex <= storeIndex else { return false }
             effects.answers.append((read.ticket, .readable))
@@ -130,7 +130,7 @@ extension Engine {
     }
 
     func expireDelayedReads() {
-        let storeIndex = store.currentIndex
+        let storeIndex = state.storeIndex
         delayedReads.removeAll { read in
             guard read.deadline <= now else { return false }
             let isBehind = isReadable && read.storeIndex > storeIndex

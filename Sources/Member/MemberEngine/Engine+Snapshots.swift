@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import Logging
 import Raft
 package import RaftModel
@@ -129,10 +128,10 @@ extension Engine {
             preconditionFailure("Raft gets snapshots by `receive(_:with:)` only, one at a time")
         }
         let (before, image) = (state.appliedIndex, snapshot.image)
-        effects.endedWatches += state.restore(
+        state.restore(
             image, monotonic: now, isContinuation: !replacesVoidState)
         replacesVoidState = false
-        effects.notifications += store.takeNotifications()
+        state.moveChanges(into: &effects.changes)
         snapshotIndex = image.index
         policy.restarted(stateBytes: snapshot.stateBytes)
         hashes.removeAll()

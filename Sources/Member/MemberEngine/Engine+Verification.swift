@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import Logging
 import Raft
 import RaftModel
@@ -15,8 +14,8 @@ extension Engine {
         hashes.note(hash, at: index)
         // etcd 2.3 would take the report for a SYNC, and has no hash to compare.
         guard raft.features == .kvd else { return }
-        HashReport(member: configuration.member, index: index, hash: hash)
-            .withView { enqueue($0, owner: nil) }
+        let report = HashReport(member: configuration.member, index: index, hash: hash)
+        enqueue(owner: nil, ClusterCommand.reportHash(report).entryData)
     }
 
     /// Called when a member's report is applied.

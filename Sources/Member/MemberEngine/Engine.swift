@@ -1,5 +1,4 @@
 package import Cluster
-package import V2Store
 import Logging
 import Platform
 package import Raft
@@ -19,7 +18,6 @@ package final class Engine {
     var raft: Raft
     /// The state machine. Only this thread may read it, except for `store.tree`.
     package let state: MemberState
-    package let store: Store
 
     /// Whether the store has caught up after the start, so that plain reads can be answered.
     var catchingUp: CatchingUp
@@ -119,7 +117,6 @@ package final class Engine {
         raftLog = configuration.raftLog
         raft = Raft(configuration.raft, restored: restored)
         self.state = state ?? MemberState(options: configuration.store)
-        store = self.state.store
         precondition(
             self.state.appliedIndex == restored.snapshot.index, "the state is the snapshot's")
         snapshotIndex = restored.snapshot.index

@@ -1,5 +1,5 @@
 package import Cluster
-package import V2Store
+package import StateMachine
 package import Logging
 import Raft
 package import RaftModel
@@ -17,7 +17,7 @@ package struct EngineConfiguration: Sendable {
     package var seed: UInt64
     /// The most requests that can wait at once. More are refused.
     package let pendingMax = 65_536
-    package var store = Store.Options()
+    package var store = StateOptions()
     /// `--snapshot-count` and `--snapshot-bytes`: see `SnapshotPolicy`.
     package var snapshotEntryCount: UInt64 = 10_000
     package var snapshotLogBytes = 64 << 20

@@ -15,9 +15,9 @@
 /// and durable here, its command is read in place and applied to the store. The client that waits
 /// for the command's id gets the event.
 ///
-/// A plain read uses `engine.store` directly while `engine.isReadable`. After a restart this is
-/// false until the store has everything that this member may have shown before. A linearizable read
-/// waits for a round of heartbeats, which all reads of a turn share.
+/// A plain read uses `engine.state.v2Store` directly while `engine.isReadable`. After a restart
+/// this is false until the store has everything that this member may have shown before. A
+/// linearizable read waits for a round of heartbeats, which all reads of a turn share.
 ///
 /// `Engine` holds the state and the pump. Each extension holds one topic.
 package enum MemberEngine {

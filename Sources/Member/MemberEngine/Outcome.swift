@@ -1,5 +1,5 @@
 package import Cluster
-package import V2Store
+package import StateMachine
 package import RaftModel
 
 /// The entry of an applied command, for the headers `X-Raft-Index` and `X-Raft-Term`.
@@ -83,10 +83,8 @@ package enum MemberChangeError: Error, Equatable, Sendable {
 
 /// The result of a request that had to wait.
 package enum Outcome {
-    /// The command was applied and changed the store.
-    case applied(Event, AppliedAt)
-    /// The command was applied and the store refused it.
-    case failed(StoreError)
+    /// The command was applied. The store has carried it out or refused it.
+    case applied(CommandResult, AppliedAt)
     /// The command was not applied, as far as this member knows.
     case refused(Refusal)
     /// The result of a conf change.

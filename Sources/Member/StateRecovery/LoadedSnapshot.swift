@@ -1,5 +1,4 @@
 import EtcdFiles
-import V2Store
 package import StateMachine
 package import Storage
 package import StorageIO
@@ -142,7 +141,7 @@ extension StateImage {
                 "\(path): its keys hash to \(hex(image.contentHash)), but when it was written they "
                     + "hashed to \(hex(header.contentHash)). Use another snapshot or a backup.")
         }
-        guard image.store.currentIndex == header.storeIndex,
+        guard image.storeIndex == header.storeIndex,
             UInt64(image.nodeCount) == header.nodeCount,
             UInt64(image.eventCount) == header.eventCount
         else {

@@ -1,4 +1,3 @@
-import V2Store
 import Logging
 import Platform
 import RaftModel

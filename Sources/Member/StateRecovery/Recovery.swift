@@ -1,5 +1,4 @@
 package import Cluster
-package import V2Store
 package import Logging
 import Platform
 package import RaftModel
@@ -33,7 +32,7 @@ package struct Recovery<IO: FileStorage> {
     }
 
     package struct Options {
-        package var store: Store.Options
+        package var store: StateOptions
         package var wal: WALOptions
         /// The monotonic clock in nanoseconds. The cluster's clock continues from it.
         package var monotonic: Int64
@@ -49,7 +48,7 @@ package struct Recovery<IO: FileStorage> {
         package var forcesNewCluster = false
 
         package init(
-            store: Store.Options, wal: WALOptions, monotonic: Int64, unixSeconds: Int64,
+            store: StateOptions, wal: WALOptions, monotonic: Int64, unixSeconds: Int64,
             logger: Logger = Logger(label: "etcdserver")
         ) {
             (self.store, self.wal, self.logger) = (store, wal, logger)

@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import Logging
 import RaftModel
 import StateMachine

@@ -1,4 +1,3 @@
-import V2Store
 import StateMachine
 package import Storage
 import StorageIO

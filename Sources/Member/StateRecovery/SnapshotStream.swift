@@ -1,4 +1,3 @@
-import V2Store
 package import RaftModel
 package import StateMachine
 package import Storage
@@ -51,7 +50,7 @@ extension SnapshotHeader {
     package init(_ image: StateImage, member: MemberID, cluster: ClusterID, createdAt: Int64) {
         self.init(
             member: member, cluster: cluster, term: image.term, index: image.index,
-            confState: image.confState, storeIndex: image.store.currentIndex,
+            confState: image.confState, storeIndex: image.storeIndex,
             contentHash: image.contentHash, nodeCount: UInt64(image.nodeCount),
             eventCount: UInt64(image.eventCount), clusterTime: image.clusterTime,
             createdAt: createdAt)

@@ -1,6 +1,5 @@
 import V2API
 import MemberEngine
-import V2Store
 import Logging
 import Platform
 import StateMachine
@@ -32,7 +31,7 @@ private final class LiveBackup: BackupStream, @unchecked Sendable {
 
     init(_ image: StateImage, _ header: SnapshotHeader) {
         facts = BackupFacts(
-            term: image.term, index: image.index, storeIndex: image.store.currentIndex,
+            term: image.term, index: image.index, storeIndex: image.storeIndex,
             contentHash: image.contentHash)
         stream = SnapshotStream(image, header, pieceBytes: 128 << 10)
     }

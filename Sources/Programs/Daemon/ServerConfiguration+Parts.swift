@@ -3,7 +3,7 @@ import V2API
 import Discovery
 import HTTPServer
 import MemberEngine
-import V2Store
+import StateMachine
 import Logging
 import Platform
 import ServerSettings
@@ -14,8 +14,8 @@ import TLS
 
 /// The configurations of the server's parts.
 extension ServerConfiguration {
-    var storeOptions: Store.Options {
-        var options = Store.Options()
+    var storeOptions: StateOptions {
+        var options = StateOptions()
         options.historyEventsMax = historyEventsCount
         return options
     }

@@ -2,7 +2,7 @@ import V2API
 import Cluster
 import Dispatch
 import MemberEngine
-import V2Store
+import StateMachine
 import NIOCore
 import MemberDriver
 import Platform
@@ -94,19 +94,17 @@ final class ServerIO: MemberIO {
 
     // MARK: Clients
 
-    func deliver(answers: [(Ticket, Outcome)], notifications: [V2Store.Notification]) {
-        parts?.clients.deliver(answers: answers, notifications: notifications)
+    func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
+        parts?.clients.deliver(answers: answers, changes: changes)
     }
-
-    func endWatches(_ watchers: [WatcherID]) { parts?.clients.endWatches(watchers) }
 
     func refuseClients() { parts?.clients.stop() }
 
     /// Frees the content of large directories, which can take longer than 100 ms. By then no client
     /// thread uses an older version of the store, which would otherwise free it there.
-    func discard(_ content: [RemovedContent]) {
+    func discard(_ garbage: [Garbage]) {
         DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + 2) {
-            withExtendedLifetime(content) {}
+            withExtendedLifetime(garbage) {}
         }
     }
 

@@ -104,7 +104,7 @@ package struct MemberReport {
         guard case .success(let state) = state else { return }
         if let version = state.clusterVersion { output.line("version:     \(version)") }
         output.line(
-            "store:       index \(state.store.currentIndex), "
+            "store:       index \(state.v2Store.currentIndex), "
                 + "\(state.image().nodeCount) nodes, hash "
                 + ByteText.hex(state.contentHash, digits: 16))
         output.line("members:     \(state.membership.members.count)")
@@ -170,7 +170,7 @@ package struct MemberReport {
         line.strings("segments", check.scan.segments.map { "\($0.name)" })
         line.strings("snapshots", snapshots.map { "\($0.name)" })
         if case .success(let state) = state {
-            line.number("storeIndex", state.store.currentIndex)
+            line.number("storeIndex", state.v2Store.currentIndex)
             line.number("nodes", state.image().nodeCount)
             line.string("hash", ByteText.hex(state.contentHash, digits: 16))
             if let version = state.clusterVersion { line.string("version", "\(version)") }

@@ -129,14 +129,14 @@ package struct Restoration {
         ] {
             var request = Request(method: .delete, path: Array(path.utf8))
             (request.isDirectory, request.recursive) = (true, true)
-            apply(request, to: state.store)
+            apply(request, to: state.v2Store)
         }
         for member in members {
             var request = Request(
                 method: .put, path: Array(StorePath.raftAttributes(member.id).utf8),
                 value: MemberJSON.raftAttributes(peerURLs: member.peerURLs))
             request.previousExists = false
-            apply(request, to: state.store)
+            apply(request, to: state.v2Store)
         }
         let image = state.image(confState: ConfState(members: members.map(\.id)))
         let check = MemberState()

@@ -29,7 +29,7 @@ package struct StartPreview {
     }
 
     private func isUsed(_ namespace: [UInt8]) -> Bool {
-        let tree = source.state.store.tree
+        let tree = source.state.v2Store.tree
         let hasChildren = withExtendedLifetime(tree) {
             let node = namespace.withUnsafeBytes { try? tree.node(at: $0) }
             var children = node?.walk(isRecursive: false, skipsHidden: false)

@@ -62,7 +62,7 @@ extension FuzzTarget {
     /// Checks that a decoded state works: it can be restored and encoded as etcd's, and keys can be
     /// written, deleted and expired.
     static func requireUsable(_ image: StateImage) throws(FuzzFinding) {
-        let state = MemberState(options: Store.Options())
+        let state = MemberState(options: StateOptions())
         state.restore(image, monotonic: 1)
         let written = state.image()
         try require(written.contentHash == image.contentHash, "another hash when restored")
@@ -92,7 +92,7 @@ extension FuzzTarget {
             "apply", "entries that a leader sent, applied", tokens: commandTokens
         ) {
             input in
-            let state = MemberState(options: Store.Options())
+            let state = MemberState(options: StateOptions())
             var rest = input
             var applied = false
             while rest.count > 3 {

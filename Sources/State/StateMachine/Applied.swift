@@ -1,5 +1,4 @@
 package import Cluster
-package import V2Store
 package import RaftModel
 
 /// The result of one committed entry.
@@ -16,15 +15,9 @@ package enum Applied {
     package struct Outcome {
         /// The request id, which leads to the waiting client.
         package var id: UInt64
-        package var result: CommandResult
+        /// nil for a read that went through the log, and for a SYNC.
+        package var result: CommandResult?
         package var note: ClusterNote?
-    }
-
-    package enum CommandResult {
-        case event(Event)
-        case failed(StoreError)
-        /// A read that went through the log, or a SYNC.
-        case done
     }
 
     /// A change or a report about the cluster.

@@ -30,11 +30,11 @@ package struct HashReport: Equatable, Sendable {
         self.init(member: member, index: view.previousIndex, hash: hash)
     }
 
-    /// Calls `body` with the command, which has no id yet.
-    package func withView<Result>(_ body: (RequestView) -> Result) -> Result {
+    /// The command, which has no id yet.
+    var request: Request {
         var request = Request(method: .sync, path: Self.prefix + Array("\(member)".utf8))
         request.value = Array(String(hash, radix: 16).utf8)
         request.previousIndex = index
-        return request.withView(body)
+        return request
     }
 }

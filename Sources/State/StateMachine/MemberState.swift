@@ -5,7 +5,8 @@ package import RaftModel
 
 /// The state machine of a member. To be used by one thread. See `StateMachine`.
 package final class MemberState {
-    package let store: Store
+    /// For the v2 API and for tools. The engine uses the members of this class only.
+    package let v2Store: Store
     /// Agrees with `/0` of the store.
     package private(set) var membership = Membership()
     package private(set) var clusterVersion: SemanticVersion?
@@ -17,11 +18,20 @@ package final class MemberState {
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
     package var acceptsAnyVersion = false
+    private var endedWatches: [WatcherID] = []
 
-    package init(options: Store.Options = Store.Options()) { store = Store(options: options) }
+    package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
+
+    package var readView: ReadView { ReadView(v2Tree: v2Store.tree, authRevision: authRevision) }
+
+    /// See `ReadView.storeIndex`.
+    package var storeIndex: UInt64 { v2Store.currentIndex }
+
+    /// Whether anything waits for the cluster's time to pass.
+    package var hasExpirations: Bool { v2Store.hasExpiringNodes }
 
     /// The hash of the store's content and index.
-    package var contentHash: UInt64 { store.contentHash }
+    package var contentHash: UInt64 { v2Store.contentHash }
 
     /// The cluster's time in Unix nanoseconds, given this machine's clocks.
     package func clusterTime(monotonic: Int64, wall: Int64) -> Int64 {
@@ -32,8 +42,7 @@ package final class MemberState {
     ///
     /// - Parameters:
     ///   - monotonic: this machine's monotonic clock in nanoseconds. Only the TTLs in answers
-    /// depend on
-    ///     the clocks, not the state.
+    ///     depend on the clocks, not the state.
     ///   - wall: its wall clock.
     package func apply(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
         precondition(entry.index == appliedIndex + 1, "entries are applied without a gap")
@@ -63,6 +72,17 @@ package final class MemberState {
         }
     }
 
+    /// Moves the events for watchers since the last call into `changes`.
+    package func moveChanges(into changes: inout StateChanges) {
+        if v2Store.hasNotifications { changes.v2Notifications += v2Store.takeNotifications() }
+        if !endedWatches.isEmpty { changes.v2EndedWatches += exchange(&endedWatches, with: []) }
+    }
+
+    /// Returns the keys that were removed since the last call, or nil if they were few.
+    package func collectGarbage() -> Garbage? {
+        v2Store.hasRemovedContent ? Garbage(v2Content: v2Store.takeRemovedContent()) : nil
+    }
+
     // MARK: Commands
 
     private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
@@ -84,23 +104,23 @@ package final class MemberState {
         _ command: Command, _ view: RequestView, term: UInt64, monotonic: Int64, wall: Int64
     ) -> Applied.Outcome {
         if command.method == .sync, let report = HashReport(view) {
-            return Applied.Outcome(id: view.id, result: .done, note: .hashReported(report))
+            return Applied.Outcome(id: view.id, note: .hashReported(report))
         }
-        var outcome = Applied.Outcome(id: view.id, result: .done)
+        var outcome = Applied.Outcome(id: view.id)
         do throws(StoreError) {
             let now = clusterTime(monotonic: monotonic, wall: wall)
-            if case .event(let event) = try store.apply(command, now: now) {
-                outcome.result = .event(event)
+            if case .event(let event) = try v2Store.apply(command, now: now) {
+                outcome.result = .v2Event(event)
             }
         } catch {
-            outcome.result = .failed(error)
+            outcome.result = .v2Error(error)
         }
         if command.method == .sync {
             let stamp =
                 WallStamp(view) ?? logOrigin?.stamp(ofSync: view.time, at: appliedIndex + 1)
             clock.applied(syncTime: view.time, stamp: stamp, term: term, monotonic: monotonic)
             outcome.note = .synced(view.time)
-        } else if view.path.isOutsideClientNamespace, case .event = outcome.result {
+        } else if view.path.isOutsideClientNamespace, case .v2Event? = outcome.result {
             if view.path.isBelowClusterNamespace { outcome.note = clusterKeyChanged(view) }
             authRevision += 1
         }
@@ -193,7 +213,7 @@ package final class MemberState {
         request.withView { view in
             guard let command = Command(view) else { preconditionFailure("put and delete only") }
             // Fails only if a manipulated log has written below /0, and then on every member.
-            _ = try? store.apply(command, now: now)
+            _ = try? v2Store.apply(command, now: now)
         }
     }
 
@@ -202,27 +222,23 @@ package final class MemberState {
     /// Returns an immutable copy of the state in O(1).
     package func image(confState: ConfState? = nil) -> StateImage {
         StateImage(
-            store: store.image, term: appliedTerm, index: appliedIndex,
+            store: v2Store.image, term: appliedTerm, index: appliedIndex,
             confState: confState ?? ConfState(members: membership.ids),
             clusterTime: clock.synced ?? 0)
     }
 
-    /// Replaces the whole state. Returns the watchers that can no longer be served.
+    /// Replaces the whole state. Watches that miss events end with the next `moveChanges`.
     ///
     /// - Parameters:
     ///   - monotonic: this machine's clock, from which the cluster's clock continues.
     ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
-    @discardableResult
-    package func restore(
-        _ image: StateImage, monotonic: Int64, isContinuation: Bool = true
-    ) -> [WatcherID] {
-        let cancelled = store.restore(image.store, isContinuation: isContinuation)
+    package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
+        endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         (appliedIndex, appliedTerm) = (image.index, image.term)
-        let facts = ClusterFacts(store.tree)
+        let facts = ClusterFacts(v2Store.tree)
         membership = facts.membership
         clusterVersion = facts.version
         authRevision += 1
         clock.restored(syncTime: image.clusterTime, monotonic: monotonic)
-        return cancelled
     }
 }

@@ -21,6 +21,7 @@ package struct StateImage: Sendable {
     }
 
     package var contentHash: UInt64 { store.contentHash }
+    package var storeIndex: UInt64 { store.currentIndex }
     package var nodeCount: Int { store.nodeCount }
     package var eventCount: Int { store.eventCount }
 

@@ -8,6 +8,12 @@
 ///     MemberState.image ─▶ StateImage ─▶ StateEncoder ─▶ bytes of a snapshot      any thread
 ///     bytes ─▶ StateDecoder ─▶ StateImage ─▶ MemberState.restore
 ///
+/// Only this target and the APIs know a store. Engine, driver and daemon use the types in `Seam`:
+///
+///     API ── Proposal ───────▶ engine ── entry ──▶ MemberState
+///     API ◀─ CommandResult, StateChanges, ReadView ──┘
+///            ClusterCommand    the engine's own commands: time, attributes, version, learners
+///
 /// Deterministic: the same entries give the same state on every member and in every tool. No I/O,
 /// logging or Raft. `MemberEngine` applies what Raft commits, `kvd-dump` the committed part of a
 /// log.

@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import V2Auth
 internal import Cluster
 internal import HTTPServer
@@ -109,14 +110,14 @@ extension ClientServer {
         body.removeAll()
         switch outcome {
         case .readable: return plan(&pending, ticket)
-        case .applied: return nextStep(&pending, ticket)
-        case .failed(let error) where error.code == .nodeExists && pending.mayExist:
+        case .applied(.v2Event, _): return nextStep(&pending, ticket)
+        case .applied(.v2Error(let error), _) where error.code == .nodeExists && pending.mayExist:
             return nextStep(&pending, ticket)
-        case .failed(let error) where AuthPlan.isOutdated(by: error.code):
+        case .applied(.v2Error(let error), _) where AuthPlan.isOutdated(by: error.code):
             guard pending.attemptsLeft > 0 else { return internalError() }
             pending.attemptsLeft -= 1
             return plan(&pending, ticket)
-        case .failed, .refused: return internalError()
+        case .applied(.v2Error, _), .refused: return internalError()
         case .memberChange: preconditionFailure("no conf change was proposed")
         }
     }

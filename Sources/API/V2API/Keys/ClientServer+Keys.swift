@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine
 internal import V2Store
@@ -154,14 +155,14 @@ extension ClientServer {
     func answer(to outcome: Outcome, of start: RequestMeter.Start) -> Answer {
         body.removeAll()
         switch outcome {
-        case .applied(let event, let at):
+        case .applied(.v2Event(let event), let at):
             if start.omitsNode {
                 body.append(actionOf: event)
             } else {
                 body.append(event: event, wallOffset: engine.wallOffset)
             }
             return .keys(event.status, storeIndex: event.index, at: at)
-        case .failed(let error): return answer(to: error)
+        case .applied(.v2Error(let error), _): return answer(to: error)
         case .refused where start.kind.keysMethod == nil: return internalError()
         case .refused(let refusal):
             return keysError(.raftInternal, cause: refusal.description, index: 0)

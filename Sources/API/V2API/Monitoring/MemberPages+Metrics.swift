@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import MemberEngine
 internal import V2Store
 internal import Metrics
@@ -59,7 +60,7 @@ extension MemberPages {
     }
 
     private func writeStore(_ page: inout MetricsPage) {
-        let store = engine.store
+        let store = engine.state.v2Store
         let counts = store.statistics
         page.family("etcd_store_reads_total", .counter, "Reads that found their key.")
         let recursive = min(meter.recursiveReads, counts.getsSuccess)
@@ -89,7 +90,8 @@ extension MemberPages {
             "etcd_store_watch_requests_total", "Watches begun.",
             meter.received(.watch))
         page.gauge(
-            "etcd_store_watchers", "Watches that wait now.", engine.store.statistics.watchers)
+            "etcd_store_watchers", "Watches that wait now.",
+            engine.state.v2Store.statistics.watchers)
         page.counter(
             "kvd_watch_cut_total", "Streams cut because their client did not read.",
             meter.cutStreams)

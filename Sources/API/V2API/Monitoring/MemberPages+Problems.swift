@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import Cluster
 internal import HTTPServer
 internal import MemberEngine
@@ -32,7 +33,7 @@ extension MemberPages {
         body.append(",\"raftIndex\":")
         body.append(decimal: engine.appliedIndex)
         body.append(",\"storeIndex\":")
-        body.append(decimal: engine.store.currentIndex)
+        body.append(decimal: engine.state.v2Store.currentIndex)
         appendFigures()
         body.append(",\"problems\":[")
         let now = MachineClock.monotonicNanoseconds

@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import Cluster
 internal import MemberEngine
 internal import V2Store
@@ -65,7 +66,7 @@ extension MemberPages {
 extension MemberPages {
     /// The store's counters. Unlike etcd, kvd never counts a failure as a success.
     func statsStore() -> Answer {
-        let statistics = engine.store.statistics
+        let statistics = engine.state.v2Store.statistics
         body.append("{")
         for (name, count) in zip(StoreStatistics.counterNames, statistics.counters) {
             body.append(jsonString: name)

@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import Cluster
 internal import MemberEngine
 internal import V2Store
@@ -21,7 +22,7 @@ enum EngineAccess {
 
     var tree: Tree {
         switch self {
-        case .direct(let engine, _): engine.store.tree
+        case .direct(let engine, _): engine.state.v2Store.tree
         case .remote(let remote): remote.state.tree
         }
     }
@@ -93,13 +94,14 @@ enum EngineAccess {
 
     /// - Parameter lifetime: nanoseconds from now; nil: for ever.
     func propose(_ command: RequestView, lifetime: Int64?, ticket: Ticket) {
+        let proposal = Proposal(.v2(command), timeToLive: lifetime)
         switch self {
         case .direct(let engine, _):
             // The engine's clock may stand where it stood before the process did.
             if lifetime != nil { engine.advance() }
-            engine.propose(command, timeToLive: lifetime, ticket: ticket)
+            engine.propose(proposal, ticket: ticket)
         case .remote(let remote):
-            remote.ask(.write(ticket, command: command.encoded(), lifetime: lifetime))
+            remote.ask(.write(ticket, proposal.detached()))
         }
     }
 
@@ -136,7 +138,7 @@ enum EngineAccess {
 
     func cancelWatch(ticket: Ticket) {
         switch self {
-        case .direct(let engine, _): engine.store.cancelWatch(ticket.watcher)
+        case .direct(let engine, _): engine.state.v2Store.cancelWatch(ticket.watcher)
         case .remote(let remote): remote.ask(.cancelWatch(ticket))
         }
     }
@@ -153,7 +155,7 @@ enum EngineAccess {
     func countGet(isFound: Bool) {
         switch self {
         case .direct(let engine, _):
-            engine.store.countGets(found: isFound)
+            engine.state.v2Store.countGets(found: isFound)
         case .remote(let remote): remote.activity.countGet(isFound: isFound)
         }
     }

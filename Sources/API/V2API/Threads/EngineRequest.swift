@@ -1,11 +1,11 @@
+internal import StateMachine
 internal import MemberEngine
 internal import V2Store
 internal import RaftModel
 
 /// A request from a client thread to the engine.
 enum EngineRequest: Sendable {
-    /// A command of the log, without its id.
-    case write(Ticket, command: [UInt8], lifetime: Int64?)
+    case write(Ticket, DetachedProposal)
     case changeMembers(Ticket, ConfChange, isForced: Bool)
     case readLinearizably(Ticket)
     /// The answer is `.readable` when plain reads are served by a store at or after this index.
@@ -17,7 +17,7 @@ enum EngineRequest: Sendable {
     /// The ticket that the answer goes to; nil if the request gets no answer.
     var ticket: Ticket? {
         switch self {
-        case .write(let ticket, _, _), .changeMembers(let ticket, _, _),
+        case .write(let ticket, _), .changeMembers(let ticket, _, _),
             .readLinearizably(let ticket), .waitUntilReadable(let ticket, _),
             .watch(let ticket, _), .page(let ticket, _):
             ticket
@@ -57,14 +57,14 @@ extension Engine {
     /// Registers a watch. No event is lost or duplicated, because only this thread changes the
     /// store.
     func register(_ query: WatchQuery, ticket: Ticket, watchersMax: Int) -> WatchReply {
-        if query.isContinued { store.cancelWatch(ticket.watcher) }
-        guard query.isContinued || store.watchersCount < watchersMax else {
+        if query.isContinued { state.v2Store.cancelWatch(ticket.watcher) }
+        guard query.isContinued || state.v2Store.watchersCount < watchersMax else {
             return .failure(.tooMany)
         }
-        let storeIndex = store.currentIndex
+        let storeIndex = state.v2Store.currentIndex
         do throws(StoreError) {
             let start = try query.path.withUnsafeBufferPointer { path throws(StoreError) in
-                try store.watch(
+                try state.v2Store.watch(
                     UnsafeRawBufferPointer(path), as: ticket.watcher,
                     isRecursive: query.isRecursive, isStream: query.isStream,
                     sinceIndex: query.sinceIndex, pastBytesMax: FairnessQuota.bytesMax)

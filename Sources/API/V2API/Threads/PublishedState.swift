@@ -1,3 +1,4 @@
+internal import StateMachine
 internal import Cluster
 internal import MemberEngine
 internal import V2Store
@@ -21,7 +22,7 @@ struct PublishedState: Sendable {
     init(_ engine: Engine) {
         let now = MachineClock.sinceBootNanoseconds
         engine.advance(monotonic: now, wall: WallClock.unixNanoseconds)
-        tree = engine.store.tree
+        tree = engine.state.v2Store.tree
         appliedAt = engine.appliedAt
         isReadable = engine.isReadable
         authRevision = engine.authRevision

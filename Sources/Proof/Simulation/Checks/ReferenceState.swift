@@ -43,13 +43,13 @@ final class ReferenceState {
     private var pipelinedValues: Set<UInt64> = []
 
     init(historyEventsMax: Int) {
-        var options = Store.Options()
+        var options = StateOptions()
         options.historyEventsMax = historyEventsMax
         state = MemberState(options: options)
         hashes = [state.contentHash]
         Self.watchedPaths[0].withUnsafeBytes { path in
             do throws(StoreError) {
-                _ = try state.store.watch(
+                _ = try state.v2Store.watch(
                     path, as: WatcherID(1), isRecursive: true, isStream: true)
             } catch {
                 preconditionFailure("a new store has no history that could be missing: \(error)")
@@ -64,8 +64,8 @@ final class ReferenceState {
         hashes.append(state.contentHash)
         noteForChecks(applied)
         if hasChangedMembers(applied) { memberships.append((entry.index, state.membership)) }
-        guard state.store.hasNotifications else { return }
-        for notification in state.store.takeNotifications() {
+        guard state.v2Store.hasNotifications else { return }
+        for notification in state.v2Store.takeNotifications() {
             note(notification.event)
             guard notification.event.action == .expire else { continue }
             expiredCount += 1
@@ -83,13 +83,13 @@ final class ReferenceState {
         if case .synced(let time)? = outcome.note {
             sync = ExpiryChecker.Sync(time: time, shown: time + state.clock.wallOffset)
         }
-        if case .event(let event) = outcome.result,
+        if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(Pipeline.path) })
         {
             let value = event.withValue { UInt64(KeySpace.value($0)) }
             isRepeatedWrite = !pipelinedValues.insert(value).inserted
         }
-        if case .event(let event) = outcome.result, let change = ExpiryChecker.change(event) {
+        if case .v2Event(let event)? = outcome.result, let change = ExpiryChecker.change(event) {
             expiryChanges.append(change)
         }
     }

@@ -26,7 +26,7 @@ final class LongRead {
         }
         (slot, incarnation) = (host.slot, host.incarnation)
         let path = ReferenceState.watchedPaths[0]
-        let keys = path.withUnsafeBytes { try? engine.store.tree.node(at: $0) }
+        let keys = path.withUnsafeBytes { try? engine.state.v2Store.tree.node(at: $0) }
         if let keys, random.coin() {
             work = .listing(PagedListing(keys, limit: 1 + random.below(5)))
         } else {

@@ -1,3 +1,4 @@
+import StateMachine
 import Cluster
 import MemberEngine
 import V2Store
@@ -47,7 +48,7 @@ extension Simulator {
             guard let slot = watchers[i].host, let process = hosts[slot].process else { continue }
             let isMember = checker.reference.membership[hosts[slot].id] != nil
             guard !isMember || process.engine.leader == .none else { continue }
-            process.engine.store.cancelWatch(WatcherID(watchers[i].watch))
+            process.engine.state.v2Store.cancelWatch(WatcherID(watchers[i].watch))
             endWatch(watchers[i].watch, process)
         }
     }

@@ -1,3 +1,4 @@
+import StateMachine
 import MemberEngine
 import Platform
 import RaftModel
@@ -37,7 +38,7 @@ extension Simulator {
         process.requests[ticket] = .pipelinedWrite
         host.advance()
         Request(method: .put, path: Pipeline.path, value: KeySpace.bytes(keys.newValue()))
-            .withView { process.engine.propose($0, ticket: ticket) }
+            .withView { process.engine.propose(Proposal(.v2($0)), ticket: ticket) }
         host.needsTurn()
         guard pipeline.leftCount > 0 else { return }
         // The series lasts about as long as a change of leader.

@@ -150,7 +150,7 @@ extension Simulator {
         case .deleteIf(let expected):
             (command.method, command.previousValue) = (.delete, KeySpace.bytes(expected))
         }
-        command.withView { process.engine.propose($0, ticket: ticket) }
+        command.withView { process.engine.propose(Proposal(.v2($0)), ticket: ticket) }
     }
 
     /// Proposes a key with a time to live. Its name is its value.
@@ -167,14 +167,14 @@ extension Simulator {
         }
         command.withView {
             process.engine.propose(
-                $0, timeToLive: request.seconds * Simulation.second, ticket: ticket)
+                Proposal(.v2($0), timeToLive: request.seconds * Simulation.second), ticket: ticket)
         }
     }
 
     private func value(of key: Int, _ process: MemberProcess) -> KeyOperation.Value {
         keys.path(key).withUnsafeBytes { path in
             do throws(StoreError) {
-                return try process.engine.store.get(path).withValue { KeySpace.value($0) }
+                return try process.engine.state.v2Store.get(path).withValue { KeySpace.value($0) }
             } catch {
                 return KeyOperation.absent
             }
@@ -197,10 +197,10 @@ extension Simulator {
                 "reads of a member never go back",
                 "\(host.id) has shown entry \(host.readIndexMin), and reads at \(index)")
         }
-        if process.engine.store.currentIndex < storeIndexMin {
+        if process.engine.state.v2Store.currentIndex < storeIndexMin {
             violation = Violation(
                 "reads include what the client has seen",
-                "\(host.id) reads at store index \(process.engine.store.currentIndex), and the "
+                "\(host.id) reads at store index \(process.engine.state.storeIndex), and the "
                     + "client asked for \(storeIndexMin)")
         }
         reply(ticket, .done)
@@ -213,7 +213,7 @@ extension Simulator {
         guard let request = process.requests.removeValue(forKey: ticket) else { return }
         switch (request, outcome) {
         case (.memberChange(let change), .memberChange(_, let result)): answered(change, result)
-        case (.write, .applied(let event, let at)):
+        case (.write, .applied(.v2Event(let event), let at)):
             try checker.acknowledges(
                 at.raftIndex, at.raftTerm, storeIndex: event.index, by: host.id)
             coverage.count(.writeAcknowledged)
@@ -223,7 +223,7 @@ extension Simulator {
             reply(ticket, .output(.done(previous: previous)))
         case (.pipelinedWrite, .applied): try acknowledgePipelined(ticket)
         case (.pipelinedWrite, .refused): break
-        case (.write, .failed(let error)):
+        case (.write, .applied(.v2Error(let error), _)):
             coverage.count(.writeRefusedByStore)
             reply(ticket, try Self.output(of: error).map { .output($0) } ?? .done)
         case (.linearizableRead(let key, let floor), .readable):

@@ -1,3 +1,4 @@
+import StateMachine
 import MemberEngine
 import V2Store
 import Platform
@@ -35,7 +36,7 @@ extension Simulator {
         let since = watchers[i].next
         // One-shot watches need an index, or they would miss events between two watches.
         let isStream = since == 0 || clientRandom.coin()
-        if since == 0 { watchers[i].next = process.engine.store.currentIndex + 1 }
+        if since == 0 { watchers[i].next = process.engine.state.v2Store.currentIndex + 1 }
         (watchers[i].host, watchers[i].watch, watchers[i].isStream) = (
             host.slot, lastWatch, isStream
         )
@@ -51,7 +52,7 @@ extension Simulator {
         let watcher = watchers[i]
         let start: WatchStart
         do throws(StoreError) {
-            start = try Self.watch(process.engine.store, watcher, since: since)
+            start = try Self.watch(process.engine.state.v2Store, watcher, since: since)
         } catch {
             guard error.code == .eventIndexCleared else {
                 throw Violation("watches go on", "\(host.id) answers \(error)")
@@ -87,7 +88,7 @@ extension Simulator {
     func continueWatch(_ watch: UInt64, on host: Host, from next: UInt64) throws(Violation) {
         guard let process = host.process, let i = process.watches[watch] else { return }
         coverage.count(.watchContinued)
-        process.engine.store.cancelWatch(WatcherID(watch))
+        process.engine.state.v2Store.cancelWatch(WatcherID(watch))
         try register(watcher: i, on: host, process, since: next)
     }
 
@@ -107,7 +108,7 @@ extension Simulator {
         // Some streams end early, and the watcher continues elsewhere.
         guard !watchers[i].isStream || clientRandom.chance(percent: 20) else { return }
         if watchers[i].isStream {
-            process.engine.store.cancelWatch(notification.watcher)
+            process.engine.state.v2Store.cancelWatch(notification.watcher)
         } else {
             process.answeredWatches.insert(watch)
         }

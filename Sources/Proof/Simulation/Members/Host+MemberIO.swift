@@ -148,19 +148,17 @@ extension Host: MemberIO {
 
     // MARK: Clients
 
-    func deliver(answers: [(Ticket, Outcome)], notifications: [Notification]) {
+    func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
         guard let process else { return }
         simulator.checking { () throws(Violation) in
             for (ticket, outcome) in answers {
                 try simulator.take(outcome, ticket, from: self, process)
             }
-            for notification in notifications { try simulator.take(notification, from: process) }
+            for notification in changes.v2Notifications {
+                try simulator.take(notification, from: process)
+            }
         }
-    }
-
-    func endWatches(_ watchers: [WatcherID]) {
-        guard let process else { return }
-        for watcher in watchers { simulator.endWatch(watcher.rawValue, process) }
+        for watcher in changes.v2EndedWatches { simulator.endWatch(watcher.rawValue, process) }
     }
 
     func refuseClients() {
@@ -169,7 +167,7 @@ extension Host: MemberIO {
         for watch in process.watches.keys.sorted() { simulator.endWatch(watch, process) }
     }
 
-    func discard(_ content: [RemovedContent]) {}
+    func discard(_ content: [Garbage]) {}
 
     // MARK: Ends and events
 

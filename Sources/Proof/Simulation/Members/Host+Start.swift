@@ -1,3 +1,4 @@
+import StateMachine
 import Cluster
 import MemberEngine
 import V2Store
@@ -131,7 +132,7 @@ extension Host {
         options.verifyEntryCount = simulator.conditions.verifyEntries
         options.store.historyEventsMax = simulator.conditions.historyEventsMax
         // With a short history, forget the keys of dropped events early, too.
-        if options.store.historyEventsMax <= 100 { options.store.historyKeysMax = 3 }
+        if options.store.historyEventsMax <= 100 { options.store.v2.historyKeysMax = 3 }
         options.catchUpEntries = simulator.conditions.catchUpEntries
         options.trimLogBytes = simulator.conditions.trimLogBytes
         options.refusesUnsafeReconfiguration = simulator.conditions.isStrictAboutMembers

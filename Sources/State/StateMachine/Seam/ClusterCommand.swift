@@ -1,0 +1,70 @@
+package import Cluster
+package import RaftModel
+
+/// A command that a member proposes on its own behalf.
+///
+/// Each is encoded as a request of the v2 API, so that an etcd 2.3 can apply it.
+package enum ClusterCommand {
+    /// Carries the leader's time, by which keys expire.
+    case sync(time: Int64, WallStamp)
+    case publish(MemberID, MemberAttributes)
+    case setVersion(SemanticVersion)
+    /// Adds or updates a learner, unless another change of it comes first.
+    case setLearner(MemberID, context: [UInt8], replacing: Member?)
+    case removeLearner(MemberID)
+    case reportHash(HashReport)
+    /// Changes nothing. It marks a position in the log.
+    case barrier
+
+    package func entryData(id: UInt64) -> [UInt8] {
+        request.withView { view in
+            var view = view
+            view.id = id
+            if case .sync(let time, let stamp) = self {
+                view.time = time
+                stamp.write(into: &view)
+            }
+            return view.encoded()
+        }
+    }
+
+    private var request: Request {
+        switch self {
+        case .sync: return Request(method: .sync, path: [])
+        case .publish(let member, let attributes):
+            return Self.put(StorePath.attributes(member), MemberJSON.attributes(attributes))
+        case .setVersion(let version):
+            return Self.put(StorePath.version, Array(version.description.utf8))
+        case .setLearner(let id, let context, let old):
+            var request = Self.put(StorePath.learner(id), context)
+            if let old {
+                request.previousValue = MemberJSON.context(old)
+            } else {
+                request.previousExists = false
+            }
+            return request
+        case .removeLearner(let id): return Self.put(StorePath.learner(id), Learner.removedValue)
+        case .reportHash(let report): return report.request
+        case .barrier:
+            var request = Request(method: .quorumGet, path: Array(StorePath.keys.utf8))
+            request.quorum = true
+            return request
+        }
+    }
+
+    private static func put(_ path: String, _ value: [UInt8]) -> Request {
+        Request(method: .put, path: Array(path.utf8), value: value)
+    }
+
+    /// Returns the member and the request id of a `publish`, or nil for any other entry.
+    package static func publication(in entry: Entry) -> (member: MemberID, id: UInt64)? {
+        guard entry.kind == .normal else { return nil }
+        return entry.data.withUnsafeBytes { bytes in
+            guard let view = try? RequestView.decode(bytes), view.method == .put,
+                let member = StorePath.memberPublished(
+                    at: String(decoding: view.path, as: UTF8.self))
+            else { return nil }
+            return (member, view.id)
+        }
+    }
+}

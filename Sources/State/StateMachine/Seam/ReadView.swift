@@ -1,0 +1,11 @@
+package import V2Store
+
+/// An immutable version of the keys, made in O(1). Any thread can read it.
+package struct ReadView: Sendable {
+    package let v2Tree: Tree
+    /// Changes when users, roles or the auth switch may have changed.
+    package let authRevision: UInt64
+
+    /// The position that a client names in order to read no older state.
+    package var storeIndex: UInt64 { v2Tree.index }
+}

@@ -1,0 +1,24 @@
+package import V2Store
+
+/// The effects of applied entries and snapshots on watches, in the order of their delivery.
+package struct StateChanges: Sendable {
+    package var v2Notifications: [Notification] = []
+    /// Watches that missed events when a snapshot replaced the state. They end after their
+    /// notifications.
+    package var v2EndedWatches: [WatcherID] = []
+
+    package init() {}
+
+    package var isEmpty: Bool { v2Notifications.isEmpty && v2EndedWatches.isEmpty }
+
+    /// Keeps the memory for the next turn.
+    package mutating func removeAll() {
+        v2Notifications.removeAll(keepingCapacity: true)
+        v2EndedWatches.removeAll()
+    }
+}
+
+/// Removed keys that take long to free. Their owner releases them on a thread that can block.
+package struct Garbage: Sendable {
+    let v2Content: RemovedContent
+}

@@ -1,0 +1,16 @@
+package import V2Store
+
+/// The settings of the stores.
+package struct StateOptions: Sendable {
+    package var v2: Store.Options
+
+    package init() { v2 = Store.Options() }
+
+    package init(v2: Store.Options) { self.v2 = v2 }
+
+    /// The number of events that are kept for watchers.
+    package var historyEventsMax: Int {
+        get { v2.historyEventsMax }
+        set { v2.historyEventsMax = newValue }
+    }
+}
