@@ -284,7 +284,7 @@ import Testing
 
     @Test func aMajorityDecides() {
         var hashes = ContentHashes()
-        hashes.note(7, at: 10)
+        hashes.record(own: 7, at: 10)
         #expect(report(&hashes, 1, 7) == .fine)
         #expect(report(&hashes, 2, 8) == .fine)
         #expect(report(&hashes, 3, 8) == .differs(index: 10, own: 7, theirs: 8))
@@ -293,7 +293,7 @@ import Testing
 
     @Test func withoutAMajorityNoStoreIsReplaced() {
         var hashes = ContentHashes()
-        hashes.note(7, at: 10)
+        hashes.record(own: 7, at: 10)
         #expect(report(&hashes, 1, 7) == .fine)
         #expect(report(&hashes, 2, 8) == .fine)
         #expect(report(&hashes, 3, 9) == .noMajority(index: 10))
@@ -301,10 +301,10 @@ import Testing
 
     @Test func nonVotersAndOldRoundsDoNotCount() {
         var hashes = ContentHashes()
-        hashes.note(7, at: 10)
+        hashes.record(own: 7, at: 10)
         #expect(report(&hashes, 8, 1) == .fine)
         #expect(report(&hashes, 9, 1) == .fine)
-        for index in 2...20 as ClosedRange<UInt64> { hashes.note(5, at: index * 10) }
+        for index in 2...20 as ClosedRange<UInt64> { hashes.record(own: 5, at: index * 10) }
         #expect(report(&hashes, 1, 1) == .fine)
         #expect(report(&hashes, 2, 1) == .fine, "forgotten")
         // It cannot compare entries that it has not applied.

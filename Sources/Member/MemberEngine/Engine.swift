@@ -1,104 +1,49 @@
 package import Cluster
 import Logging
-import Platform
 package import Raft
 package import RaftModel
 package import StateMachine
 
 /// One member of a cluster. `MemberEngine` explains how it is used.
 ///
+/// The engine passes each event to the parts that it concerns, and carries out what they return.
+/// The parts do not know each other, and only this file changes them.
+///
 /// All calls must come from one thread. None of them blocks.
 package final class Engine {
     package let configuration: EngineConfiguration
-    let heartbeatNanoseconds: Int64
-    let requestTimeout: Int64
-    let serverLog: Logger
-    let raftLog: Logger
-
-    var raft: Raft
-    /// The state machine. Only this thread may read it, except for `store.tree`.
+    /// Only the engine's thread may use it. Other threads use its `readView`.
     package let state: MemberState
-
-    /// Whether the store has caught up after the start, so that plain reads can be answered.
-    var catchingUp: CatchingUp
-    var pending = PendingRequests()
-    var reads: PendingReads
-    var delayedReads: [DelayedRead] = []
-    /// Commands that are not proposed yet.
-    var queue: [QueuedCommand] = []
-    var sent = SentCommands()
-    /// Tells this start's proposals from those of earlier starts.
-    let runID: UInt64
-    /// The members that take ordered proposals when they lead.
-    var orderingMembers: Set<MemberID> = []
-    var memberChanges = MemberChangeQueue()
-    /// The id of the conf change that removes this member, if it handed leadership over for it.
-    var handedOverFor: UInt64?
-    var requestIDs: RequestIDGenerator
-
-    // MARK: Snapshots and verification
-
-    var policy = SnapshotPolicy()
-    /// The size of the entries that were applied since `trimLogIfDue` was due.
-    var untrimmedBytes = 0
-    /// The index of the newest durable snapshot, or 0.
-    package internal(set) var snapshotIndex: UInt64
-    var snapshotUnderWay: (index: UInt64, begun: (entries: UInt64, logBytes: Int))?
-    var isSnapshotWanted = false
-    var snapshotRetryAt: Int64 = 0
-    /// The last snapshot differed from the state when it was read back.
-    var hasFailedReadBack = false
-    /// The index of the oldest snapshot that is being sent to a follower. The log keeps the entries
-    /// after it, because the follower needs them next.
-    package var offeredIndex: UInt64?
-    var hashes = ContentHashes()
-    /// The leader's snapshot that Raft has accepted. The next pump installs it.
-    var snapshotToInstall: ReceivedSnapshot?
-    /// That snapshot replaces a damaged state.
-    var replacesVoidState = false
-    package internal(set) var isDiskFull = false
-    var syncWatch: SyncWatch
-
-    /// Nanoseconds. The owner sets them with `advance`.
-    private(set) var now: Int64
-    private(set) var wallNow: Int64
-
     /// Called for each event of Raft. The simulator counts them.
     package var onRaftEvent: ((Raft.Event) -> Void)?
-    var effects = Effects()
-    /// Whether this member belongs to the cluster, as of the last applied entry.
-    package internal(set) var isMember = false
-    package internal(set) var isPublished = false
-    var isPublishing = false
-    /// Learners that clients of this member asked to add.
-    var learnersAsked: [Ticket: MemberID] = [:]
-    /// This leader has proposed the conf change that turns a learner into a voter.
-    var isPromoting = false
-    /// Attributes that learners published before they became members. See `receiveFromNonMember`.
-    var earlyPublications: [MemberID: QueuedCommand] = [:]
     /// Returns whether another member can be reached.
     package var isReachable: (MemberID) -> Bool = { _ in true }
-    var isVersionProposed = false
-    var versionCheckDue: Int64?
-    var lastSyncProposedAt: Int64
-    var lastSyncTerm: UInt64 = 0
-    var leaderTime: LeaderTime
-    var wallClocks = WallClocks()
-    /// Some of this turn's messages are to carry a time: see `tellTime`.
-    var isTimeAsked = false
-    /// The queue has commands without an expiration, because the cluster's time is unknown.
-    var isTimeAwaited = false
-    /// The time of the last client request here or, as far as a leader knows, on other members.
-    var clientSeenAt: Int64
-    var leaderLostAt: Int64?
-    /// The leader, while messages to it get lost. Commands wait here until it answers or another
-    /// leader is elected, because a command that was sent cannot be proposed again.
-    var silentLeader = MemberID.none
-    /// When this leader asked whether it still leads, because it was paused; nil if it knows.
-    var leadershipCheckedAt: Int64?
-    package internal(set) var leadership: Leadership
-    package internal(set) var counters = PeerCounters()
-    package internal(set) var stopReason: StopReason?
+    /// Whether this member belongs to the cluster, as of the last applied entry.
+    package private(set) var isMember = false
+    package private(set) var counters = PeerCounters()
+    package private(set) var stopReason: StopReason?
+
+    let timeouts: Timeouts
+    /// Monotonic and Unix nanoseconds. The owner sets them with `advance`.
+    private(set) var now: Int64
+    private(set) var wallNow: Int64
+    private(set) var raft: Raft
+    private var effects = Effects()
+
+    private(set) var proposals: Proposals
+    private(set) var reads: Reads
+    private(set) var catchingUp: CatchingUp
+    private(set) var leaderClock: LeaderClock
+    private(set) var followerClock: FollowerClock
+    private(set) var snapshots: Snapshots
+    private var trimmer: LogTrimmer
+    private var hashes = ContentHashes()
+    private var confChanges: ConfChanges
+    private var learners = Learners()
+    private(set) var publication = Publication()
+    private var versions: VersionMonitor
+    private(set) var leaders: LeaderTracker
+    private(set) var disk: DiskHealth
 
     /// Applies nothing yet. The first pump applies the entries that are known to be committed.
     ///
@@ -111,57 +56,43 @@ package final class Engine {
         state: MemberState? = nil, snapshotStateBytes: Int = 0, monotonic: Int64, wall: Int64
     ) {
         self.configuration = configuration
-        heartbeatNanoseconds = configuration.heartbeatInterval.inNanoseconds
-        requestTimeout = configuration.requestTimeout.inNanoseconds
-        serverLog = configuration.serverLog
-        raftLog = configuration.raftLog
-        raft = Raft(configuration.raft, restored: restored)
         self.state = state ?? MemberState(options: configuration.store)
         precondition(
             self.state.appliedIndex == restored.snapshot.index, "the state is the snapshot's")
-        snapshotIndex = restored.snapshot.index
-        policy.entriesMin = configuration.snapshotEntryCount
-        policy.logBytesMax = configuration.snapshotLogBytes
-        policy.saved(stateBytes: snapshotStateBytes)
+        timeouts = Timeouts(configuration)
         (now, wallNow) = (monotonic, wall)
-        runID = configuration.seed ^ UInt64(bitPattern: wall)
-        (lastSyncProposedAt, clientSeenAt) = (monotonic, .min / 2)
+        raft = Raft(configuration.raft, restored: restored)
+        proposals = Proposals(configuration, wall: wall)
+        reads = Reads(configuration, wall: wall)
         catchingUp = CatchingUp(startedAt: monotonic)
-        leaderTime = LeaderTime(startedAt: monotonic)
-        syncWatch = SyncWatch(
-            electionTicks: configuration.electionTicks, tickNanoseconds: heartbeatNanoseconds)
-        let milliseconds = UInt64(max(0, wall / 1_000_000))
-        requestIDs = RequestIDGenerator(
-            member: configuration.member, unixMilliseconds: milliseconds)
-        reads = PendingReads(firstContext: UInt64(bitPattern: wall))
-        leadership = Leadership(since: monotonic, sinceWall: wall)
-        noteMembership()
+        leaderClock = LeaderClock(timeouts, now: monotonic)
+        followerClock = FollowerClock(timeouts, now: monotonic)
+        snapshots = Snapshots(
+            configuration, index: restored.snapshot.index, stateBytes: snapshotStateBytes)
+        trimmer = LogTrimmer(configuration)
+        confChanges = ConfChanges(configuration)
+        versions = VersionMonitor(configuration)
+        leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
+        disk = DiskHealth(configuration)
+        updateMembership()
     }
 
-    /// As of the last applied entry.
-    package var membership: Membership { state.membership }
-    package var clusterVersion: SemanticVersion? { state.clusterVersion }
-    package var appliedIndex: UInt64 { state.appliedIndex }
-    /// Changes when users, roles or the auth switch may have changed.
-    package var authRevision: UInt64 { state.authRevision }
-    /// The last entry of the log in memory, durable or not.
-    package var lastLogIndex: UInt64 { raft.lastIndex }
-    package var firstLogIndex: UInt64 { raft.firstIndex }
-    /// Writes that wait for their answer, and writes that are not proposed yet.
-    package var pendingCount: Int { pending.count }
-    package var queuedCount: Int { queue.count }
-    var appliedTerm: UInt64 { state.appliedTerm }
+    private var log: Logger { configuration.serverLog }
+    private var clusterLog: ClusterEventLog { ClusterEventLog(configuration) }
+}
 
+// MARK: - Time and turns
+
+extension Engine {
     /// Sets both clocks, in nanoseconds: the monotonic one, which never goes back, and Unix time.
     package func advance(monotonic: Int64, wall: Int64) {
         // Ticks come far more often, so the process or its machine was paused.
-        if monotonic - now > electionTimeout {
-            leaderTime.forget(now: monotonic)
-            catchingUp.stoodStill(until: monotonic)
-            checkLeadership(now: monotonic)
+        if monotonic - now > timeouts.election {
+            followerClock.forget(now: monotonic)
+            catchingUp.paused(until: monotonic)
+            leaders.checkLeadership(&raft, now: monotonic)
         }
-        now = max(now, monotonic)
-        wallNow = wall
+        (now, wallNow) = (max(now, monotonic), wall)
     }
 
     /// Called once a heartbeat interval, after `advance`.
@@ -169,46 +100,14 @@ package final class Engine {
         raft.tick()
         expireRequests()
         guard stopReason == nil else { return }
-        watchDisk()
-        wallClocks.readOwn(wall: wallNow, now: now)
-        askAgain()
+        diskChanged(disk.tick(&raft))
+        // Queued writes are in no log, so their clients can safely turn to another member.
+        if isDiskStalled, !isLeader { giveUp(proposals.removeQueued(), .diskStalled) }
+        leaderClock.readWallClock(wallNow, now: now)
+        requestReadIndices(.overdue)
         askForTime()
         performDuties()
         promoteLearner()
-    }
-
-    /// Takes messages from other members, except for snapshots: see `receive(_:with:)`.
-    package func receive(_ messages: [Message]) {
-        for message in messages {
-            noteSender(of: message)
-            switch message.kind {
-            case .append: counters.received(message, now: now)
-            // A proposal may ask for the time, which the next SYNC tells.
-            case .readIndex, .propose: noteClient()
-            case .readIndexResponse: heardTime(message)
-            case .voteResponse, .heartbeatResponse: heardWallClock(message)
-            case .snapshot: continue
-            default: break
-            }
-            if message.kind == .propose {
-                receiveProposals(message)
-            } else {
-                raft.step(message)
-            }
-        }
-    }
-
-    func noteSender(of message: Message) {
-        guard message.from == silentLeader, !membership.removed.contains(message.from) else {
-            return
-        }
-        silentLeader = .none
-    }
-
-    /// Every batch up to and including this one is durable.
-    package func persisted(through sequence: UInt64) {
-        diskAnswered()
-        raft.persisted(through: sequence)
     }
 
     /// Fills `out` with the effects of all calls since the last pump. Call `advance` before.
@@ -219,12 +118,15 @@ package final class Engine {
             performDuties()
             proposeQueued()
             askForTime()
-            askForReadIndices()
+            requestReadIndices(.new)
             drainRaft()
-            tellTime()
-            answerReads()
-            takeSnapshotIfDue()
-            trimLogIfDue()
+            stampMessages()
+            reads.answer(
+                applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
+            if !needsStateTransfer, snapshots.begin(applied: appliedIndex, now: now) {
+                effects.snapshot = state.image(confState: raft.confState)
+            }
+            if trimmer.isDue { trimmer.trim(&raft, isAlone: membership.listed.count < 2) }
         } else if stopReason == .removedFromCluster {
             drainRaftAfterRemoval()
         }
@@ -232,23 +134,22 @@ package final class Engine {
         swap(&effects, &out)
     }
 
-    /// Takes effects from Raft until there are none left.
     private func drainRaft() {
         while let ready = raft.takeReady() {
-            ready.events.forEach(note)
+            ready.events.forEach(report)
             if let state = ready.softState { leadershipChanged(state) }
-            if let batch = ready.persist { persist(batch) }
-            send(ready.messages)
+            handOut(ready)
             effects.snapshotsWanted += ready.snapshotsWanted
             for state in ready.readStates {
                 reads.confirm(state.context, index: state.index)
-                leadershipConfirmed(state.context)
+                leaders.confirmed(state.context)
             }
-            ready.refusedConfChanges.forEach(memberChangeRefused)
+            for entry in ready.refusedConfChanges { confChanges.refused(entry, by: raft) }
             apply(ready.committed)
-            guard stopReason == nil, !raft.needsStateTransfer else { return }
+            guard stopReason == nil, !needsStateTransfer else { return }
             if let last = ready.committed.last { raft.applied(through: last.index) }
-            if raft.isLeader, lastSyncTerm != raft.term, isEstablishedLeader { syncIfDue() }
+            assert(raft.appliedIndex <= appliedIndex, "Raft never runs ahead of the state")
+            if isEstablishedLeader, leaderClock.lastSyncTerm != term { syncIfDue() }
             askForTime()
             // There may be a new leader for the queued commands.
             proposeQueued()
@@ -260,25 +161,542 @@ package final class Engine {
     /// cluster of two would lose its quorum for good.
     private func drainRaftAfterRemoval() {
         while let ready = raft.takeReady() {
-            ready.events.forEach(note)
-            if let batch = ready.persist { persist(batch) }
-            send(ready.messages)
+            ready.events.forEach(report)
+            handOut(ready)
         }
     }
 
-    private func persist(_ batch: Raft.PersistBatch) {
-        if let snapshot = batch.snapshot { install(snapshot.metadata) }
-        effects.persist.append(batch)
+    private func handOut(_ ready: Raft.Ready) {
+        if let batch = ready.persist {
+            if let snapshot = batch.snapshot { install(snapshot.metadata) }
+            effects.persist.append(batch)
+        }
+        for message in ready.messages where message.kind == .append {
+            counters.sent(message, now: now)
+        }
+        effects.messages += ready.messages
     }
 
-    private func send(_ messages: [Message]) {
-        for message in messages {
-            switch message.kind {
-            case .append: counters.sent(message, now: now)
-            case .readIndexResponse, .voteResponse, .heartbeatResponse: isTimeAsked = true
-            default: break
+    private func report(_ event: Raft.Event) {
+        if case .rejoined = event { effects.hasRejoined = true }
+        onRaftEvent?(event)
+        RaftEventLog(configuration).write(event)
+    }
+
+    private func leadershipChanged(_ state: Raft.SoftState) {
+        let change = leaders.changed(to: state, now: now, wall: wallNow)
+        if change.wasLost {
+            publication.giveUp()
+            versions.proposalEnded()
+        }
+        if change.isNew { counters.leaderChanges += 1 }
+        catchingUp.leaderChanged(hasLeader: state.leader != .none, now: now)
+        if state.leader != .none { requestReadIndices(.unanswered) }
+    }
+
+    private func performDuties() {
+        if publication.isDue, leader != .none, isMember {
+            proposals.add(publication.begin(configuration), owner: .publication, now: now)
+        }
+        let isLeading = isEstablishedLeader
+        if isLeading { syncIfDue() }
+        if versions.beginCheck(isLeading: isLeading, now: now) { effects.wantsVersions = true }
+    }
+
+    private func syncIfDue() {
+        let isNeeded = state.hasExpirations || !allMembersAreKvd || state.clock.term != term
+        guard leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now) else { return }
+        proposeAtOnce(
+            leaderClock.sync(
+                &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow))
+    }
+
+    private func stampMessages() {
+        guard !effects.messages.isEmpty else { return }
+        LeaderClock.stamp(&effects.messages, clusterTime: knownTime, wall: wallNow) {
+            raft.isKvd($0)
+        }
+    }
+
+    private func askForTime() {
+        guard !isLeader, leader != .none else { return }
+        // The answer also says how far this member has to catch up.
+        let isKnown = isTimeKnown && catchingUp.goal != nil
+        if followerClock.ask(
+            &raft, isKnown: isKnown, clientSeenAt: leaderClock.clientSeenAt, now: now)
+        {
+            proposeMark()
+        }
+    }
+
+    private func readTime(in answer: Message) {
+        guard answer.from == leader, answer.term == term,
+            let askedAt = followerClock.askedAt(answeredBy: answer, now: now)
+        else { return }
+        catchingUp.learnt(answer.index)
+        if followerClock.read(answer, askedAt: askedAt, into: &state.clock, now: now), !isTimeKnown
+        {
+            proposeMark()
+        }
+    }
+
+    private func proposeMark() {
+        guard followerClock.beginMark(&state.clock, term: term, now: now, wall: wallNow) else {
+            return
+        }
+        proposeAtOnce(.barrier, owner: .timeMark(askedAt: now))
+    }
+}
+
+// MARK: - Clients
+
+extension Engine {
+    /// Proposes a client's command. The answer is in the `Effects` of a later pump, under `ticket`.
+    ///
+    /// A time to live counts from the last `advance`.
+    package func propose(_ proposal: Proposal, ticket: Ticket) {
+        if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
+        let time = proposal.timeToLive == nil ? nil : knownTime
+        proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
+    }
+
+    /// Proposes a client's conf change. The answer, a `.memberChange`, is in the `Effects` of a
+    /// later pump, under `ticket`: when the change is applied or has timed out.
+    ///
+    /// - Parameter isForced: skips the check of `--strict-reconfig-check`.
+    package func propose(_ change: ConfChange, isForced: Bool = false, ticket: Ticket) {
+        let owner = Proposals.Owner.memberChange(ticket, change.kind)
+        if let refusal = refusalOfProposals { return giveUp([owner], refusal) }
+        do throws(MembershipError) {
+            let command = try learners.command(
+                for: change, ticket: ticket, membership, areSupported: allMembersAreKvd)
+            if let command { return proposals.add(command, owner: owner, now: now) }
+        } catch {
+            return answer(ticket, change.kind, .failure(.membership(error)))
+        }
+        if configuration.refusesUnsafeReconfiguration, !isForced,
+            let error = confChanges.quorumError(after: change, membership, isReachable: isReachable)
+        {
+            return answer(ticket, change.kind, .failure(error))
+        }
+        confChanges.add(change, id: proposals.nextID(for: owner, now: now))
+    }
+
+    /// Answers `.readable` once `isReadable(at: storeIndex)` holds, in the next pump at the
+    /// earliest.
+    package func whenReadable(at storeIndex: UInt64 = 0, ticket: Ticket) {
+        let refusal = refusalOfReads ?? reads.delay(ticket, until: storeIndex, now: now)
+        if let refusal { refuse(ticket, refusal) }
+    }
+
+    /// Answers `.readable` when the store has everything that any member acknowledged before this
+    /// call. Costs one round of heartbeats for all reads of a turn, and no log entry.
+    package func readLinearizably(ticket: Ticket) {
+        if let refusal = refusalOfReads ?? reads.addLinearizable(ticket) { refuse(ticket, refusal) }
+    }
+
+    /// Records that a client has sent a request.
+    package func noteClient() { leaderClock.sawClient(now: now) }
+
+    /// Answers all waiting requests.
+    package func stop(_ reason: StopReason?) {
+        let isRemoved = reason == .removedFromCluster
+        // The next leader carried out the removal, and other members may report it before the conf
+        // change arrives here.
+        if isRemoved, let id = confChanges.handedOverFor,
+            case .memberChange(let ticket, let kind)? = proposals.removeOwner(of: id)
+        {
+            answer(ticket, kind, .success(.removed(memberID)))
+        }
+        giveUp(proposals.removeAll(), isRemoved ? .removed : .stopped)
+        refuseReads(isRemoved ? .removed : .stopped)
+        confChanges.removeAll { _ in true }
+    }
+
+    private func proposeQueued() {
+        guard !leaders.mayBeDeposed(now: now), !isDiskStalled else { return }
+        confChanges.propose(to: &raft, applied: appliedIndex, now: now)
+        proposals.requeueLost(appliedTerm: state.appliedTerm, now: now)
+        guard queuedCount > 0, leaders.isReachable(leader) else { return }
+        let isOrdered = isLeader || leaders.ordersProposals(leader)
+        proposals.propose(to: &raft, isOrdered: isOrdered, clusterTime: knownTime, now: now)
+    }
+
+    /// Bypasses the queue, because its commands may wait for this one. The command may get lost.
+    private func proposeAtOnce(_ command: ClusterCommand, owner: Proposals.Owner? = nil) {
+        let entry = Entry(data: command.entryData(id: proposals.nextID(for: owner, now: now)))
+        do throws(ProposalError) { try raft.propose([entry]) } catch {
+            configuration.raftLog.debug("a command of the clock's was not taken: \(error)")
+        }
+    }
+
+    private func requestReadIndices(_ round: Reads.Round) {
+        for ticket in reads.requestIndices(round, from: &raft, now: now) {
+            proposals.add(.barrier, owner: .client(ticket), now: now)
+        }
+    }
+
+    private func expireRequests() {
+        let (owners, cause) = (proposals.removeExpired(now: now), timeoutRefusal)
+        giveUp(owners, cause)
+        if !owners.isEmpty { confChanges.removeAll { !proposals.isWaiting($0) } }
+        let expired = reads.removeExpired(now: now, cause: cause, storeIndex: indexForDelayedReads)
+        for (ticket, refusal) in expired { refuse(ticket, refusal) }
+    }
+
+    private func giveUp(_ owners: [Proposals.Owner], _ refusal: Refusal) {
+        for owner in owners {
+            switch owner {
+            case .client(let ticket): refuse(ticket, refusal)
+            case .memberChange(let ticket, let kind):
+                answer(ticket, kind, .failure(.refused(refusal)))
+            case .publication: publication.giveUp()
+            case .promotion: learners.promotionEnded()
+            case .timeMark: break
             }
         }
-        effects.messages += messages
+    }
+
+    private func refuseReads(_ refusal: Refusal) {
+        for ticket in reads.removeAll() { refuse(ticket, refusal) }
+    }
+
+    private func refuse(_ ticket: Ticket, _ refusal: Refusal) {
+        effects.answers.append((ticket, .refused(refusal)))
+    }
+
+    private func answer(
+        _ ticket: Ticket, _ kind: ConfChange.Kind,
+        _ result: Result<Membership.Effect, MemberChangeError>
+    ) {
+        learners.answered(ticket)
+        effects.answers.append((ticket, .memberChange(kind, result)))
+    }
+}
+
+// MARK: - Peers
+
+extension Engine {
+    /// Takes messages from other members, except for snapshots: see `receive(_:with:)`.
+    package func receive(_ messages: [Message]) {
+        for message in messages {
+            heard(from: message.from)
+            switch message.kind {
+            case .append: counters.received(message, now: now)
+            case .readIndex: noteClient()
+            case .readIndexResponse: readTime(in: message)
+            case .voteResponse, .heartbeatResponse:
+                if membership[message.from] != nil {
+                    leaderClock.readWallClock(in: message, now: now)
+                }
+            case .propose:
+                receiveProposal(message)
+                continue
+            case .snapshot: continue
+            default: break
+            }
+            raft.step(message)
+        }
+    }
+
+    private func receiveProposal(_ proposal: Message) {
+        // A proposal may be a mark that waits for the next SYNC.
+        noteClient()
+        for entry in proposal.entries where entry.kind == .confChange {
+            confChanges.handOver(before: entry, &raft)
+        }
+        guard membership[proposal.from] == nil else { return raft.step(proposal) }
+        var rest = proposal
+        learners.holdPublications(in: &rest, membership)
+        if !rest.entries.isEmpty { raft.step(rest) }
+    }
+
+    private func heard(from member: MemberID) {
+        guard !leaders.isReachable(member), !membership.removed.contains(member) else { return }
+        leaders.heard(from: member)
+    }
+
+    /// Called while messages to this member get lost.
+    package func reportUnreachable(_ member: MemberID) {
+        raft.unreachable(member)
+        if member == leader { leaders.lostContact(with: member) }
+    }
+
+    /// Turns on the features that etcd 2.3 does not understand, if every member is a kvd.
+    package func setAllMembersAreKvd(_ areKvd: Bool) {
+        let features: Raft.Features = areKvd ? .kvd : .etcd23
+        guard raft.features != features else { return }
+        raft.setFeatures(features)
+        configuration.raftLog.info(
+            areKvd
+                ? "all members are kvds: pre-votes, quorum checks and read rounds are on"
+                : "not all members are known to be kvds: saying only what etcd 2.3 knows")
+    }
+
+    package func setIsKvd(_ member: MemberID, _ isKvd: Bool) { raft.setIsKvd(member, isKvd) }
+
+    /// Records whether a member takes ordered proposals when it leads.
+    package func setOrdersProposals(_ member: MemberID, _ isOrdering: Bool) {
+        leaders.setOrdersProposals(member, isOrdering)
+    }
+
+    /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
+    package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
+        guard isEstablishedLeader,
+            let command = versions.decide(current: clusterVersion, others: others)
+        else { return }
+        proposals.add(command, now: now)
+    }
+
+    /// Hands leadership to the member that has most of the log. Returns whether a transfer began.
+    @discardableResult
+    package func handOverLeadership() -> Bool { raft.handOver(log: log) }
+
+    private func promoteLearner() {
+        guard !membership.learners.isEmpty, isEstablishedLeader,
+            let change = learners.beginPromotion(raft, membership)
+        else { return }
+        confChanges.add(change, id: proposals.nextID(for: .promotion(change.member), now: now))
+        log.info("member \(change.member) has the log: it is to vote from now on")
+    }
+}
+
+// MARK: - Disk and snapshots
+
+extension Engine {
+    /// Every batch up to and including this one is durable.
+    package func persisted(through sequence: UInt64) {
+        diskChanged(disk.synced(&raft))
+        raft.persisted(through: sequence)
+    }
+
+    /// The log's writer reports a full disk, or that there is space again.
+    package func diskBecame(full isFull: Bool) { disk.became(full: isFull, &raft) }
+
+    private func diskChanged(_ change: DiskHealth.Change?) {
+        switch change {
+        case .stalled?:
+            counters.diskStalls += 1
+            refuseReads(.diskStalled)
+        case .recovered?:
+            catchingUp = CatchingUp(startedAt: now)
+            catchingUp.leaderChanged(hasLeader: leader != .none, now: now)
+            followerClock.forget(now: now)
+        case nil: break
+        }
+    }
+
+    /// Requests a snapshot of the current state. Returns false if the newest one is up to date,
+    /// unless one is wanted `always`, because the newest file is damaged.
+    @discardableResult
+    package func wantSnapshot(always: Bool = false) -> Bool {
+        snapshots.want(applied: appliedIndex, always: always)
+    }
+
+    /// The image in the last `effects.snapshot` is durable.
+    package func snapshotSaved(index: UInt64, stateBytes: Int) {
+        guard snapshots.saved(index: index, stateBytes: stateBytes) else { return }
+        trimmer.compact(&raft, behind: snapshotIndex, isAlone: membership.listed.count < 2)
+        if firstLogIndex > 1 { log.info("compacted raft log at \(firstLogIndex - 1)") }
+    }
+
+    /// The image could not be saved. Another one is tried after a while.
+    ///
+    /// - Parameter isReadBack: the file differed from the image when it was read back. The next
+    ///   pump makes a new image, unless the previous one failed in the same way.
+    package func snapshotFailed(index: UInt64, isReadBack: Bool = false) {
+        snapshots.failed(index: index, isReadBack: isReadBack, now: now)
+    }
+
+    /// The index of the oldest snapshot that is being sent to a follower. The log keeps the entries
+    /// after it, because the follower needs them next.
+    package var offeredIndex: UInt64? {
+        get { trimmer.offeredIndex }
+        set { trimmer.offeredIndex = newValue }
+    }
+
+    /// Returns the message that announces a snapshot to a follower, or nil if it needs none any
+    /// more. The state is sent separately. Call `reportSnapshot` in any case.
+    package func snapshotMessage(_ metadata: SnapshotMetadata, to member: MemberID) -> Message? {
+        let isNewEnough = metadata.index >= raft.firstIndex - 1 || raft.owesState(to: member)
+        guard isNewEnough, metadata.index <= raft.appliedIndex else { return nil }
+        return raft.sendSnapshot(Snapshot(metadata: metadata), to: member)
+    }
+
+    /// Reports the result of sending a snapshot to a member.
+    package func reportSnapshot(_ member: MemberID, succeeded: Bool) {
+        raft.snapshotReported(for: member, succeeded: succeeded)
+    }
+
+    /// The leader whose snapshot has arrived but is not a durable file yet, or `.none`. Its other
+    /// messages go to `receive` as usual, so that this member goes on following it.
+    package var snapshotSender: MemberID {
+        get { raft.snapshotSender }
+        set { raft.snapshotSender = newValue }
+    }
+
+    /// Takes a leader's snapshot, which must be a durable file, and the message that announces it.
+    /// Returns whether Raft accepted it. The next pump then installs it.
+    package func receive(_ snapshot: ReceivedSnapshot, with message: Message) -> Bool {
+        let isDamaged = needsStateTransfer
+        heard(from: message.from)
+        raft.step(message)
+        guard raft.snapshotToInstall == snapshot.metadata else { return false }
+        snapshots.accept(snapshot, repairsState: isDamaged)
+        return true
+    }
+
+    /// Replaces the state by the accepted snapshot. Watchers get the events that they missed, if
+    /// the snapshot's history has them.
+    private func install(_ metadata: SnapshotMetadata) {
+        let (before, (snapshot, repairsState)) = (appliedIndex, snapshots.install(metadata))
+        state.restore(snapshot.image, monotonic: now, isContinuation: !repairsState)
+        state.moveChanges(into: &effects.changes)
+        hashes.removeAll()
+        proposals.snapshotInstalled()
+        updateMembership()
+        effects.peersChanged = true
+        clusterLog.writeInstallation(of: snapshot.image, replacing: before)
+    }
+}
+
+// MARK: - Committed entries
+
+extension Engine {
+    private func apply(_ entries: [Entry]) {
+        for entry in entries {
+            switch state.apply(entry, monotonic: now, wall: wallNow) {
+            case .nothing: break
+            case .command(let outcome): commandApplied(outcome, entry)
+            case .confChange(let change, let result): confChangeApplied(change, result, entry)
+            case .unknown(let problem):
+                return stopServing(.unknownCommand(index: entry.index, problem: problem))
+            }
+            let entryBytes = entry.data.count + 64
+            snapshots.applied(entryBytes: entryBytes)
+            trimmer.applied(entryBytes: entryBytes)
+            reportHashIfDue(at: entry.index)
+            guard stopReason == nil, !needsStateTransfer else { break }
+        }
+        if isEstablishedLeader { catchingUp.learnt(appliedIndex) }
+        state.moveChanges(into: &effects.changes)
+        if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }
+    }
+
+    private func commandApplied(_ command: Applied.Outcome, _ entry: Entry) {
+        if let note = command.note { clusterChanged(note) }
+        guard let (owner, overtaken) = proposals.applied(command.id) else { return }
+        giveUp(overtaken, .timedOut)
+        catchingUp.learnt(entry.index)
+        switch owner {
+        case .client(let ticket):
+            let at = AppliedAt(raftIndex: entry.index, raftTerm: entry.term)
+            effects.answers.append((ticket, command.result.map { .applied($0, at) } ?? .readable))
+        case .publication:
+            publication.applied()
+            clusterLog.writePublication()
+        case .memberChange(let ticket, let kind):
+            switch Learners.step(after: command.note, of: kind) {
+            case .answer(let result): answer(ticket, kind, result)
+            case .propose(let change): propose(change, ticket: ticket)
+            }
+        // This id belongs to a conf change, so no command has it.
+        case .promotion: break
+        case .timeMark(let askedAt): followerClock.markApplied(askedAt: askedAt, now: now)
+        }
+    }
+
+    private func clusterChanged(_ note: Applied.ClusterNote) {
+        clusterLog.write(note)
+        switch note {
+        case .synced(let time):
+            if !isLeader { followerClock.synced(time, &state.clock, term: term, now: now) }
+        case .hashReported(let report): compareHash(report)
+        case .learner(let id, .success(let effect)):
+            updateMembership()
+            effects.peersChanged = true
+            guard case .removed = effect else { return }
+            learners.releasePublication(of: id)
+            if id == memberID { stopServing(.removedFromCluster) }
+        case .versionTooHigh(let text, _): stopServing(.clusterVersionTooHigh(text))
+        case .versionSet: versions.proposalEnded()
+        case .learner(_, .failure), .attributesUnreadable, .versionUnreadable: break
+        }
+    }
+
+    private func confChangeApplied(
+        _ change: ConfChange?, _ result: Result<Membership.Effect, MembershipError>, _ entry: Entry
+    ) {
+        // Also after a refusal, so that Raft accepts the next conf change.
+        raft.applyConfChange(change)
+        switch confChanges.applied(entry).flatMap({ proposals.removeOwner(of: $0) }) {
+        case .memberChange(let ticket, let kind)?:
+            answer(ticket, kind, result.mapError(MemberChangeError.membership))
+        case .promotion(let learner)?: promotionApplied(learner, result)
+        case .client?, .publication?, .timeMark?, nil: break
+        }
+        switch result {
+        case .success(let effect): votersChanged(effect)
+        case .failure(let error):
+            log.warning("conf change at index \(entry.index) was not carried out: \(error)")
+        }
+    }
+
+    private func votersChanged(_ effect: Membership.Effect) {
+        updateMembership()
+        effects.peersChanged = true
+        clusterLog.write(effect)
+        switch effect {
+        case .added(let member):
+            if let held = learners.releasePublication(of: member.id) {
+                proposals.add(forwarded: held)
+            }
+        case .removed(let id):
+            learners.releasePublication(of: id)
+            if id == memberID { return stopServing(.removedFromCluster) }
+            if id == leader { leaders.lostContact(with: id) }
+        case .updated: break
+        }
+    }
+
+    /// A promotion that was refused always will be, so the learner is removed.
+    private func promotionApplied(
+        _ id: MemberID, _ result: Result<Membership.Effect, MembershipError>
+    ) {
+        learners.promotionEnded()
+        guard case .failure(let error) = result, membership.learner(id) != nil else { return }
+        log.warning("member \(id) cannot vote, and is removed: \(error)")
+        proposals.add(.removeLearner(id), now: now)
+    }
+
+    private func updateMembership() {
+        isMember = membership.enrolled(memberID) != nil
+        raft.setLearners(membership.learners.map(\.id))
+    }
+
+    private func reportHashIfDue(at index: UInt64) {
+        let every = configuration.verifyEntryCount
+        guard every > 0, index % every == 0, membership.members.count > 1 else { return }
+        let report = HashReport(member: memberID, index: index, hash: state.contentHash)
+        hashes.record(own: report.hash, at: index)
+        // etcd 2.3 would take the report for a SYNC, and has no hash to compare.
+        if allMembersAreKvd { proposals.add(.reportHash(report), now: now) }
+    }
+
+    private func compareHash(_ report: HashReport) {
+        let verdict = hashes.report(
+            report.hash, at: report.index, by: report.member, voters: membership.ids)
+        clusterLog.write(verdict)
+        guard case .differs = verdict else { return }
+        raft.requestStateTransfer()
+        effects.stateIsVoid = true
+        refuseReads(.stateIsVoid)
+    }
+
+    private func stopServing(_ reason: StopReason) {
+        guard stopReason == nil else { return }
+        (stopReason, effects.stop) = (reason, reason)
+        // A removal is intended. The owner logs it, because it may hear of it first.
+        if reason != .removedFromCluster { log.critical("\(reason)") }
     }
 }

@@ -27,7 +27,7 @@ struct ContentHashes: Sendable {
     private var rounds: [(index: UInt64, round: Round)] = []
 
     /// Records the hash of this member's store after entry `index`.
-    mutating func note(_ hash: UInt64, at index: UInt64) {
+    mutating func record(own hash: UInt64, at index: UInt64) {
         withRound(at: index) { $0.own = hash }
     }
 
@@ -67,8 +67,8 @@ struct ContentHashes: Sendable {
         }
         var round = Round()
         let result = body(&round)
-        let place = rounds.firstIndex { $0.index > index } ?? rounds.count
-        rounds.insert((index, round), at: place)
+        let position = rounds.firstIndex { $0.index > index } ?? rounds.count
+        rounds.insert((index, round), at: position)
         return result
     }
 }

@@ -35,7 +35,7 @@ struct PendingReads {
     }
 
     /// Closes the current batch and returns its context, or nil if it is empty.
-    mutating func takeBatch(now: Int64, deadline: Int64) -> UInt64? {
+    mutating func closeBatch(now: Int64, deadline: Int64) -> UInt64? {
         guard !collecting.isEmpty else { return nil }
         lastContext += 1
         asked[lastContext] = Batch(tickets: collecting, deadline: deadline, askedAt: now)
@@ -45,7 +45,7 @@ struct PendingReads {
     }
 
     /// Removes a batch and returns its reads.
-    mutating func takeBatch(_ context: UInt64) -> [Ticket] {
+    mutating func removeBatch(_ context: UInt64) -> [Ticket] {
         guard let batch = asked.removeValue(forKey: context) else { return [] }
         count -= batch.tickets.count
         dropAnswered()
@@ -60,7 +60,7 @@ struct PendingReads {
     }
 
     /// Removes the reads whose index is applied, and calls `body` for each.
-    mutating func takeReadable(applied: UInt64, _ body: (Ticket) -> Void) {
+    mutating func removeReadable(applied: UInt64, _ body: (Ticket) -> Void) {
         guard !confirmed.isEmpty else { return }
         confirmed.removeAll { index, batch in
             guard index <= applied else { return false }
@@ -72,7 +72,7 @@ struct PendingReads {
 
     /// Returns the unanswered batches that were last asked for at or before `since`, and marks them
     /// as asked.
-    mutating func takeUnanswered(since: Int64, now: Int64) -> [UInt64] {
+    mutating func repeatUnanswered(since: Int64, now: Int64) -> [UInt64] {
         var again: [UInt64] = []
         for context in contexts {
             guard let batch = asked[context], batch.askedAt <= since else { continue }
@@ -83,7 +83,7 @@ struct PendingReads {
     }
 
     /// Removes and returns the reads whose deadline has passed.
-    mutating func takeExpired(now: Int64) -> [Ticket] {
+    mutating func removeExpired(now: Int64) -> [Ticket] {
         var expired: [Ticket] = []
         while let context = contexts.first, let batch = asked[context], batch.deadline <= now {
             expired += batch.tickets
@@ -99,7 +99,7 @@ struct PendingReads {
         return expired
     }
 
-    mutating func takeAll() -> [Ticket] {
+    mutating func removeAll() -> [Ticket] {
         var all = collecting
         for context in contexts { all += asked[context]?.tickets ?? [] }
         for (_, batch) in confirmed { all += batch.tickets }

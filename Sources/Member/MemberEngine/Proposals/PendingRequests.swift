@@ -18,7 +18,7 @@ struct PendingRequests {
         var deadline: Int64
     }
 
-    /// Who gets the answer.
+    /// The receiver of an answer.
     enum Owner: Equatable {
         case client(Ticket)
         /// A client that requested a conf change.
@@ -59,7 +59,7 @@ struct PendingRequests {
 
     /// Removes and returns the owner of `id`, or nil if the id is another member's or has timed
     /// out.
-    mutating func take(_ id: UInt64) -> Owner? {
+    mutating func remove(_ id: UInt64) -> Owner? {
         guard let position = position(of: id), let owner = slots[position].owner else { return nil }
         slots[position].owner = nil
         count -= 1
@@ -68,7 +68,7 @@ struct PendingRequests {
     }
 
     /// Removes and returns the first owner whose deadline has passed.
-    mutating func takeExpired(now: Int64) -> Owner? {
+    mutating func removeExpired(now: Int64) -> Owner? {
         guard let slot = slots.first, let owner = slot.owner, slot.deadline <= now else {
             return nil
         }
@@ -79,7 +79,7 @@ struct PendingRequests {
     }
 
     /// Removes and returns all owners, in order of arrival.
-    mutating func takeAll() -> [Owner] {
+    mutating func removeAll() -> [Owner] {
         let owners = slots.compactMap(\.owner)
         slots.removeAll()
         count = 0

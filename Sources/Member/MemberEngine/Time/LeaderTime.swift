@@ -1,4 +1,4 @@
-/// A follower's attempts to learn the leader's time: see `Engine+Clock`. Times are monotonic
+/// A follower's attempts to learn the leader's time: see `FollowerClock`. Times are monotonic
 /// nanoseconds.
 struct LeaderTime {
     /// A command of this member in the log. The next SYNC after it is younger than `askedAt`.
@@ -46,10 +46,10 @@ struct LeaderTime {
     /// that.
     var isLeaderSilent: Bool { hasAnsweredWithoutTime || !couldAnswer }
 
-    /// The next question places another mark.
+    /// The next question proposes another mark.
     mutating func dropMark() { mark = nil }
 
-    mutating func placedMark(now: Int64) { mark = Mark(askedAt: now) }
+    mutating func proposedMark(now: Int64) { mark = Mark(askedAt: now) }
 
     /// If one SYNC follows several marks, the last one counts, because earlier ones may have waited
     /// for an unreachable leader.

@@ -26,7 +26,7 @@ struct CatchingUp {
     }
 
     /// This member was paused until `now` and could not hear a leader.
-    mutating func stoodStill(until now: Int64) {
+    mutating func paused(until now: Int64) {
         if leaderlessSince != nil { leaderlessSince = now }
     }
 

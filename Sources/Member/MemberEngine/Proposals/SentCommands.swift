@@ -56,8 +56,8 @@ struct SentCommands {
     /// Removes the commands of terms before that of the last applied entry, and returns those that
     /// are to be proposed again.
     ///
-    /// - Parameter patience: how long plain proposals are awaited, in nanoseconds.
-    mutating func takeLost(appliedTerm: UInt64, now: Int64, patience: Int64) -> [QueuedCommand] {
+    /// - Parameter wait: how long plain proposals are awaited, in nanoseconds.
+    mutating func removeLost(appliedTerm: UInt64, now: Int64, wait: Int64) -> [QueuedCommand] {
         guard hasAny(before: appliedTerm) else {
             waitingSince = nil
             return []
@@ -65,7 +65,7 @@ struct SentCommands {
         if sent.contains(where: { !$0.isOrdered }) {
             let since = waitingSince ?? now
             waitingSince = since
-            guard now - since >= patience else { return [] }
+            guard now - since >= wait else { return [] }
         }
         defer { self = SentCommands() }
         return sent.filter(\.isOrdered).map(\.command)

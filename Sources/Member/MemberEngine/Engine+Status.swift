@@ -1,0 +1,155 @@
+package import Cluster
+import Raft
+package import RaftModel
+import StateMachine
+
+/// The facts that the engine's owner and clients read. Nothing here changes the engine.
+extension Engine {
+    package var memberID: MemberID { configuration.member }
+    package var clusterID: ClusterID { configuration.cluster }
+
+    // MARK: Consensus
+
+    package var leader: MemberID { raft.leader }
+    package var isLeader: Bool { raft.isLeader }
+    package var isHandingOver: Bool { raft.isTransferring }
+    package var leadership: Leadership { leaders.leadership }
+    package var term: UInt64 { raft.term }
+    /// Whether features that only kvds understand are in use.
+    package var allMembersAreKvd: Bool { raft.features == .kvd }
+
+    /// Whether this leader has applied an entry of its own term. Only then does it know everything
+    /// that earlier leaders committed.
+    var isEstablishedLeader: Bool { raft.isLeader && state.appliedTerm == raft.term }
+
+    /// Raft's state, for `/debug/vars`.
+    package var raftStatus: RaftStatus {
+        RaftStatus(
+            id: configuration.member, term: raft.term, vote: raft.vote, commit: raft.commitIndex,
+            leader: raft.leader, role: raft.role,
+            progress: raft.isLeader ? raft.memberStatuses : [])
+    }
+
+    // MARK: Log and state
+
+    package var firstLogIndex: UInt64 { raft.firstIndex }
+    /// The last entry of the log in memory, durable or not.
+    package var lastLogIndex: UInt64 { raft.lastIndex }
+    package var commitIndex: UInt64 { raft.commitIndex }
+    package var appliedIndex: UInt64 { state.appliedIndex }
+    /// The last entry that a restart would find applied. A leader's snapshot counts once the log
+    /// names it durably.
+    package var durablyAppliedIndex: UInt64 { raft.appliedIndex }
+    /// The index of the newest durable snapshot, or 0.
+    package var snapshotIndex: UInt64 { snapshots.index }
+    /// As of the last applied entry.
+    package var membership: Membership { state.membership }
+    package var clusterVersion: SemanticVersion? { state.clusterVersion }
+    /// Changes when users, roles or the auth switch may have changed.
+    package var authRevision: UInt64 { state.authRevision }
+    package var isPublished: Bool { publication.isApplied }
+
+    // MARK: Health
+
+    /// Whether there is a leader, as far as this member knows, and this member still applies
+    /// entries.
+    package var isHealthy: Bool { raft.leader != .none && stopReason == nil && !isDiskStalled }
+    package var isDiskFull: Bool { disk.isFull }
+    package var isDiskStalled: Bool { raft.isDiskStalled }
+    /// The store is damaged and is being replaced by the leader's. No request is answered
+    /// meanwhile.
+    package var needsStateTransfer: Bool { raft.needsStateTransfer }
+
+    // MARK: Time
+
+    /// The cluster's time in Unix nanoseconds, from which expirations are computed.
+    package var clusterTime: Int64 { state.clusterTime(monotonic: now, wall: wallNow) }
+
+    /// Added to expirations wherever clients see them: see `WallStamp`.
+    package var wallOffset: Int64 { state.clock.wallOffset }
+
+    /// How far this machine's wall clock is ahead of the time that clients are told, in
+    /// nanoseconds; nil while the cluster's time is unknown.
+    package var wallClockLead: Int64? { isTimeKnown ? wallNow &- clusterTime &- wallOffset : nil }
+
+    /// The last jump of this machine's wall clock and its age, in nanoseconds.
+    package var wallClockJump: (size: Int64, age: Int64)? {
+        leaderClock.lastJump.map { ($0.nanoseconds, now - $0.at) }
+    }
+
+    /// Whether `clusterTime` is exact enough to compute an expiration.
+    var isTimeKnown: Bool {
+        guard raft.leader != .none, !leaders.mayBeDeposed(now: now) else { return false }
+        return (raft.isLeader ? state.clock.term : followerClock.knownTerm) == raft.term
+    }
+
+    var knownTime: Int64? { isTimeKnown ? clusterTime : nil }
+
+    // MARK: Requests
+
+    /// Writes that wait for their answer, and writes that are not proposed yet.
+    package var pendingCount: Int { proposals.pendingCount }
+    package var queuedCount: Int { proposals.queuedCount }
+
+    /// Whether no write or linearizable read waits for an answer.
+    package var isIdle: Bool { pendingCount == 0 && reads.linearizableCount == 0 }
+
+    /// Whether plain reads can be answered from the store.
+    ///
+    /// After a start, the store must first have everything that was committed by then. Otherwise a
+    /// client could see an older state than before (see `CatchingUp`). A member that hears no
+    /// leader for two election timeouts answers from what it has, as etcd does.
+    ///
+    /// A member whose log lost entries answers nothing until it has them again, and one whose disk
+    /// is stalled until the disk is back.
+    package var isReadable: Bool {
+        guard !raft.needsStateTransfer, !raft.isRejoining, isMember, !isDiskStalled else {
+            return false
+        }
+        return (catchingUp.isDone(applied: appliedIndex) && isListed)
+            || catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
+    }
+
+    /// Whether the list of members has this member's name and client URLs. Clients that take their
+    /// endpoints from that list would otherwise lose the member that they are talking to.
+    private var isListed: Bool {
+        // A full disk must not keep reads waiting for the publication.
+        guard !isPublished, !isDiskFull else { return true }
+        let (own, attributes) = (membership.enrolled(memberID), configuration.attributes)
+        return own?.name == attributes.name && own?.clientURLs == attributes.clientURLs
+    }
+
+    /// Why reads cannot even wait now, or nil.
+    var refusalOfReads: Refusal? {
+        if stopReason != nil { return .stopped }
+        if raft.needsStateTransfer { return .stateIsVoid }
+        return isDiskStalled ? .diskStalled : nil
+    }
+
+    /// Whether plain reads can be answered, from a store that has reached `storeIndex`.
+    package func isReadable(at storeIndex: UInt64) -> Bool {
+        state.storeIndex >= storeIndex && isReadable
+    }
+
+    /// The store's index if plain reads wait and can be answered, else nil.
+    var indexForDelayedReads: UInt64? { reads.hasDelayed && isReadable ? state.storeIndex : nil }
+
+    /// Why clients' commands and conf changes are refused now, or nil.
+    var refusalOfProposals: Refusal? {
+        if stopReason != nil { return .stopped }
+        if isDiskFull { return .diskFull }
+        // A leader's clients wait, because no other member could take their writes.
+        if isDiskStalled, !raft.isLeader { return .diskStalled }
+        if raft.needsStateTransfer { return .stateIsVoid }
+        guard pendingCount < configuration.pendingMax else {
+            return .tooManyRequests(limit: configuration.pendingMax)
+        }
+        return nil
+    }
+
+    /// A time-out with its likely cause.
+    var timeoutRefusal: Refusal {
+        if isDiskStalled { return .timedOutDiskStalled }
+        return leaders.wasLostRecently(now: now) ? .timedOutLeaderLost : .timedOut
+    }
+}

@@ -1,0 +1,71 @@
+import Logging
+import Raft
+
+/// Takes a member out of the way while its disk is full or stalled.
+///
+///     full      refuses writes and hands over leadership; goes on reading, watching, and storing
+///               other members' entries while its reserve lasts
+///     stalled   a sync outlasts an election timeout, so the store gets stale. Refuses reads and
+///               takes no entries; a leader hands over if the others' disks work
+struct DiskHealth {
+    enum Change {
+        case stalled
+        /// The member has to catch up as after a start.
+        case recovered
+    }
+
+    private let log: Logger
+    private var syncs: SyncWatch
+    private(set) var isFull = false
+
+    init(_ configuration: EngineConfiguration) {
+        log = configuration.serverLog
+        syncs = SyncWatch(
+            electionTicks: configuration.electionTicks,
+            tickNanoseconds: Timeouts(configuration).heartbeat)
+    }
+
+    mutating func became(full isFull: Bool, _ raft: inout Raft) {
+        guard isFull != self.isFull else { return }
+        self.isFull = isFull
+        guard isFull else { return log.notice("the disk has space again: writes are taken") }
+        log.error(
+            """
+            no space left on the disk: writes are refused until there is; reads and watches \
+            go on
+            """)
+        _ = raft.handOver(log: log)
+    }
+
+    mutating func tick(_ raft: inout Raft) -> Change? {
+        // The log waits for space on a full disk, which is a state of its own.
+        syncs.tick(isWaiting: raft.isWaitingForDisk && !isFull, isOutrun: raft.isOutrunByQuorum)
+        let change = update(&raft)
+        if syncs.shouldHandOver, !raft.isTransferring {
+            log.warning("giving up leadership, because the other members' disks work")
+            if !raft.features.leaderTransfer || !raft.handOver(log: log) { raft.stepDown() }
+        }
+        return change
+    }
+
+    mutating func synced(_ raft: inout Raft) -> Change? {
+        syncs.synced()
+        return update(&raft)
+    }
+
+    private func update(_ raft: inout Raft) -> Change? {
+        guard syncs.isStalled != raft.isDiskStalled else { return nil }
+        raft.isDiskStalled = syncs.isStalled
+        guard syncs.isStalled else {
+            log.notice("the disk answers again: this member catches up and serves")
+            return .recovered
+        }
+        log.error(
+            """
+            the disk is stalled: a sync of the log outlasts the election timeout. This member \
+            answers no reads and takes no entries until the sync ends; check the disk, and what \
+            else uses it
+            """)
+        return .stalled
+    }
+}

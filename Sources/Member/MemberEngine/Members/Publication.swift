@@ -1,0 +1,27 @@
+import Cluster
+import StateMachine
+
+/// A member proposes its name and client URLs after each start, until they are applied.
+struct Publication {
+    private enum State {
+        case due
+        case proposed
+        case applied
+    }
+
+    private var state = State.due
+
+    var isDue: Bool { state == .due }
+    var isApplied: Bool { state == .applied }
+
+    mutating func begin(_ configuration: EngineConfiguration) -> ClusterCommand {
+        assert(isDue, "one proposal at a time")
+        state = .proposed
+        return .publish(configuration.member, configuration.attributes)
+    }
+
+    /// The proposal may be lost.
+    mutating func giveUp() { if state == .proposed { state = .due } }
+
+    mutating func applied() { state = .applied }
+}

@@ -1,0 +1,164 @@
+import Cluster
+import Raft
+import RaftModel
+import StateMachine
+
+/// This member's commands, from their arrival to their answer.
+///
+///     add ─▶ queued ── propose ──▶ sent ── applied ──▶ its owner gets the result
+///               ▲                    │
+///               └────── lost ────────┘       see `SentCommands`
+///
+/// Every owner is returned exactly once: by `applied`, or by one of the `remove` methods. Times
+/// are monotonic nanoseconds.
+struct Proposals {
+    typealias Owner = PendingRequests.Owner
+
+    private let timeouts: Timeouts
+    /// Distinguishes this start's proposals from those of earlier starts.
+    private let run: UInt64
+    private var ids: RequestIDGenerator
+    private var pending = PendingRequests()
+    private var queue: [QueuedCommand] = []
+    private var sent = SentCommands()
+    /// Whether a queued command has a `timeToLive`.
+    private var awaitsTime = false
+
+    init(_ configuration: EngineConfiguration, wall: Int64) {
+        timeouts = Timeouts(configuration)
+        run = configuration.seed ^ UInt64(bitPattern: wall)
+        ids = RequestIDGenerator(
+            member: configuration.member, unixMilliseconds: UInt64(max(0, wall / 1_000_000)))
+    }
+
+    /// The number of owners that wait for an answer.
+    var pendingCount: Int { pending.count }
+    var queuedCount: Int { queue.count }
+
+    func isWaiting(_ id: UInt64) -> Bool { pending.isWaiting(id) }
+
+    // MARK: Arrival
+
+    /// Returns the id for a new entry. `owner` waits for it from now on.
+    mutating func nextID(for owner: Owner?, now: Int64) -> UInt64 {
+        let id = ids.next()
+        if let owner { pending.add(owner, id: id, deadline: now + timeouts.request) }
+        return id
+    }
+
+    /// - Parameter clusterTime: needed for a time to live. nil if it is unknown.
+    mutating func add(_ proposal: Proposal, ticket: Ticket, clusterTime: Int64?, now: Int64) {
+        let id = nextID(for: .client(ticket), now: now)
+        var (expiration, waiting): (Int64?, QueuedCommand.TimeToLive?)
+        if let timeToLive = proposal.timeToLive {
+            expiration = clusterTime.map { $0 &+ timeToLive }
+            if expiration == nil {
+                (waiting, awaitsTime) = (.init(nanoseconds: timeToLive, since: now), true)
+            }
+        }
+        queue.append(
+            QueuedCommand(
+                id: id, entry: Entry(data: proposal.entryData(id: id, expiration: expiration)),
+                isAwaited: true, connection: ticket.connection, timeToLive: waiting))
+    }
+
+    mutating func add(_ command: ClusterCommand, owner: Owner? = nil, now: Int64) {
+        let id = nextID(for: owner, now: now)
+        var queued = QueuedCommand(
+            id: id, entry: Entry(data: command.entryData(id: id)), isAwaited: owner != nil)
+        if case .client(let ticket)? = owner { queued.connection = ticket.connection }
+        queue.append(queued)
+    }
+
+    /// Adds a command of another member.
+    mutating func add(forwarded command: QueuedCommand) {
+        assert(!command.isAwaited, "its owner waits on the other member")
+        queue.append(command)
+    }
+
+    // MARK: To Raft
+
+    /// Queues the commands again that an entry of a later term has proved lost.
+    mutating func requeueLost(appliedTerm: UInt64, now: Int64) {
+        requeue(sent.removeLost(appliedTerm: appliedTerm, now: now, wait: timeouts.election / 2))
+    }
+
+    /// Proposes all queued commands, or none, so that a client's commands keep their order.
+    ///
+    /// - Parameters:
+    ///   - isOrdered: whether the leader takes ordered proposals.
+    ///   - clusterTime: nil if it is unknown.
+    mutating func propose(to raft: inout Raft, isOrdered: Bool, clusterTime: Int64?, now: Int64) {
+        guard !queue.isEmpty, !sent.hasAny(before: raft.term) else { return }
+        if awaitsTime {
+            guard let clusterTime else { return }
+            setExpirations(clusterTime: clusterTime, now: now)
+        }
+        assert(queue.allSatisfy { $0.timeToLive == nil }, "no key lives for ever by mistake")
+        let entries = queue.map(\.entry)
+        do throws(ProposalError) {
+            if isOrdered {
+                try raft.proposeInOrder(entries, run: run)
+            } else {
+                try raft.propose(entries)
+            }
+            sent.add(queue, term: raft.term, isOrdered: isOrdered)
+            queue.removeAll(keepingCapacity: true)
+        } catch {
+            // A transfer is in progress, or too much is uncommitted. The commands stay queued in
+            // order, until a later pump succeeds or their clients time out.
+        }
+    }
+
+    private mutating func setExpirations(clusterTime: Int64, now: Int64) {
+        for i in queue.indices {
+            guard let time = queue[i].timeToLive.take() else { continue }
+            let expiration = clusterTime &- (now - time.since) &+ time.nanoseconds
+            Proposal.setExpiration(expiration, in: &queue[i].entry.data)
+        }
+        awaitsTime = false
+    }
+
+    private mutating func requeue(_ commands: [QueuedCommand]) {
+        if !commands.isEmpty { queue.insert(contentsOf: commands, at: 0) }
+    }
+
+    // MARK: Ends
+
+    /// Returns the owner of an applied command, or nil if none waits here. Also returns the owners
+    /// of earlier commands that are lost and cannot be proposed again.
+    mutating func applied(_ id: UInt64) -> (owner: Owner, overtaken: [Owner])? {
+        guard let owner = pending.remove(id) else { return nil }
+        guard let (again, failed) = sent.applied(id) else { return (owner, []) }
+        requeue(again)
+        return (owner, failed.compactMap { pending.remove($0.id) })
+    }
+
+    /// Returns the owner of an id from `nextID`, or nil if it does not wait any more.
+    mutating func removeOwner(of id: UInt64) -> Owner? { pending.remove(id) }
+
+    /// Returns the owners that have timed out, and drops their commands.
+    mutating func removeExpired(now: Int64) -> [Owner] {
+        var owners: [Owner] = []
+        while let owner = pending.removeExpired(now: now) { owners.append(owner) }
+        guard !owners.isEmpty else { return [] }
+        queue.removeAll { [pending] in !pending.isWaiting($0.id) }
+        sent.removeAll { [pending] in !pending.isWaiting($0) }
+        if awaitsTime { awaitsTime = queue.contains { $0.timeToLive != nil } }
+        return owners
+    }
+
+    /// Drops the queued commands, which are in no log, and returns their owners.
+    mutating func removeQueued() -> [Owner] {
+        awaitsTime = false
+        return exchange(&queue, with: []).compactMap { pending.remove($0.id) }
+    }
+
+    mutating func removeAll() -> [Owner] {
+        (queue, sent, awaitsTime) = ([], SentCommands(), false)
+        return pending.removeAll()
+    }
+
+    /// A snapshot can contain the sent commands, so they must not be proposed again.
+    mutating func snapshotInstalled() { sent = SentCommands() }
+}
