@@ -10,7 +10,7 @@
 ///        ├─ EventQueue           what happens next on virtual time
 ///        ├─ Host                 a machine with a clock and a disk, and the member on it
 ///        ├─ Network              delays, loses, repeats and reorders messages
-///        ├─ Client, Watcher, LongRead    write, read and watch, and keep what they are told
+///        ├─ Workload             clients that write, read or watch, and check their answers
 ///        └─ Fault                what fails, when, and for how long
 ///        │
 ///     InvariantChecker         checks Raft's safety properties, durability, stores and watches

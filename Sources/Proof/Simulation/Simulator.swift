@@ -23,19 +23,14 @@ package final class Simulator {
     var checker: InvariantChecker
     var hosts: [Host] = []
     var network: Network
-    var clients: [Client] = []
-    var watchers: [Watcher] = []
-    var longRead: LongRead?
-    var pipeline = Pipeline()
-    var keys: KeySpace
+    private(set) var workloads: [any Workload] = []
     var removals = PendingRemovals()
     package var trace: Trace
     /// At the end of a run nothing fails any more, and the cluster must come to rest.
     private(set) var faultsAreOver = false
     var diskRandom: SplitMix64
     var clientRandom: SplitMix64
-    /// The number of the last watch, and of the operator's last request.
-    var lastWatch: UInt64 = 1
+    /// The number of the operator's last request.
     var lastOperatorTicket: UInt32 = 0
 
     // MARK: Active faults, by their index in the plan
@@ -59,7 +54,6 @@ package final class Simulator {
         network = Network(SplitMix64(seed: scenario.seed, purpose: 2))
         diskRandom = SplitMix64(seed: scenario.seed, purpose: 3)
         clientRandom = SplitMix64(seed: scenario.seed, purpose: 4)
-        keys = KeySpace(count: scenario.conditions.keys)
         self.trace = trace
         begin()
     }
@@ -72,18 +66,9 @@ package final class Simulator {
         checker.begins(with: Bootstrap.entries(founders))
         for host in hosts { schedule(.start(host.slot), after: Int64(host.slot) * 1000) }
         for (i, fault) in scenario.faults.enumerated() { schedule(.fault(i), at: fault.at) }
-        for i in 0..<conditions.clients {
-            clients.append(Client())
-            schedule(.client(i), after: clientRandom.around(20 * Simulation.millisecond))
-        }
-        for i in 0..<conditions.watchers {
-            // The first watches all keys, the others any directory.
-            let directories = i == 0 ? 1 : ReferenceState.watchedPaths.count
-            watchers.append(Watcher(directory: clientRandom.below(directories)))
-            schedule(.watcher(i), after: clientRandom.around(100 * Simulation.millisecond))
-        }
         schedule(.operate, after: Simulation.second)
-        schedule(.longRead, after: Simulation.second)
+        workloads = makeV2Workloads()
+        for workload in workloads { workload.begin() }
     }
 
     func addHost(isFounder: Bool, slot: Int) {
@@ -102,6 +87,13 @@ package final class Simulator {
 
     func schedule(_ event: SimulatorEvent, after delay: Int64) {
         queue.add(event, at: now + max(0, delay))
+    }
+
+    /// Plans a step of a workload. A step on a host waits while that is paused.
+    func schedule(
+        after delay: Int64, on host: Host? = nil, _ step: @escaping () throws(Violation) -> Void
+    ) {
+        schedule(.workload(host: host?.slot, step), after: delay)
     }
 
     // MARK: Running
@@ -171,18 +163,8 @@ package final class Simulator {
         case .start(let slot): try hosts[slot].start()
         case .fault(let i): begin(scenario.faults[i], number: i)
         case .faultEnds(let i): end(scenario.faults[i], number: i)
-        case .client(let i): try sendRequest(client: i)
-        case .request(let i, let number): try receive(client: i, number)
-        case .answer(let i, let number, let reply): try answer(client: i, number, reply)
-        case .timeout(let i, let number): giveUp(client: i, number)
-        case .watcher(let i): try watch(watcher: i)
-        case .watchPast(let slot, let incarnation, let watch, let next):
-            if let host = runningHost(slot, incarnation) {
-                try continueWatch(watch, on: host, from: next)
-            }
+        case .workload(_, let step): try step()
         case .operate: operate()
-        case .longRead: try readOn()
-        case .pipeline: continuePipeline()
         }
     }
 
@@ -212,7 +194,7 @@ package final class Simulator {
             host.endFaults()
             if !host.isRunning, host.isStartable { schedule(.start(host.slot), after: 0) }
         }
-        for i in clients.indices { clients[i].mustWriteOnce = true }
+        for workload in workloads { workload.faultsEnded() }
         conditions.speaksEtcd = false
         conditions.lossPerMille = 0
         conditions.duplicatePerMille = 0
@@ -223,8 +205,7 @@ package final class Simulator {
     /// Whether every member has every committed entry, and every client has its answer.
     private var isAtRest: Bool {
         guard step % 32 == 0, removals.isDone(checker.reference.membership) else { return false }
-        guard clients.allSatisfy({ !$0.isWaiting && !$0.mustWriteOnce }) else { return false }
-        guard watchers.allSatisfy({ !isBehind($0) }) else { return false }
+        guard workloads.allSatisfy({ $0.backlog == nil }) else { return false }
         // Learners must have become voters, if their host still exists.
         guard
             checker.reference.membership.learners.allSatisfy({ learner in
@@ -242,25 +223,18 @@ package final class Simulator {
         }
     }
 
-    private func isBehind(_ watcher: Watcher) -> Bool {
-        checker.reference.firstEvent(in: watcher.directory, from: watcher.next) != nil
-    }
-
     private var notAtRest: Violation {
-        let lines = hosts.filter { !$0.isGone }.map(\.status)
-        let waiting = clients.count { $0.isWaiting || $0.mustWriteOnce }
+        let lines = workloads.compactMap(\.backlog) + hosts.filter { !$0.isGone }.map(\.status)
         return Violation(
             "comes to rest when nothing fails",
             """
             after \(now / Simulation.second) s: \(checker.committedCount) committed, members \
-            \(checker.reference.membership.ids), \(waiting) clients wait, \
-            \(watchers.count(where: isBehind)) watchers are behind; \
-            \(lines.joined(separator: "; "))
+            \(checker.reference.membership.ids); \(lines.joined(separator: "; "))
             """)
     }
 
     private func checkEnd() throws(Violation) {
-        try keys.checkAll(&coverage)
+        for workload in workloads { try workload.checkEnd() }
         coverage.count(.keyExpired, checker.reference.expiredCount)
         coverage.count(.endedInAgreement)
         trace.note(now) { "at rest" }

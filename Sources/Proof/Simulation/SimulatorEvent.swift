@@ -36,18 +36,9 @@ enum SimulatorEvent {
     /// A fault, by its index in the plan.
     case fault(Int)
     case faultEnds(Int)
-    /// A client sends its next request, its request reaches the member, it is answered, or it gives
-    /// up waiting.
-    case client(Int)
-    case request(Int, UInt32)
-    case answer(Int, UInt32, Reply)
-    case timeout(Int, UInt32)
-    case watcher(Int)
-    /// A member sends a stream the next part of the history.
-    case watchPast(Int, UInt32, watch: UInt64, from: UInt64)
+    /// A step of a `Workload`, which runs on a host or on a client.
+    case workload(host: Int?, () throws(Violation) -> Void)
     case operate
-    case longRead
-    case pipeline
 
     /// The host that has to handle the event. While it is paused, the event waits.
     var host: Int? {
@@ -55,10 +46,10 @@ enum SimulatorEvent {
         case .tick(let slot, _), .turn(let slot, _), .deliver(_, let slot), .committed(let slot, _),
             .reported(let slot, _, _), .idle(let slot, _), .segmentJob(let slot, _, _),
             .fileJob(let slot, _), .indexJob(let slot, _, _), .timer(let slot, _, _),
-            .transferred(let slot, _, _, _), .stop(let slot, _, _), .end(let slot, _),
-            .watchPast(let slot, _, _, _):
+            .transferred(let slot, _, _, _), .stop(let slot, _, _), .end(let slot, _):
             slot
         case .transfer(let transfer), .transferEnds(let transfer): transfer.to
+        case .workload(let host, _): host
         default: nil
         }
     }
@@ -82,17 +73,10 @@ enum SimulatorEvent {
         case .start: 14
         case .fault: 15
         case .faultEnds: 16
-        case .client: 17
-        case .request: 18
-        case .answer: 19
-        case .timeout: 20
-        case .watcher: 21
+        case .workload: 17
         case .operate: 22
         case .transferEnds: 23
-        case .longRead: 24
         case .indexJob: 25
-        case .watchPast: 26
-        case .pipeline: 27
         }
     }
 }

@@ -38,7 +38,7 @@ final class ReferenceState {
     private(set) var expiryChanges: [ExpiryChecker.Change] = []
     /// Set if the last entry was a SYNC.
     private(set) var sync: ExpiryChecker.Sync?
-    /// Whether the last entry was a write of `Pipeline` that the log had before.
+    /// Whether the last entry was a write of `PipelinedWrites` that the log had before.
     private(set) var isRepeatedWrite = false
     private var pipelinedValues: Set<UInt64> = []
 
@@ -84,7 +84,7 @@ final class ReferenceState {
             sync = ExpiryChecker.Sync(time: time, shown: time + state.clock.wallOffset)
         }
         if case .v2Event(let event)? = outcome.result,
-            event.withKey({ $0.elementsEqual(Pipeline.path) })
+            event.withKey({ $0.elementsEqual(PipelinedWrites.path) })
         {
             let value = event.withValue { UInt64(KeySpace.value($0)) }
             isRepeatedWrite = !pipelinedValues.insert(value).inserted

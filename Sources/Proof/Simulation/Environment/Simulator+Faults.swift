@@ -14,7 +14,7 @@ extension Simulator {
         guard !faultsAreOver else { return }
         var random = SplitMix64(seed: fault.draw)
         trace.note(now) { "fault: \(fault.kind.rawValue)" }
-        if clientRandom.chance(percent: 30) { beginPipeline() }
+        for workload in workloads { workload.faultBegan() }
         switch fault.kind {
         case .split, .oneWay, .bridge, .flapping, .isolateLeader: cut(fault, number, &random)
         case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .outage, .stop:

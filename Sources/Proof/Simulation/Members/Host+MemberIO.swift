@@ -1,6 +1,5 @@
 import Cluster
 import MemberEngine
-import V2Store
 import MemberDriver
 import Platform
 import RaftModel
@@ -149,22 +148,18 @@ extension Host: MemberIO {
     // MARK: Clients
 
     func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
-        guard let process else { return }
+        guard isRunning else { return }
         simulator.checking { () throws(Violation) in
-            for (ticket, outcome) in answers {
-                try simulator.take(outcome, ticket, from: self, process)
-            }
-            for notification in changes.v2Notifications {
-                try simulator.take(notification, from: process)
-            }
+            for (ticket, outcome) in answers { try simulator.receive(outcome, ticket, from: self) }
+            guard !changes.isEmpty else { return }
+            for workload in simulator.workloads { try workload.receive(changes, from: self) }
         }
-        for watcher in changes.v2EndedWatches { simulator.endWatch(watcher.rawValue, process) }
     }
 
     func refuseClients() {
         guard let process else { return }
         process.refusesClients = true
-        for watch in process.watches.keys.sorted() { simulator.endWatch(watch, process) }
+        for workload in simulator.workloads { workload.lost(self) }
     }
 
     func discard(_ content: [Garbage]) {}

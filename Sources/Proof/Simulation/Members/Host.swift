@@ -162,7 +162,7 @@ final class Host {
         if engine?.isLeader == true { simulator.coverage.count(.leaderLost) }
         process = nil
         pausedUntil = 0
-        simulator.lostHost(slot)
+        for workload in simulator.workloads { workload.lost(self) }
     }
 
     func kill() {

@@ -32,22 +32,8 @@ final class MemberProcess {
     var isRetiring = false
     var refusesClients = false
     var firstLogIndex: UInt64 = 0
-    var requests: [Ticket: Request] = [:]
-    /// The number of each watch, and who watches.
-    var watches: [UInt64: Int] = [:]
-    /// One-shot watches that have had their event.
-    var answeredWatches: Set<UInt64> = []
-
-    /// What a ticket was taken for.
-    enum Request {
-        case write
-        case pipelinedWrite
-        /// `floor` is the entry that the answer must include.
-        case linearizableRead(key: Int, floor: UInt64)
-        /// `storeIndex` is what the client had seen already; 0 if any state will do.
-        case plainRead(storeIndex: UInt64)
-        case memberChange(MembershipRequest)
-    }
+    /// The requests of the operator that wait for their answer.
+    var memberChanges: [Ticket: MembershipRequest] = [:]
 
     init(
         _ driver: MemberDriver<Host>, _ files: DriverFiles<SimulatedStorage>,

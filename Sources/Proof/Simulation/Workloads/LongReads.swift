@@ -9,7 +9,7 @@ import StorageIO
 
 /// A client that reads one version of a member's store for a long time, while others write. It
 /// either lists all keys in pages or takes a backup.
-final class LongRead {
+private final class LongRead {
     private enum Work {
         case listing(PagedListing)
         case backup(BackupCopy)
@@ -156,15 +156,28 @@ private final class BackupCopy {
     }
 }
 
-extension Simulator {
-    /// Continues the long read, or starts the next one.
-    func readOn() throws(Violation) {
-        if let read = longRead {
-            if try !read.step(self) { longRead = nil }
-        } else if !faultsAreOver {
-            let up = hosts.filter(\.takesClients)
-            if !up.isEmpty { longRead = LongRead(clientRandom.pick(up), &clientRandom) }
+/// Runs one `LongRead` after the other.
+final class LongReads: Workload {
+    private unowned let simulator: Simulator
+    private var read: LongRead?
+
+    init(_ simulator: Simulator) { self.simulator = simulator }
+
+    func begin() { scheduleStep(after: Simulation.second) }
+
+    private func scheduleStep(after delay: Int64) {
+        simulator.schedule(after: delay) { [self] () throws(Violation) in try step() }
+    }
+
+    private func step() throws(Violation) {
+        if let current = read {
+            if try !current.step(simulator) { read = nil }
+        } else if !simulator.faultsAreOver {
+            let up = simulator.hosts.filter(\.takesClients)
+            if !up.isEmpty {
+                read = LongRead(simulator.clientRandom.pick(up), &simulator.clientRandom)
+            }
         }
-        schedule(.longRead, after: clientRandom.around(20 * Simulation.millisecond))
+        scheduleStep(after: simulator.clientRandom.around(20 * Simulation.millisecond))
     }
 }

@@ -6,29 +6,68 @@ import Platform
 import RaftModel
 import StateMachine
 
-/// Simulates how clients send requests and how members handle and answer them.
-extension Simulator {
+/// Clients that read and write single keys, one request at a time. Each key's history must be
+/// linearizable.
+final class KeyClients: Workload {
+    /// The request that a ticket stands for.
+    private enum Purpose {
+        case write
+        /// `floor` is the entry that the answer must include.
+        case linearizableRead(key: Int, floor: UInt64)
+        /// `storeIndex` is what the client had seen already; 0 if any state will do.
+        case plainRead(storeIndex: UInt64)
+    }
+
+    private unowned let simulator: Simulator
+    private var clients: [Client]
+    private var keys: KeySpace
+    private var requests: [Ticket: Purpose] = [:]
+
+    init(_ simulator: Simulator) {
+        self.simulator = simulator
+        clients = Array(repeating: Client(), count: simulator.conditions.clients)
+        keys = KeySpace(count: simulator.conditions.keys)
+    }
+
+    /// Returns a value that no other write has.
+    func newValue() -> KeyOperation.Value { keys.newValue() }
+
+    func begin() {
+        for i in clients.indices { scheduleRequest(client: i, about: 20 * Simulation.millisecond) }
+    }
+
+    func faultsEnded() { for i in clients.indices { clients[i].mustWriteOnce = true } }
+
+    var backlog: String? {
+        let count = clients.count { $0.isWaiting || $0.mustWriteOnce }
+        return count == 0 ? nil : "\(count) clients wait"
+    }
+
+    func checkEnd() throws(Violation) { try keys.checkAll(&simulator.coverage) }
+
     // MARK: On the client
 
-    func sendRequest(client i: Int) throws(Violation) {
+    private func sendRequest(client i: Int) throws(Violation) {
         guard clients[i].current == nil else { return }
-        guard !faultsAreOver || clients[i].mustWriteOnce else { return }
+        guard !simulator.faultsAreOver || clients[i].mustWriteOnce else { return }
         // Clients also ask hosts that are not members yet, or not any more. At the end of a run
         // they ask members only.
-        let up = hosts.filter {
-            $0.isRunning && (!faultsAreOver || checker.reference.membership[$0.id] != nil)
+        let up = simulator.hosts.filter {
+            $0.isRunning
+                && (!simulator.faultsAreOver
+                    || simulator.checker.reference.membership[$0.id] != nil)
         }
         guard !up.isEmpty else { return thinkAgain(client: i) }
-        let host = clientRandom.pick(up)
-        let key = clientRandom.below(keys.count)
-        let expires = clientRandom.chance(percent: conditions.ttlPercent)
+        let host = simulator.clientRandom.pick(up)
+        let key = simulator.clientRandom.below(keys.count)
+        let expires = simulator.clientRandom.chance(percent: simulator.conditions.ttlPercent)
         if !expires {
-            try keys.replaceIfFull(key, &coverage)
+            try keys.replaceIfFull(key, &simulator.coverage)
             if keys.isFull(key) { return thinkAgain(client: i) }
         }
         var request = Client.Request(
             host: host.slot, key: key, input: .read, isPlain: false,
-            floor: checker.acknowledgedIndex)
+            floor: simulator.checker.acknowledgedIndex)
         if expires {
             drawExpiringKey(&request)
         } else {
@@ -37,15 +76,17 @@ extension Simulator {
         clients[i].request += 1
         clients[i].current = request
         let number = clients[i].request
-        schedule(.request(i, number), after: clientRandom.around(100_000))
-        schedule(
-            .timeout(i, number),
-            after: Int64(conditions.timeoutMilliseconds) * Simulation.millisecond)
+        simulator.schedule(after: simulator.clientRandom.around(100_000)) {
+            [self] () throws(Violation) in
+            try arrive(client: i, number)
+        }
+        let timeout = Int64(simulator.conditions.timeoutMilliseconds) * Simulation.millisecond
+        simulator.schedule(after: timeout) { [self] in giveUp(client: i, number) }
     }
 
     private func drawExpiringKey(_ request: inout Client.Request) {
-        request.seconds = clientRandom.between(1, 3)
-        if clientRandom.coin(), let name = checker.expiry.takeRefreshable() {
+        request.seconds = simulator.clientRandom.between(1, 3)
+        if simulator.clientRandom.coin(), let name = simulator.checker.expiry.takeRefreshable() {
             (request.input, request.isRefresh) = (.set(name), true)
         } else {
             request.input = .set(keys.newValue())
@@ -54,22 +95,22 @@ extension Simulator {
 
     private func drawOperation(_ request: inout Client.Request, client i: Int) {
         let mustWrite = clients[i].mustWriteOnce
-        if !mustWrite, clientRandom.chance(percent: conditions.readPercent) {
-            request.isPlain = clientRandom.chance(percent: 30)
-            if request.isPlain, clientRandom.coin() {
-                request.storeIndexMin = checker.acknowledgedStoreIndex
+        if !mustWrite, simulator.clientRandom.chance(percent: simulator.conditions.readPercent) {
+            request.isPlain = simulator.clientRandom.chance(percent: 30)
+            if request.isPlain, simulator.clientRandom.coin() {
+                request.storeIndexMin = simulator.checker.acknowledgedStoreIndex
             }
         } else {
             request.input = drawWrite(request.key, mustSucceed: mustWrite)
         }
         guard !request.isPlain else { return }
-        request.place = keys.call(request.key, request.input, client: i, at: step)
+        request.position = keys.call(request.key, request.input, client: i, at: simulator.step)
     }
 
     private func drawWrite(_ key: Int, mustSucceed: Bool) -> KeyOperation.Input {
         let value = keys.newValue()
         guard !mustSucceed else { return .set(value) }
-        switch clientRandom.below(12) {
+        switch simulator.clientRandom.below(12) {
         case 0...4: return .set(value)
         case 5: return .create(value)
         case 6: return .update(value)
@@ -81,30 +122,39 @@ extension Simulator {
 
     /// Schedules the client's next request.
     private func thinkAgain(client i: Int) {
-        schedule(
-            .client(i), after: clientRandom.around(Int64(conditions.thinkMicroseconds) * 1000))
+        scheduleRequest(client: i, about: Int64(simulator.conditions.thinkMicroseconds) * 1000)
+    }
+
+    private func scheduleRequest(client i: Int, about delay: Int64) {
+        simulator.schedule(after: simulator.clientRandom.around(delay)) {
+            [self] () throws(Violation) in
+            try sendRequest(client: i)
+        }
     }
 
     // MARK: On the member
 
     /// The client's request reaches the member.
-    func receive(client i: Int, _ number: UInt32) throws(Violation) {
+    private func arrive(client i: Int, _ number: UInt32) throws(Violation) {
         guard let request = clients[i].current, clients[i].request == number else { return }
-        let host = hosts[request.host]
+        let host = simulator.hosts[request.host]
         guard host.takesClients, let process = host.process else {
             // The connection is refused.
             return try answer(client: i, number, .refused)
         }
-        if request.arrivedAt == nil { clients[i].current?.arrivedAt = now }
-        guard host.pausedUntil <= now else {
-            return schedule(.request(i, number), at: host.pausedUntil)
+        if request.arrivedAt == nil { clients[i].current?.arrivedAt = simulator.now }
+        guard host.pausedUntil <= simulator.now else {
+            return simulator.schedule(after: host.pausedUntil - simulator.now) {
+                [self] () throws(Violation) in
+                try arrive(client: i, number)
+            }
         }
         host.advance()
         let ticket = Ticket(connection: UInt32(i), request: number)
         switch request.input {
         case .read: read(request, ticket, host, process)
         default:
-            process.requests[ticket] = .write
+            requests[ticket] = .write
             if request.seconds > 0 {
                 proposeExpiring(clients[i].current ?? request, ticket, process)
             } else {
@@ -119,13 +169,13 @@ extension Simulator {
     ) {
         let storeIndex = request.storeIndexMin
         if !request.isPlain {
-            process.requests[ticket] = .linearizableRead(key: request.key, floor: request.floor)
+            requests[ticket] = .linearizableRead(key: request.key, floor: request.floor)
             process.engine.readLinearizably(ticket: ticket)
         } else if process.engine.isReadable(at: storeIndex) {
             showPlain(ticket, host, process, storeIndexMin: storeIndex)
         } else {
-            coverage.count(.readGated)
-            process.requests[ticket] = .plainRead(storeIndex: storeIndex)
+            simulator.coverage.count(.readGated)
+            requests[ticket] = .plainRead(storeIndex: storeIndex)
             process.engine.whenReadable(at: storeIndex, ticket: ticket)
         }
     }
@@ -158,7 +208,8 @@ extension Simulator {
         _ request: Client.Request, _ ticket: Ticket, _ process: MemberProcess
     ) {
         guard case .set(let name) = request.input else { return }
-        checker.expiry.requested(request, name, term: process.engine.term, now: now)
+        simulator.checker.expiry.requested(
+            request, name, term: process.engine.term, now: simulator.now)
         var command = Request(method: .put, path: ExpiryChecker.path(name))
         if request.isRefresh {
             (command.previousExists, command.refresh) = (true, true)
@@ -185,20 +236,20 @@ extension Simulator {
     private func showPlain(
         _ ticket: Ticket, _ host: Host, _ process: MemberProcess, storeIndexMin: UInt64
     ) {
-        coverage.count(.readPlain)
+        simulator.coverage.count(.readPlain)
         let index = process.engine.appliedIndex
         if index >= host.readIndexMin {
             host.readIndexMin = index
         } else if host.isAlone(forTimeouts: 1.5) {
             // Without a leader, a member answers from the state it has.
-            coverage.count(.readWithoutLeader)
+            simulator.coverage.count(.readWithoutLeader)
         } else {
-            violation = Violation(
+            simulator.violation = Violation(
                 "reads of a member never go back",
                 "\(host.id) has shown entry \(host.readIndexMin), and reads at \(index)")
         }
         if process.engine.state.v2Store.currentIndex < storeIndexMin {
-            violation = Violation(
+            simulator.violation = Violation(
                 "reads include what the client has seen",
                 "\(host.id) reads at store index \(process.engine.state.storeIndex), and the "
                     + "client asked for \(storeIndexMin)")
@@ -206,28 +257,24 @@ extension Simulator {
         reply(ticket, .done)
     }
 
-    /// Takes a member's answer to a ticket, and checks it.
-    func take(
-        _ outcome: Outcome, _ ticket: Ticket, from host: Host, _ process: MemberProcess
-    ) throws(Violation) {
-        guard let request = process.requests.removeValue(forKey: ticket) else { return }
+    func receive(_ outcome: Outcome, _ ticket: Ticket, from host: Host) throws(Violation) {
+        guard let process = host.process, let request = requests.removeValue(forKey: ticket) else {
+            return
+        }
         switch (request, outcome) {
-        case (.memberChange(let change), .memberChange(_, let result)): answered(change, result)
         case (.write, .applied(.v2Event(let event), let at)):
-            try checker.acknowledges(
+            try simulator.checker.acknowledges(
                 at.raftIndex, at.raftTerm, storeIndex: event.index, by: host.id)
-            coverage.count(.writeAcknowledged)
+            simulator.coverage.count(.writeAcknowledged)
             let previous =
                 event.previousNode == nil
                 ? KeyOperation.absent : event.withPreviousValue { KeySpace.value($0) }
             reply(ticket, .output(.done(previous: previous)))
-        case (.pipelinedWrite, .applied): try acknowledgePipelined(ticket)
-        case (.pipelinedWrite, .refused): break
         case (.write, .applied(.v2Error(let error), _)):
-            coverage.count(.writeRefusedByStore)
+            simulator.coverage.count(.writeRefusedByStore)
             reply(ticket, try Self.output(of: error).map { .output($0) } ?? .done)
         case (.linearizableRead(let key, let floor), .readable):
-            coverage.count(.readLinearizable)
+            simulator.coverage.count(.readLinearizable)
             let index = process.engine.appliedIndex
             guard index >= floor else {
                 throw Violation(
@@ -260,19 +307,19 @@ extension Simulator {
     }
 
     private func refused(
-        _ refusal: Refusal, _ request: MemberProcess.Request, _ ticket: Ticket
+        _ refusal: Refusal, _ request: Purpose, _ ticket: Ticket
     ) {
         switch request {
         case .write:
             switch refusal {
             case .diskFull, .diskStalled, .tooManyRequests, .stateIsVoid:
-                coverage.count(.writeRefused)
+                simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:
                 reply(ticket, .unknown)
             }
         default:
-            coverage.count(.readFailed)
+            simulator.coverage.count(.readFailed)
             reply(ticket, .refused)
         }
     }
@@ -280,7 +327,7 @@ extension Simulator {
     /// Whether a plain read was refused although the member has been without a leader for so long
     /// that it has to answer.
     private func mustAnswer(
-        _ request: MemberProcess.Request, _ refusal: Refusal, _ host: Host,
+        _ request: Purpose, _ refusal: Refusal, _ host: Host,
         _ process: MemberProcess
     ) -> Bool {
         guard case .plainRead = request, refusal == .timedOut || refusal == .timedOutLeaderLost
@@ -292,35 +339,37 @@ extension Simulator {
 
     /// Sends an answer. Some are lost.
     private func reply(_ ticket: Ticket, _ reply: Reply) {
-        guard !clientRandom.chance(perMille: conditions.answerLossPerMille) else { return }
-        schedule(
-            .answer(Int(ticket.connection), ticket.request, reply),
-            after: clientRandom.around(100_000))
+        guard !simulator.clientRandom.chance(perMille: simulator.conditions.answerLossPerMille)
+        else { return }
+        simulator.schedule(after: simulator.clientRandom.around(100_000)) {
+            [self] () throws(Violation) in
+            try answer(client: Int(ticket.connection), ticket.request, reply)
+        }
     }
 
     /// The client gets its answer.
-    func answer(client i: Int, _ number: UInt32, _ reply: Reply) throws(Violation) {
+    private func answer(client i: Int, _ number: UInt32, _ reply: Reply) throws(Violation) {
         guard let request = clients[i].current, clients[i].request == number else { return }
         clients[i].current = nil
         thinkAgain(client: i)
         switch reply {
         case .output(.done) where request.seconds > 0:
             guard !request.isRefresh, case .set(let name) = request.input else { break }
-            checker.expiry.acknowledged(name)
+            simulator.checker.expiry.acknowledged(name)
         case .output(let output):
-            if let place = request.place {
-                keys.answer(request.key, place, output, at: step)
+            if let position = request.position {
+                keys.answer(request.key, position, output, at: simulator.step)
             }
-            if case .done = output, request.place != nil { clients[i].mustWriteOnce = false }
+            if case .done = output, request.position != nil { clients[i].mustWriteOnce = false }
         case .done: break
         case .refused:
-            if let place = request.place { keys.takeBack(request.key, place) }
+            if let position = request.position { keys.takeBack(request.key, position) }
         case .unknown: abandon(request)
         }
     }
 
     /// The client has waited too long.
-    func giveUp(client i: Int, _ number: UInt32) {
+    private func giveUp(client i: Int, _ number: UInt32) {
         guard let request = clients[i].current, clients[i].request == number else { return }
         clients[i].current = nil
         thinkAgain(client: i)
@@ -328,13 +377,8 @@ extension Simulator {
     }
 
     private func abandon(_ request: Client.Request) {
-        guard let place = request.place else { return }
-        if request.input != .read { coverage.count(.writeAmbiguous) }
-        keys.giveUp(request.key, place)
-    }
-
-    /// Restarts the watchers of an ended process on other hosts.
-    func lostHost(_ slot: Int) {
-        for i in watchers.indices where watchers[i].host == slot { restart(watcher: i) }
+        guard let position = request.position else { return }
+        if request.input != .read { simulator.coverage.count(.writeAmbiguous) }
+        keys.giveUp(request.key, position)
     }
 }

@@ -1,7 +1,5 @@
-import StateMachine
 import Cluster
 import MemberEngine
-import V2Store
 import MemberDriver
 import Platform
 import Raft
@@ -35,22 +33,10 @@ extension Simulator {
     /// Repeats unfinished removals. Runs once a second.
     func operate() {
         schedule(.operate, after: Simulation.second)
-        moveWatchers()
-        if clientRandom.chance(percent: 30) { beginPipeline() }
+        for workload in workloads { workload.secondPassed() }
         guard let id = removals.next(checker.reference.membership) else { return }
         let running = hosts.filter(\.isRunning)
         if !running.isEmpty { propose(.remove(id), on: clientRandom.pick(running)) }
-    }
-
-    /// Watchers leave members that do not hear of events any more.
-    private func moveWatchers() {
-        for i in watchers.indices {
-            guard let slot = watchers[i].host, let process = hosts[slot].process else { continue }
-            let isMember = checker.reference.membership[hosts[slot].id] != nil
-            guard !isMember || process.engine.leader == .none else { continue }
-            process.engine.state.v2Store.cancelWatch(WatcherID(watchers[i].watch))
-            endWatch(watchers[i].watch, process)
-        }
     }
 
     func operate(_ fault: Fault, _ random: inout SplitMix64) {
@@ -96,7 +82,7 @@ extension Simulator {
         guard let process = host.process else { return }
         lastOperatorTicket += 1
         let ticket = Ticket(connection: .max, request: lastOperatorTicket)
-        process.requests[ticket] = .memberChange(request)
+        process.memberChanges[ticket] = request
         host.advance()
         process.engine.propose(confChange(request), ticket: ticket)
         host.needsTurn()
@@ -118,7 +104,19 @@ extension Simulator {
         }
     }
 
-    func answered(
+    /// Passes a member's answer to the operator or the workload that waits for it.
+    func receive(_ outcome: Outcome, _ ticket: Ticket, from host: Host) throws(Violation) {
+        guard let request = host.process?.memberChanges.removeValue(forKey: ticket) else {
+            for workload in workloads { try workload.receive(outcome, ticket, from: host) }
+            return
+        }
+        guard case .memberChange(_, let result) = outcome else {
+            throw Violation("answers fit their requests", "\(outcome) for \(request)")
+        }
+        answered(request, result)
+    }
+
+    private func answered(
         _ request: MembershipRequest, _ result: Result<Membership.Effect, MemberChangeError>
     ) {
         switch result {

@@ -72,12 +72,14 @@ struct KeySpace {
         histories[key].call(input, client: client, at: step)
     }
 
-    mutating func answer(_ key: Int, _ place: Int, _ output: KeyOperation.Output, at step: UInt64) {
-        histories[key].answer(place, output, at: step)
+    mutating func answer(
+        _ key: Int, _ position: Int, _ output: KeyOperation.Output, at step: UInt64
+    ) {
+        histories[key].answer(position, output, at: step)
     }
 
-    mutating func giveUp(_ key: Int, _ place: Int) { histories[key].giveUp(place) }
-    mutating func takeBack(_ key: Int, _ place: Int) { histories[key].takeBack(place) }
+    mutating func giveUp(_ key: Int, _ position: Int) { histories[key].giveUp(position) }
+    mutating func takeBack(_ key: Int, _ position: Int) { histories[key].takeBack(position) }
 
     // MARK: Values
 

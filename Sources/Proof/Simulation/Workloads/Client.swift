@@ -19,7 +19,7 @@ struct Client {
         /// The store index that a plain read must include; 0 if any state will do.
         var storeIndexMin: UInt64 = 0
         /// The operation's index in the key's history; nil if this request is not part of it.
-        var place: Int?
+        var position: Int?
         /// The last acknowledged entry when the client sent the request.
         var floor: UInt64
         /// The key's time to live; 0 for a key without one.
