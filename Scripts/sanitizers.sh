@@ -4,7 +4,7 @@
 # folder of its own. Reports go to files, as tests rarely read the output of the processes that they start:
 # see require_no_reports.
 sanitize() {
-    build_flags=()
+    build_flags=("${debug_settings[@]}")
     [ -n "$1" ] || return 0
     reports=$root/.build/$1-reports
     mkdir -p "$reports"

@@ -129,10 +129,25 @@ swift_release() {
     swift build --package-path "$root" "${settings[@]}" "$@"
 }
 
+# The settings of every debug build. A build with other settings in the same folder compiles everything again.
+debug_settings=(
+    # Each module in one compiler run: every further run would load all imports again.
+    -Xswiftc -wmo -Xswiftc -disable-batch-mode -Xswiftc -num-threads -Xswiftc 1
+    # Backtraces have lines.
+    -debug-info-format none -Xswiftc -gline-tables-only
+    # SwiftPM needs an index of the tests, but none of the toolchain.
+    -Xswiftc -index-ignore-system-modules
+)
+# The toolchain's lld links faster than gold.
+! command -v ld.lld >/dev/null || debug_settings+=(-Xswiftc -use-ld=lld)
+
+# swift_debug ARGUMENTS...: `swift build` with these settings.
+swift_debug() { swift build --package-path "$root" "${debug_settings[@]}" "$@"; }
+
 # build_products BUILD PRODUCT...: builds the products. BUILD is release or debug.
 build_products() {
     local build=(swift_release) product what=$1
-    [ "$what" = release ] || build=(swift build --package-path "$root" -c "$what")
+    [ "$what" = release ] || build=(swift_debug)
     shift
     require_swift
     require_packages

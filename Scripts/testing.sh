@@ -183,10 +183,10 @@ run_consumers() {
     git clone --quiet --bare "$root" "$clone"
     git -C "$clone" branch --force consumed "$(git -C "$root" rev-parse HEAD)"
     quietly "building Tests/Consumers/Client" swift build --package-path Tests/Consumers/Client \
-        --scratch-path "$scratch/client"
+        --scratch-path "$scratch/client" "${debug_settings[@]}"
     "$scratch/client/debug/Client" || fail "Tests/Consumers/Client has failed"
     quietly "building Tests/Consumers/LogAndRaft" swift build --package-path Tests/Consumers/LogAndRaft \
-        --scratch-path "$scratch/log-and-raft"
+        --scratch-path "$scratch/log-and-raft" "${debug_settings[@]}"
     folder=$(mktemp -d)
     "$scratch/log-and-raft/debug/LogAndRaft" "$folder" >&2 || fail "Tests/Consumers/LogAndRaft has failed"
     rm -rf "$folder"

@@ -40,4 +40,12 @@ package struct SuiteSettings: Sendable {
         connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100], rateRoundCount: 1,
         rateLoad: .milliseconds(1500), valueSizes: [128, 8192, 1 << 20], memberCounts: [1, 3],
         failoverCount: 1, keyCount: 100_000, snapshotLoad: .seconds(10))
+
+    /// Takes each kind of measurement once. It shows that the suite works, also with debug builds.
+    package static let smoke = SuiteSettings(
+        expectedSeconds: 60, roundCount: 1, roundLoad: .milliseconds(300),
+        load: .milliseconds(300), warmup: .milliseconds(100),
+        connectionCounts: [1, 64], ratePercents: [40, 80], rateRoundCount: 1,
+        rateLoad: .milliseconds(500), valueSizes: [128, 8192], memberCounts: [1, 3],
+        failoverCount: 1, keyCount: 10_000, snapshotLoad: .seconds(3))
 }

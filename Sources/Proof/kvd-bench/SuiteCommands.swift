@@ -65,15 +65,18 @@ struct RunSuite: ParsableCommand {
             """)
     @Flag(help: "Two minutes instead of ten.")
     var quick = false
+    @Flag(help: "Only show that the suite works. The figures are too rough to compare.")
+    var smoke = false
     @Option(help: "A further server: a program that takes etcd's flags, and flags for it.")
     var peer: [String] = []
     @OptionGroup var results: ResultOptions
 
     func run() throws {
-        let command = ["Scripts/bench"] + (quick ? ["--quick"] : []) + peer.map { "--peer '\($0)'" }
+        let length = smoke ? ["--smoke"] : quick ? ["--quick"] : []
+        let command = ["Scripts/bench"] + length + peer.map { "--peer '\($0)'" }
         try explained { () throws(BenchError) in
             let servers = try ServerProgram.chosen(peers: peer)
-            let settings = quick ? SuiteSettings.quick : .full
+            let settings = smoke ? SuiteSettings.smoke : quick ? .quick : .full
             var progress = SuiteProgress(
                 expectedSeconds: settings.expectedSeconds * servers.count / 2)
             let suite = try Suite(
