@@ -111,6 +111,12 @@ let swiftTargets: [Target] = [
             log,
         ]),
 
+    module(
+        "Sources/Network/ClientPort",
+        [
+            "Cluster", "HTTPServer", "MemberEngine", "Platform", "RaftModel", "StateMachine", log,
+            nioCore,
+        ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
         "Sources/Network/PeerTransport",
@@ -133,6 +139,12 @@ let swiftTargets: [Target] = [
             "Sockets", "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
+        "Sources/API/Monitoring",
+        [
+            "ClientPort", "Cluster", "MemberEngine", "Metrics", "Platform", "Raft", "RaftModel",
+            "StateMachine", "TextFormats", "V2Store", log,
+        ]),
+    module(
         "Sources/API/Proxy",
         [
             "Addresses", "Cluster", "HTTPServer", "LogOutput", "Metrics", "PeerTransport",
@@ -142,9 +154,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/V2API",
         [
-            "Addresses", "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics",
-            "Platform", "Raft", "RaftModel", "StateMachine", "TextFormats", "V2Auth", "V2Store",
-            "WebPage", log, nioCore, nioHTTP, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
+            "Metrics", "Monitoring", "Platform", "RaftModel", "StateMachine", "TextFormats",
+            "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -154,10 +166,11 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/Daemon",
         [
-            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "HTTPServer",
-            "LogOutput", "MemberDriver", "MemberEngine", "Metrics", "PeerTransport", "Platform",
-            "Proxy", "RaftModel", "ServerSettings", "Sockets", "StateMachine", "StateRecovery",
-            "Storage", "StorageIO", "TLS", "TextFormats", "V2API", log, nioCore, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "DataDirTools", "Discovery", "EtcdFiles",
+            "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics", "Monitoring",
+            "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings", "Sockets",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats", "V2API",
+            log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -350,10 +363,10 @@ let swiftTargets: [Target] = [
     tests(
         "V2APITests",
         [
-            "Cluster", "FixtureSupport", "GoldenSupport", "HTTPServer", "Linearizability",
-            "LogOutput", "MemberEngine", "Metrics", "ProcessSupport", "Raft", "RaftModel",
-            "StateMachine", "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded,
-            nioHTTP, nioPosix,
+            "BlockingHTTP", "ClientPort", "Cluster", "FixtureSupport", "GoldenSupport",
+            "HTTPServer", "Linearizability", "LogOutput", "MemberEngine", "Metrics", "Monitoring",
+            "ProcessSupport", "Raft", "RaftModel", "StateMachine", "TextFormats", "V2API",
+            "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
         ]),
     tests("V2AuthTests", ["RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),

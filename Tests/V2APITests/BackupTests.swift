@@ -1,3 +1,5 @@
+import Monitoring
+import ClientPort
 import V2API
 import GoldenSupport
 import HTTPServer
@@ -18,7 +20,7 @@ import Testing
         configuration.unsentBytesMax = 1 << 20
         configuration.connections.stopTimeout = .milliseconds(200)
         try SingleNode.with(configuration) { node in
-            try node.onLoop { _, server in server.backupProvider = maker }
+            try node.onMonitor { $0.backupProvider = maker }
             try body(node, RawClient(port: node.port))
         }
     }

@@ -1,3 +1,4 @@
+import ClientPort
 import StateMachine
 import Dispatch
 import Foundation
@@ -187,7 +188,7 @@ import Testing
             }
             let end = ContinuousClock.now + .seconds(30)
             while try node.onLoop({ engine, port in
-                engine.state.v2Store.watchersCount > 0 || port.connectionsCount > 0
+                engine.state.v2Store.watchersCount > 0 || port.connections.open > 0
             }) {
                 guard ContinuousClock.now < end else {
                     Issue.record("watches or connections are left")

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import V2API
+@testable import Monitoring
 
 @Suite struct HeartbeatDelayTests {
     @Test func twoIntervalsAreInTime() {

@@ -7,6 +7,7 @@ import V2Store
 import ProcessSupport
 import Testing
 
+@testable import ClientPort
 @testable import V2API
 
 /// Tests that the client port enforces its limits and keeps serving other clients.

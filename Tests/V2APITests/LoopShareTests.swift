@@ -2,6 +2,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
+@testable import ClientPort
 @testable import V2API
 
 /// Tests how much one connection's requests delay the others. The tests advance the loop manually.
@@ -24,16 +25,16 @@ import Testing
 
         /// - Parameter sendTime: the virtual time that each send to this client takes.
         func client(sendTime: TimeAmount = .zero) throws -> Client {
-            try Client(#require(node.port.home), loop, sendTime)
+            try Client(node.port, loop, sendTime)
         }
     }
 
     private final class Client {
         private let channel: EmbeddedChannel
 
-        init(_ server: ClientServer, _ loop: EmbeddedEventLoop, _ sendTime: TimeAmount) throws {
+        init(_ port: ClientPort, _ loop: EmbeddedEventLoop, _ sendTime: TimeAmount) throws {
             channel = EmbeddedChannel(handler: SlowSocket(loop, sendTime), loop: loop)
-            try server.initialize(channel)
+            try port.connectionSetup()(channel, false)
             try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
         }
 

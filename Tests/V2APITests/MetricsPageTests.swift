@@ -3,6 +3,7 @@ import MemberEngine
 import NIOPosix
 import Testing
 
+@testable import ClientPort
 @testable import V2API
 
 @Suite struct MetricsPageTests {
@@ -72,7 +73,7 @@ import Testing
         #expect(waits > 150)
         // A writer beside it is never waited for, but ends its streak.
         for _ in 0..<200 {
-            attention.asked(by: 8)
+            attention.requestBegan(in: 8)
             if attention.isWorthwhile(after: 7) { Issue.record("it is not alone") }
         }
         var alone = BusyPolling(processorCount: 1)

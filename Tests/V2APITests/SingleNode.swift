@@ -1,3 +1,6 @@
+import HTTPServer
+import Monitoring
+import ClientPort
 import StateMachine
 import V2API
 import Cluster
@@ -93,6 +96,11 @@ final class SingleNode: Sendable {
         }.wait()
     }
 
+    /// Calls `body` with the monitor, on its loop.
+    func onMonitor(_ body: @escaping @Sendable (MemberMonitor) -> Void) throws {
+        try eventLoop.submit { [loop] in body(loop.value.monitor) }.wait()
+    }
+
     /// Stops as a server does: watches end, requests are answered, connections close.
     func stop() throws {
         try listener.close().wait()
@@ -114,7 +122,8 @@ final class SingleNode: Sendable {
 /// event loop that a test advances.
 final class SingleNodeLoop {
     let engine: Engine
-    private(set) var port: ClientPort
+    let port: ClientPort
+    let monitor: MemberMonitor
     private let eventLoop: any EventLoop
     private var effects = Effects()
     private var isPumpScheduled = false
@@ -147,7 +156,9 @@ final class SingleNodeLoop {
         var wake: () -> Void = {}
         self.port = ClientPort(
             engine: engine, eventLoop: eventLoop, clientLoops: clientLoops,
-            configuration: configuration, wake: { wake() })
+            limits: configuration.connections, wake: { wake() })
+        monitor = MemberMonitor(engine, self.port.connections, version: "")
+        self.port.add(V2Protocol(for: self.port, monitor: monitor, configuration: configuration))
         wake = { [unowned self] in self.wake() }
     }
 
@@ -155,6 +166,7 @@ final class SingleNodeLoop {
         guard !isStopped else { return }
         advance()
         engine.tick()
+        monitor.tick()
         port.tick()
         pump()
         eventLoop.assumeIsolated().scheduleTask(in: Self.heartbeat) { self.tick() }

@@ -1,3 +1,4 @@
+import ClientPort
 import GoldenSupport
 import HTTPServer
 import ProcessSupport
@@ -22,7 +23,7 @@ import Testing
                     + "Content-Length: \(value.utf8.count + 6)\r\n\r\nvalue=\(value)")
             #expect(try client.head(within: .milliseconds(30_000 * Patience.factor)).status == 201)
             try waitUntil("the end of the connection") {
-                try node.onLoop { _, port in port.connectionsCount } == 0
+                try node.onLoop { _, port in port.connections.open } == 0
             }
             #expect(client.endsWithin(milliseconds: 10_000) && client.wasReset)
         }

@@ -1,7 +1,9 @@
 import Foundation
+import MemberEngine
 import NIOEmbedded
 import Testing
 
+@testable import ClientPort
 @testable import V2API
 
 @Suite struct StatePublicationTests {
@@ -14,7 +16,7 @@ import Testing
         Thread.detachNewThread {
             var state = first
             for version in 1...versionsCount {
-                state.authRevision = version
+                state.appliedAt.raftIndex = version
                 publication.publish(state)
             }
         }
@@ -23,8 +25,8 @@ import Testing
         var (newest, stepsBack, copy) = (UInt64(0), 0, 0)
         while newest < versionsCount {
             publication.refresh(&states[copy], &numbers[copy])
-            if states[copy].authRevision < newest { stepsBack += 1 }
-            newest = max(newest, states[copy].authRevision)
+            if states[copy].appliedAt.raftIndex < newest { stepsBack += 1 }
+            newest = max(newest, states[copy].appliedAt.raftIndex)
             copy = 1 - copy
         }
         #expect(stepsBack == 0)

@@ -6,6 +6,7 @@ import Synchronization
 import ProcessSupport
 import Testing
 
+@testable import Monitoring
 @testable import V2API
 
 /// `/v2/status`, and what stands in it.
@@ -39,7 +40,7 @@ import Testing
         configuration.connections.connectionsMax = 10
         try SingleNode.with(configuration) { node in
             let reporter = Reporter()
-            try node.onLoop { _, server in server.reporter = reporter }
+            try node.onMonitor { $0.reporter = reporter }
             reporter.found.withLock { $0 = [Problem("slow", "it is slow", help: "wait")] }
             let slow = try #require(try problems(node.port).first)
             #expect(slow["problem"]?.text == "it is slow")
@@ -76,14 +77,14 @@ import Testing
     @Test func sinceWhen() {
         var board = ProblemBoard()
         func problem(_ name: String) -> Problem { Problem(name, name, help: "") }
-        board.look([problem("a")], now: 10, wall: 100)
-        board.look([problem("b"), problem("a")], now: 20, wall: 200)
-        #expect(board.standing.map(\.problem.name) == ["a", "b"])
-        #expect(board.standing.map(\.since) == [100, 200])
-        board.look([problem("b")], now: 30, wall: 300)
-        board.look([problem("a"), problem("b")], now: 40, wall: 400)
-        #expect(board.standing.map(\.problem.name) == ["b", "a"])
-        #expect(board.standing.map(\.begun) == [20, 40])
+        board.update([problem("a")], now: 10, wall: 100)
+        board.update([problem("b"), problem("a")], now: 20, wall: 200)
+        #expect(board.entries.map(\.problem.name) == ["a", "b"])
+        #expect(board.entries.map(\.since) == [100, 200])
+        board.update([problem("b")], now: 30, wall: 300)
+        board.update([problem("a"), problem("b")], now: 40, wall: 400)
+        #expect(board.entries.map(\.problem.name) == ["b", "a"])
+        #expect(board.entries.map(\.begun) == [20, 40])
     }
 }
 

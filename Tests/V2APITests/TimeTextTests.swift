@@ -2,6 +2,7 @@ import Cluster
 import Testing
 import TextFormats
 
+@testable import Monitoring
 @testable import V2API
 
 #if canImport(Glibc)
@@ -64,7 +65,7 @@ import TextFormats
         (63_000_000_000, "1m3s"), (3_600_000_000_000, "1h0m0s"), (7_322_500_000_000, "2h2m2.5s"),
     ])
     func durations(nanoseconds: Int64, expected: String) {
-        #expect(text { $0.append(duration: nanoseconds) } == expected)
+        #expect(GoDuration.text(nanoseconds: nanoseconds) == expected)
     }
 
     @Test func numbers() {

@@ -1,3 +1,4 @@
+import ClientPort
 import StateMachine
 import V2API
 import GoldenSupport

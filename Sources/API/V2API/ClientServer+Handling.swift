@@ -1,3 +1,4 @@
+internal import Monitoring
 internal import HTTPServer
 internal import MemberEngine
 internal import V2Store
@@ -21,8 +22,8 @@ enum Handling {
     ///
     /// `access` is nil if auth is off.
     case watch(WatchQuery, access: WatchAccess?)
-    /// Ask for this page about the member.
-    case page(Endpoint)
+    /// Ask the `MemberMonitor` for this report.
+    case report(MonitoringEndpoint)
     case stream(BodyOpening)
     /// The engine has a write of the router's. Send one of the pages after its `Outcome`.
     case pageAfterWrite(PageAfterWrite)
@@ -34,7 +35,6 @@ extension ClientServer {
     /// - Parameter isReadable: the engine has said `.readable` to this request.
     func handle(_ request: ClientRequest, ticket: Ticket, isReadable: Bool) -> Handling {
         body.removeAll()
-        noteRequest()
         if request.facts.hasOrigin || !hostNames.admitsAll,
             let refusal = refusal(of: request, ticket: ticket)
         {
@@ -58,24 +58,24 @@ extension ClientServer {
         switch RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch) {
         case .endpoint(.keys, let target):
             return handleKeys(request, target, ticket: ticket, isReadable: isReadable)
-        case .endpoint(.backup, _):
-            asked.kind = .backup
+        case .endpoint(.monitoring(.backup), _):
+            current.kind = .backup
             // A backup contains all keys and the hashes of all passwords.
-            return checkRoot(request, ticket: ticket) ?? .page(.backup)
+            return checkRoot(request, ticket: ticket) ?? .report(.backup)
         case .badTarget: return .answer(badRequest(""))
         // For unknown paths, too.
         case _ where method == .OPTIONS: return .answer(Answer(.ok, nil))
         case .endpoint(.members, let target):
-            asked.kind = .members
+            current.kind = .members
             return members(request, target, ticket: ticket)
         case .endpoint(.auth(let page), let target):
-            asked.kind = .auth
+            current.kind = .auth
             return auth(page, request, target, ticket: ticket)
         case .endpoint(.webPage(let route), let target):
-            asked.kind = .page
+            current.kind = .page
             return webPage(route, request, target, ticket: ticket)
         case .endpoint(let endpoint, _):
-            asked.kind = RequestKind(endpoint)
+            current.kind = RequestKind(endpoint)
             return answer(endpoint, request)
         case .redirection(let target):
             return .answer(redirection(target, method))
@@ -92,9 +92,7 @@ extension ClientServer {
         case .invalidAuthPath: .answer(invalidAuthPath())
         case .version: .answer(version())
         case .logLevel: .answer(setLogLevel(request))
-        case .statsSelf, .statsStore, .statsLeader, .metrics, .health, .status, .memberStatuses,
-            .debugVariables, .backup:
-            .page(endpoint)
+        case .monitoring(let endpoint): .report(endpoint)
         }
     }
 
@@ -178,17 +176,10 @@ extension ClientServer {
             case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
             // These take any method.
             case .endpoint(.invalidAuthPath, _): return .answer(invalidAuthPath())
-            case .endpoint(.metrics, _): return .page(.metrics)
+            case .endpoint(.monitoring(.metrics), _): return .report(.metrics)
             case .endpoint, .notFound: return .answer(notFound())
             }
         }
-    }
-
-    /// Asks for a page about the member. Returns nil if it comes later.
-    func page(_ endpoint: Endpoint, ticket: Ticket) -> PageReply? {
-        let reply = engine.page(endpoint, ticket: ticket, meter)
-        if reply == nil { gaveWork() }
-        return reply
     }
 
     // MARK: - Encoding

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import V2Auth
 internal import HTTPServer
 internal import MemberEngine
@@ -72,8 +73,8 @@ extension ClientServer {
 
     private func append(strings: [[UInt8]]) {
         body.append("[")
-        for (place, text) in strings.enumerated() {
-            if place > 0 { body.append(",") }
+        for (position, text) in strings.enumerated() {
+            if position > 0 { body.append(",") }
             append(string: text)
         }
         body.append("]")

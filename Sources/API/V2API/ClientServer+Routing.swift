@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine
@@ -9,13 +10,10 @@ internal import RaftModel
 
 /// Carries out the decisions of a `RequestRouter`.
 extension ClientServer {
-    /// For writes whose answers are dropped: no connection has this place.
-    private static let dropped = Ticket(connection: .max, request: 0)
-
     func handle(
         _ request: ClientRequest, by router: any RequestRouter, ticket: Ticket, isReadable: Bool
     ) -> Handling {
-        guard case .direct(let engine, _) = engine else {
+        guard let engine = engine.local else {
             preconditionFailure("client threads have no router")
         }
         engine.advance()
@@ -36,7 +34,7 @@ extension ClientServer {
             return .answer(keysError(.keyNotFound, cause: key, index: index))
         case .write(let writes, let page, let otherwise):
             guard let last = writes.last else { return .answer(answer(page)) }
-            for write in writes.dropLast() { propose(write, ticket: Self.dropped) }
+            for write in writes.dropLast() { propose(write, ticket: .unanswered) }
             propose(last, ticket: ticket)
             return .pageAfterWrite(PageAfterWrite(success: page, failure: otherwise))
         }
@@ -50,10 +48,10 @@ extension ClientServer {
 
     /// Makes the writes that the router wants after the writes of clients.
     func followUp(_ answers: [(Ticket, Outcome)], _ router: any RequestRouter) {
-        guard case .direct(let engine, _) = engine else { return }
+        guard let engine = engine.local else { return }
         for case (_, .applied(.v2Event(let event), _)) in answers {
             for write in router.writes(after: event, engine) {
-                propose(write, ticket: Self.dropped)
+                propose(write, ticket: .unanswered)
             }
         }
     }

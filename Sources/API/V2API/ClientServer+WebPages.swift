@@ -13,7 +13,7 @@ extension ClientServer {
     /// Returns the answer to a request that a web page may not make; nil for all other requests.
     func refusal(of request: ClientRequest, ticket: Ticket) -> Answer? {
         let headers = request.head.headers
-        if !hostNames.admits(headers), connection(at: ticket.connection)?.isSecure != true {
+        if !hostNames.admits(headers), connection(of: ticket)?.isSecure != true {
             body.append(text: HostNames.refusal(headers))
             return .page(.misdirected)
         }

@@ -3,7 +3,7 @@ package import LogOutput
 package import NIOCore
 package import WebPage
 
-/// The client port's limits and settings.
+/// The v2 API's limits and settings.
 package struct ClientServerConfiguration: Sendable {
     package var connections = ConnectionLimits()
     /// Requests that one connection may have in flight. Beyond that, nothing more is read from it.
@@ -25,8 +25,6 @@ package struct ClientServerConfiguration: Sendable {
 
     /// `--ui`
     package var webPage = WebPage.Mode.read
-    /// kvd's own version, for `/v2/status`.
-    package var version = ""
 
     /// Passwords that may wait to be hashed, about 3 s of work. Beyond that, requests are refused.
     package var passwordsWaitingMax = 64

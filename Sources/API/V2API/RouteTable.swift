@@ -1,3 +1,4 @@
+internal import Monitoring
 internal import HTTPServer
 internal import NIOHTTP1
 
@@ -32,12 +33,9 @@ struct MethodSet: OptionSet {
 enum Endpoint: Equatable, Sendable {
     case keys
     case members, machines
-    case statsSelf, statsStore, statsLeader
     case auth(ClientServer.AuthPage), invalidAuthPath
-    case version, health, status, memberStatuses
-    case backup
-    case metrics
-    case debugVariables, logLevel
+    case version, logLevel
+    case monitoring(MonitoringEndpoint)
     case webPage(ClientServer.WebPageRoute)
 }
 
@@ -125,9 +123,9 @@ enum RouteTable {
         Route("/v2/members", .exact, memberMethods, memberAllow, .members),
         Route("/v2/members/", .below, memberMethods, memberAllow, .members),
         Route("/v2/machines", .exact, [.get, .head], "GET,HEAD", .machines),
-        Route("/v2/stats/self", .exact, .get, "GET", .statsSelf),
-        Route("/v2/stats/leader", .exact, .get, "GET", .statsLeader),
-        Route("/v2/stats/store", .exact, .get, "GET", .statsStore),
+        Route("/v2/stats/self", .exact, .get, "GET", .monitoring(.statsSelf)),
+        Route("/v2/stats/leader", .exact, .get, "GET", .monitoring(.statsLeader)),
+        Route("/v2/stats/store", .exact, .get, "GET", .monitoring(.statsStore)),
         Route("/v2/auth/roles", .exact, .get, "GET", .auth(.roles)),
         Route("/v2/auth/roles/", .exact, .get, "GET", .auth(.roles)),
         Route("/v2/auth/roles/", .child, authMethods, authAllow, .auth(.roles)),
@@ -138,12 +136,12 @@ enum RouteTable {
         Route("/v2/auth/users/", .below, .all, "", .invalidAuthPath),
         Route("/v2/auth/enable", .exact, authMethods, authAllow, .auth(.enabled)),
         Route("/version", .exact, .get, "GET", .version),
-        Route("/health", .exact, .get, "GET", .health),
-        Route("/v2/status", .exact, .get, "GET", .status),
-        Route("/v2/status/members", .exact, .get, "GET", .memberStatuses),
-        Route("/v2/admin/backup", .exact, .get, "GET", .backup),
-        Route("/metrics", .exact, .all, "", .metrics),
-        Route("/debug/vars", .exact, .get, "GET", .debugVariables),
+        Route("/health", .exact, .get, "GET", .monitoring(.health)),
+        Route("/v2/status", .exact, .get, "GET", .monitoring(.status)),
+        Route("/v2/status/members", .exact, .get, "GET", .monitoring(.memberStatuses)),
+        Route("/v2/admin/backup", .exact, .get, "GET", .monitoring(.backup)),
+        Route("/metrics", .exact, .all, "", .monitoring(.metrics)),
+        Route("/debug/vars", .exact, .get, "GET", .monitoring(.debugVariables)),
         Route("/config/local/log", .exact, .put, "PUT", .logLevel),
         Route("/ui", .exact, .get, "GET", .webPage(.withoutSlash)),
         Route("/ui/access", .exact, .get, "GET", .webPage(.access)),

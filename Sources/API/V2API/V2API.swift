@@ -1,4 +1,5 @@
-/// The client port: etcd's v2 HTTP API over one member's `Engine` and store.
+/// etcd's v2 HTTP API. `V2Protocol` adds it to a `ClientPort`, which has the threads and
+/// connections.
 ///
 /// The way of a request:
 ///
@@ -11,7 +12,7 @@
 ///                                    RequestOrder     when it may start, when its answer may leave
 ///                                      │ start
 ///                                      ▼
-///                  ClientServer.handle: RequestTarget ─▶ RouteTable ─▶ KeysRequest, or a page
+///                  ClientServer.handle: RequestTarget ─▶ RouteTable ─▶ KeysRequest, or others
 ///                                      │
 ///             ┌──────────────┬─────────┴─────────┬──────────────────┐
 ///             ▼              ▼                   ▼                  ▼
@@ -24,35 +25,16 @@
 ///     bytes ◀─ one write a batch ◀─ AnswerEncoder
 ///
 /// Only `ConnectionHandler` and its socket use a channel. All parts between reader and encoder
-/// are tested without one. A `Ticket` names a request by its thread, connection and number. It also
-/// names the request's watch, so the engine and the store need no reference to a connection.
+/// are tested without one.
 ///
 /// ## Threads
 ///
-/// One event loop runs the engine. It also serves the clients, unless there are client threads,
-/// each with an event loop and a `ClientServer`. The same code does both, as it uses the engine
-/// through `EngineAccess`:
+/// Each event loop that serves clients has a `ClientServer`, and all of them share a `SharedState`.
+/// `ClientPort` lists the rules that keep the order right between threads. This API adds two:
 ///
-///     client threads   parse, check rights, read, encode        plain reads end here
-///          │  ▲
-///          │  └──────── ClientDelivery: answers, events       one batch for each thread and turn
-///          └──────────▶ EngineRequest: writes, watches, …     one batch for each turn of a thread
-///                       ClientPort, on the engine's event loop
-///
-/// These rules keep the order right:
-///
-/// - `ClientPort.deliver` publishes the new state before it sends answers. A client thread takes up
-///   the newest state before each request. So a client sees its own writes on all connections to
-///   this member.
-/// - The engine's thread registers watches, and no other thread changes the store. The reply to a
-///   watch and its events travel in the same mailbox, so no event is lost, repeated or out of
-///   order.
-/// - If a connection closes while the engine has its request, the answer finds no connection with
-///   its ticket and is dropped. A watch is cancelled by a request that follows its registration.
 /// - If rights are withdrawn while the engine registers a watch, the client thread refuses the
 ///   watch before it sends the first event.
-/// - At a stop, client threads stop first. The engine then refuses late requests, and the event
-///   loops end after all answers were sent (`ClientPort.finish`).
+/// - If a watch has ended when the reply to its registration arrives, it is cancelled again.
 ///
 /// ## Memory
 ///

@@ -1,4 +1,5 @@
-import V2API
+import ClientPort
+import Monitoring
 import MemberEngine
 import Logging
 import Platform

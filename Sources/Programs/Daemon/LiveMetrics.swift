@@ -1,4 +1,4 @@
-import V2API
+import Monitoring
 import Cluster
 import MemberEngine
 import Metrics

@@ -1,4 +1,4 @@
-import V2API
+import Monitoring
 import MemberEngine
 import Metrics
 import Platform

@@ -1,4 +1,5 @@
-import V2API
+import ClientPort
+import Monitoring
 import Cluster
 import MemberEngine
 import Logging
@@ -60,6 +61,7 @@ final class RunningMember {
 
     private func tick() {
         driver.tick()
+        io.parts?.monitor.tick()
         io.parts?.clients.tick()
         report?.update()
     }
@@ -120,7 +122,7 @@ extension RunningMember: PeerTransportDelegate {
 
     var members: [Member] { engine.membership.listed }
     var clusterVersion: SemanticVersion? { engine.clusterVersion }
-    var status: [UInt8] { io.parts?.clients.status() ?? [] }
+    var status: [UInt8] { io.parts?.monitor.status() ?? [] }
 
     // MARK: Snapshots
 

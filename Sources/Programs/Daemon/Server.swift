@@ -1,5 +1,7 @@
 import Addresses
 import Sockets
+import ClientPort
+import Monitoring
 import V2API
 import Cluster
 import MemberEngine
@@ -132,23 +134,34 @@ final class Server: Sendable {
         let peers = PeerTransport(
             transportConfiguration(configuration, start.identity, seed.security),
             eventLoop: loop, delegate: node)
-        let clients = ClientPort(
-            engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
-            configuration: configuration.clientPort(), router: configuration.makeRouter()
-        ) { node.driver.needsTurn() }
+        let (clients, monitor) = makeClientPort(seed, engine, loop) { node.driver.needsTurn() }
         let backups = LiveBackups(engine)
-        clients.backupProvider = backups
+        monitor.backupProvider = backups
         let metrics = LiveMetrics(
             engine, writer, node.io.statistics, peers,
             LiveProblems(
                 dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
                 heartbeat: configuration.heartbeatInterval),
             storagePaths: [start.directory.walPath, start.directory.snapPath])
-        clients.reporter = metrics
+        monitor.reporter = metrics
         let parts = ServerIO.Parts(
-            writer: writer, peers: peers, clients: clients, backups: backups, metrics: metrics)
+            writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
+            metrics: metrics)
         node.begin(parts, hosts: seed.hosts)
         return NIOLoopBound(Running(node, parts), eventLoop: loop)
+    }
+
+    private static func makeClientPort(
+        _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
+    ) -> (ClientPort, MemberMonitor) {
+        let settings = seed.configuration.clientPort()
+        let port = ClientPort(
+            engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
+            limits: settings.connections, wake: wake)
+        let monitor = MemberMonitor(engine, port.connections, version: ProductVersion.own)
+        let router = seed.configuration.makeRouter()
+        port.add(V2Protocol(for: port, monitor: monitor, configuration: settings, router: router))
+        return (port, monitor)
     }
 
     private static func makeWriter(

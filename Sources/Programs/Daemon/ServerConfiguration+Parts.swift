@@ -40,7 +40,6 @@ extension ServerConfiguration {
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
-        port.version = ProductVersion.own
         if etcd3Sign != nil, clientTLS.isCertificateDemandedByFlag {
             port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }

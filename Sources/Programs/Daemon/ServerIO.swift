@@ -1,4 +1,5 @@
-import V2API
+import ClientPort
+import Monitoring
 import Cluster
 import Dispatch
 import MemberEngine
@@ -18,7 +19,8 @@ final class ServerIO: MemberIO {
         var writer: LogWriter<PosixStorage>
         var peers: PeerTransport
         var clients: ClientPort
-        /// `clients` has weak references to these two.
+        var monitor: MemberMonitor
+        /// `monitor` has weak references to these two.
         var backups: LiveBackups
         var metrics: LiveMetrics
     }

@@ -75,7 +75,9 @@ package final class MemberState {
     /// Moves the events for watchers since the last call into `changes`.
     package func moveChanges(into changes: inout StateChanges) {
         if v2Store.hasNotifications { changes.v2Notifications += v2Store.takeNotifications() }
-        if !endedWatches.isEmpty { changes.v2EndedWatches += exchange(&endedWatches, with: []) }
+        guard !endedWatches.isEmpty else { return }
+        changes.v2EndedWatches += exchange(&endedWatches, with: [])
+        changes.v2History = (v2Store.history.oldestIndex, v2Store.currentIndex)
     }
 
     /// Returns the keys that were removed since the last call, or nil if they were few.

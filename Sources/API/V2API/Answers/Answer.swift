@@ -3,21 +3,29 @@ internal import MemberEngine
 internal import Metrics
 
 /// The statuses of the client port's answers.
-enum Status: Int, CaseIterable, Sendable {
-    case ok, created, noContent
-    case movedPermanently
-    case badRequest, unauthorized, forbidden, notFound, methodNotAllowed, preconditionFailed
-    case requestTimeout, conflict, gone, bodyTooLarge, unsupportedMediaType
-    case expectationFailed, misdirected, tooManyRequests, headersTooLarge
-    case internalServerError, notImplemented, serviceUnavailable
-
-    /// A redirection is not a failure.
-    var isFailure: Bool {
-        switch self {
-        case .ok, .created, .noContent, .movedPermanently: false
-        default: true
-        }
-    }
+enum Status: Int, Sendable {
+    case ok = 200
+    case created = 201
+    case noContent = 204
+    case movedPermanently = 301
+    case badRequest = 400
+    case unauthorized = 401
+    case forbidden = 403
+    case notFound = 404
+    case methodNotAllowed = 405
+    case requestTimeout = 408
+    case conflict = 409
+    case gone = 410
+    case preconditionFailed = 412
+    case bodyTooLarge = 413
+    case unsupportedMediaType = 415
+    case expectationFailed = 417
+    case misdirected = 421
+    case tooManyRequests = 429
+    case headersTooLarge = 431
+    case internalServerError = 500
+    case notImplemented = 501
+    case serviceUnavailable = 503
 
     /// Status and reason, as in a status line.
     var text: StaticString {

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import StateMachine
 internal import V2Auth
 internal import Cluster
@@ -77,7 +78,6 @@ extension ClientServer {
         do throws(AuthError) {
             let change = PendingAuthChange(try self.change(page, request, Self.name(in: target)))
             engine.readLinearizably(ticket: ticket)
-            gaveWork()
             return .changesAuth(change)
         } catch {
             return .answer(answer(to: error))
@@ -159,8 +159,8 @@ extension ClientServer {
     }
 
     private func resume(_ ticket: Ticket, hash: [UInt8]?) {
-        connection(at: ticket.connection)?.resume(hash: hash, number: ticket.request)
-        flush()
+        connection(of: ticket)?.resume(hash: hash, number: ticket.request)
+        loop.flush()
     }
 
     private func nextStep(_ pending: inout PendingAuthChange, _ ticket: Ticket) -> Answer? {
@@ -170,8 +170,7 @@ extension ClientServer {
 
     private func propose(_ pending: inout PendingAuthChange, _ ticket: Ticket) -> Answer? {
         if let step = pending.steps.first {
-            step.command.withView { engine.propose($0, lifetime: nil, ticket: ticket) }
-            gaveWork()
+            step.command.withView { propose($0, lifetime: nil, ticket: ticket) }
             return nil
         }
         switch pending.end {

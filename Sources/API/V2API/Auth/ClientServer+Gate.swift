@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import V2Auth
 internal import HTTPServer
 internal import MemberEngine
@@ -44,7 +45,7 @@ extension ClientServer {
     /// credentials that user's rights, so it must not get more as a guest.
     private func certificateHolder(_ ticket: Ticket) throws(AuthError) -> AuthDirectory.Identity? {
         guard configuration.commonName != nil,
-            let name = connection(at: ticket.connection)?.commonName,
+            let name = connection(of: ticket)?.commonName,
             let user = try gate.directory.user(name, engine.tree)
         else { return nil }
         return .user(name, hash: user.value.passwordHash)
@@ -88,7 +89,6 @@ extension ClientServer {
 
     func waitForStore(_ ticket: Ticket) -> Handling {
         engine.whenReadable(ticket: ticket)
-        gaveWork()
         return .waitsForStore
     }
 
@@ -139,7 +139,7 @@ extension ClientServer {
                 let name = String(decoding: name, as: UTF8.self)
                 authLog.warning("wrong password, or no such user: \(name)")
             }
-            shared.tellAll(
+            shared.broadcast(
                 CheckedPassword(fingerprint: fingerprint, name: name, hash: hash, isRight: isRight))
         }
         guard isTaken else { throw .busy }
@@ -153,9 +153,9 @@ extension ClientServer {
             now: MachineClock.monotonicNanoseconds)
         let checked = CheckedCredentials(hash: result.hash, isRight: result.isRight)
         for ticket in gate.waiting.removeValue(forKey: result.fingerprint) ?? [] {
-            connection(at: ticket.connection)?.resume(checked, number: ticket.request)
+            connection(of: ticket)?.resume(checked, number: ticket.request)
         }
-        flush()
+        loop.flush()
     }
 
     // MARK: - Changes

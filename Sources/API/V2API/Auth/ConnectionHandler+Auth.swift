@@ -12,7 +12,7 @@ extension ConnectionHandler {
 
     func proceed(_ step: (inout PendingAuthChange, Ticket) -> Answer?) {
         guard let number = authChange?.number, var change = authChange?.change else { return }
-        let answer = step(&change, Ticket(connection: place, request: number))
+        let answer = step(&change, Ticket(connection: slot, request: number))
         authChange = (number, change)
         guard let answer else { return }
         authChange = nil

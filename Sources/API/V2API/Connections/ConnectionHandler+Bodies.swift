@@ -1,21 +1,22 @@
+internal import Monitoring
+internal import ClientPort
 internal import MemberEngine
 internal import NIOCore
-internal import Platform
 
-/// Pages about the member, and answers that are made while they are sent: backups and large
+/// Reports on the member, and answers that are made while they are sent: backups and large
 /// listings.
 extension ConnectionHandler {
-    /// Sends a page that the request `number` asked for. Returns false if the client is gone.
-    func take(_ reply: PageReply, number: UInt32) -> Bool {
+    /// Sends a report that the request `number` asked for. Returns false if the client is gone.
+    func send(_ reply: MonitoringReply, number: UInt32) -> Bool {
         guard context != nil, case .now(let framing) = order.placement(of: number) else {
             return false
         }
         switch reply {
-        case .stream(let opening): open(opening, framing, number)
-        case .page(let answer, let body):
+        case .backup(let backup): open(BodyOpening(backup), framing, number)
+        case .document(let document):
             server.body.removeAll()
-            server.body.append(body)
-            send(answer, number)
+            server.body.append(document.body)
+            send(Answer(document), number)
         }
         advance()
         return true
@@ -23,9 +24,7 @@ extension ConnectionHandler {
 
     func open(_ start: BodyOpening, _ framing: AnswerFraming, _ number: UInt32) {
         sendHeadOfStream(start.answer, framing)
-        server.meter.ended(
-            order.start(of: number), start.answer.status,
-            now: MachineClock.monotonicNanoseconds)
+        server.meter.countAnswered(order.start(of: number), start.answer.status)
         guard !framing.isHead else {
             start.release()
             return finishBody(isHTTP10: framing.isHTTP10)
@@ -56,7 +55,7 @@ extension ConnectionHandler {
             transfer = nil
             if !isHTTP10 { outgoing.writeString(ChunkEnd.text) }
             finishBody(isHTTP10: isHTTP10)
-            server.flush()
+            loop.flush()
         case .failed: cut()
         }
     }

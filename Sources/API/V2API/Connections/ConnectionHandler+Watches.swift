@@ -1,3 +1,6 @@
+internal import StateMachine
+internal import Monitoring
+internal import ClientPort
 internal import MemberEngine
 internal import V2Store
 internal import NIOCore
@@ -17,6 +20,8 @@ struct Watch {
         case live
     }
 
+    let id: WatchID
+    /// The request that the watch answers.
     let number: UInt32
     let access: WatchAccess?
     let isStream: Bool
@@ -34,30 +39,32 @@ extension ConnectionHandler {
     func begin(
         _ query: WatchQuery, access: WatchAccess?, _ framing: AnswerFraming, _ number: UInt32
     ) {
-        watch = Watch(
-            number: number, access: access, isStream: query.isStream, isHTTP10: framing.isHTTP10,
-            phase: .asked(query))
-        ask(for: query, number)
-    }
-
-    private func ask(for query: WatchQuery, _ number: UInt32) {
-        let ticket = Ticket(connection: place, request: number)
-        if let reply = server.ask(for: query, ticket: ticket) { _ = take(reply, number: number) }
-    }
-
-    /// Takes the engine's reply to a watch. Returns false if the watch has ended meanwhile.
-    func take(_ reply: WatchReply, number: UInt32) -> Bool {
-        guard let watch, watch.number == number, case .asked(let query) = watch.phase else {
-            return false
+        guard let id = server.events.addWatch(of: self) else {
+            return send(server.answer(to: WatchError.tooMany), number)
         }
+        watch = Watch(
+            id: id, number: number, access: access, isStream: query.isStream,
+            isHTTP10: framing.isHTTP10,
+            phase: .asked(query))
+        register(query, id, number)
+    }
+
+    private func register(_ query: WatchQuery, _ id: WatchID, _ number: UInt32) {
+        let ticket = Ticket(connection: slot, request: number)
+        if let reply = server.register(query, as: id, ticket: ticket) { _ = receive(reply) }
+    }
+
+    /// Receives the engine's reply to the watch. Returns false if the watch expects none.
+    func receive(_ reply: WatchReply) -> Bool {
+        guard let watch, case .asked(let query) = watch.phase else { return false }
         switch reply {
         case .failure(.store(let error)) where watch.isOpen:
-            server.endWatch(of: self, number: number, error)
+            server.endWatch(of: self, error)
         case .failure(let fault): refuseWatch(server.answer(to: fault))
         case .success(let started):
             if !watch.isOpen, !open(started, watch) { return true }
             self.watch?.phase = Self.phase(after: started.start, query)
-            tell(started.start.events, number)
+            sendPast(started.start.events)
             if self.watch?.hasMorePast == true { waitForTurn() }
         }
         return true
@@ -74,7 +81,7 @@ extension ConnectionHandler {
     private func open(_ started: StartedWatch, _ watch: Watch) -> Bool {
         guard case .now(let framing) = order.placement(of: watch.number) else { return false }
         guard server.mayBegin(watch.access) else {
-            server.cancelWatch(ticket: Ticket(connection: place, request: watch.number))
+            server.cancelWatch(watch.id)
             server.body.removeAll()
             refuseWatch(server.keysAnswer(to: .denied))
             return false
@@ -86,21 +93,20 @@ extension ConnectionHandler {
     }
 
     private func refuseWatch(_ answer: Answer) {
-        guard let number = watch?.number else { return }
-        watch = nil
+        guard let number = removeWatch()?.number else { return }
         send(answer, number)
         advance()
     }
 
-    private func tell(_ events: [Event], _ number: UInt32) {
+    private func sendPast(_ events: [Event]) {
         guard let watch, !events.isEmpty else { return }
         let before = outgoing.readableBytes
         for event in events {
-            server.sharedEvent.encode(event, wallOffset: server.engine.wallOffset)
+            server.events.sharedEvent.encode(event, wallOffset: server.engine.wallOffset)
             outgoing.writeImmutableBuffer(
-                server.sharedEvent.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10))
+                server.events.sharedEvent.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10))
         }
-        server.sharedEvent.forget()
+        server.events.sharedEvent.forget()
         share.spend(bytes: outgoing.readableBytes - before)
         wantFlush()
         if !watch.isStream { finishWatch() }
@@ -111,15 +117,15 @@ extension ConnectionHandler {
     func askForPast() {
         guard isWritable, let watch, case .past(let query) = watch.phase else { return }
         self.watch?.phase = .asked(query)
-        ask(for: query, watch.number)
+        register(query, watch.id, watch.number)
     }
 
     /// Sends an event to this connection's watch.
-    func take(_ event: SharedEvent, number: UInt32) {
-        guard let watch, watch.number == number, let context else { return }
+    func send(_ event: SharedEvent) {
+        guard let watch, let context else { return }
         if watch.isStream, unsentBytes > server.configuration.unsentBytesMax {
             // The client has not read earlier events. It would never catch up, only use memory.
-            server.meter.cutStream()
+            server.meter.countCutStream()
             return cut()
         }
         let bytes = event.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10)
@@ -131,21 +137,19 @@ extension ConnectionHandler {
     func endWatch(_ last: SharedEvent, where isOver: (WatchAccess?) -> Bool) {
         // One that is not open yet is checked when it opens.
         guard let watch, watch.isOpen, isOver(watch.access) else { return }
-        cancelWatch()
-        self.watch = watch
-        endWatch(last, number: watch.number)
+        server.cancelWatch(watch.id)
+        endWatch(last)
     }
 
     /// Ends the response with the text in `last`.
-    func endWatch(_ last: SharedEvent, number: UInt32) {
-        guard let watch, watch.number == number, let context else { return }
+    func endWatch(_ last: SharedEvent) {
+        guard let watch, let context else { return }
         write(last.slice(isStream: false, isHTTP10: watch.isHTTP10), isLast: true, context)
         finishWatch()
     }
 
     func finishWatch() {
-        guard let isHTTP10 = watch?.isHTTP10 else { return }
-        watch = nil
+        guard let isHTTP10 = removeWatch()?.isHTTP10 else { return }
         finishBody(isHTTP10: isHTTP10)
     }
 
@@ -159,8 +163,13 @@ extension ConnectionHandler {
     }
 
     func cancelWatch() {
-        guard let watch else { return }
-        self.watch = nil
-        server.cancelWatch(ticket: Ticket(connection: place, request: watch.number))
+        if let watch = removeWatch() { server.cancelWatch(watch.id) }
+    }
+
+    /// All ends of a watch pass through here, so its id is released once.
+    private func removeWatch() -> Watch? {
+        guard let watch = watch.take() else { return nil }
+        server.events.removeWatch(watch.id)
+        return watch
     }
 }

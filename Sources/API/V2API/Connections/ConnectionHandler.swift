@@ -1,3 +1,5 @@
+internal import Monitoring
+internal import ClientPort
 internal import HTTPServer
 internal import MemberEngine
 internal import V2Store
@@ -8,15 +10,16 @@ internal import Platform
 /// One client connection. It carries bytes and actions between the channel and the parts that
 /// decide: `RequestIntake` assembles requests, `RequestOrder` says which may start and whose answer
 /// is next, and `ClientServer` answers them.
-final class ConnectionHandler: ChannelDuplexHandler {
+final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = Never
     typealias OutboundOut = ByteBuffer
 
     let server: ClientServer
+    let loop: ClientLoop
     private let leftover: DecoderLeftover
     var context: ChannelHandlerContext?
-    var place: UInt32 = 0
+    var slot: UInt32 = 0
     var intake = RequestIntake.idle
     var order: RequestOrder
     /// Answers for the router's writes, by the request's number.
@@ -30,13 +33,12 @@ final class ConnectionHandler: ChannelDuplexHandler {
     /// Answers that the channel does not have yet.
     var outgoing = ByteBuffer()
     private var willFlush = false
-    /// The connection is in `ClientServer.streamsWaiting`.
+    /// The connection waits for its turn in the `EventSender`.
     private var hasEventsWaiting = false
     private var isAdvancing = false
     /// Few enough bytes wait in the channel.
     var isWritable = true
     var share = FairnessQuota()
-    private var isDeferred = false
     /// The channel wanted to read, and has to wait.
     private var isReadHeld = false
     /// Parts of requests in the current read.
@@ -71,7 +73,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     }()
 
     init(_ server: ClientServer, _ leftover: DecoderLeftover, isSecure: Bool) {
-        self.server = server
+        (self.server, loop) = (server, server.loop)
         self.isSecure = isSecure
         self.leftover = leftover
         order = RequestOrder(firstNumber: 0, inFlightMax: server.configuration.inFlightMax)
@@ -83,11 +85,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         socket = ConnectionSocket(context, isSecure: isSecure)
-        let (place, firstNumber) = server.add(self)
-        self.place = place
+        let first = loop.add(self)
+        slot = first.connection
         order = RequestOrder(
-            firstNumber: firstNumber, inFlightMax: server.configuration.inFlightMax)
-        if server.isStopping { order.end() }
+            firstNumber: first.request, inFlightMax: server.configuration.inFlightMax)
+        if loop.isStopping { order.end() }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) { leave() }
@@ -104,7 +106,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
         transfer?.cancel()
         transfer = nil
         (paused, authChange) = (nil, nil)
-        server.remove(place: place, nextNumber: order.nextNumber)
+        loop.remove(next: Ticket(connection: slot, request: order.nextNumber))
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -126,18 +128,15 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func channelReadComplete(context: ChannelHandlerContext) {
         timeouts.received(
             partsCount: partsInRead, isIdle: intake.isIdle, hadBytes: leftover.takeHadBytes(),
-            now: server.loopTime)
+            now: loop.now)
         partsInRead = 0
         let isAnswered = willFlush && order.inFlightCount == 0
-        server.flush()
-        if isAnswered { awaitNext() }
+        loop.flush()
+        if isAnswered, self.context != nil { loop.pollForNextRequest(slot: slot) }
     }
 
-    /// See `BusyPolling`.
-    func awaitNext() {
-        guard context != nil, server.busyPolling.isWorthwhile(after: place) else { return }
-        if let descriptor = socket.descriptor { server.busyPolling.wait(for: descriptor) }
-    }
+    var channel: (any Channel)? { context?.channel }
+    var descriptor: CInt? { socket.descriptor }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         guard let error = error as? HTTPParserError else {
@@ -150,7 +149,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             for: error, isIdle: intake.isIdle, partsInRead: partsInRead,
             origins: server.origins)
         run(intake.failed(fault))
-        server.flush()
+        loop.flush()
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -159,7 +158,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             // A watcher that closes its sending side has hung up.
             if watch != nil { return cutWatch() }
             advance()
-            server.flush()
+            loop.flush()
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -172,7 +171,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             if watch?.hasMorePast == true { waitForTurn() }
         }
         advance()
-        server.flush()
+        loop.flush()
         context.fireChannelWritabilityChanged()
     }
 
@@ -242,14 +241,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     /// Asks for another turn after the other connections.
     func waitForTurn() {
-        guard !isDeferred else { return }
-        isDeferred = true
-        server.queueTurn(of: self)
+        if share.requestTurn() { loop.scheduleTurn(of: self) }
     }
 
-    /// Takes a turn. Returns how much of the event loop it used.
-    func takeTurn() -> Int {
-        isDeferred = false
+    func runTurn() -> Int {
+        share.beginTurn()
         defer { if watch?.hasMorePast == true, isWritable { waitForTurn() } }
         let unsent = outgoing.readableBytes
         guard unsent == 0 else {
@@ -264,14 +260,12 @@ final class ConnectionHandler: ChannelDuplexHandler {
     }
 
     private func start(_ request: ClientRequest, _ number: UInt32) {
-        let ticket = Ticket(connection: place, request: number)
-        server.busyPolling.asked(by: place)
-        let begun = MachineClock.monotonicNanoseconds
-        server.loopTime = begun
+        let ticket = Ticket(connection: slot, request: number)
+        let begun = loop.beginRequest(slot: slot)
         timeouts.began(at: begun)
-        server.asked = RequestMeter.Start(at: begun)
+        server.current = RequestStart(at: begun)
         let handling = server.handle(request, ticket: ticket, isReadable: false)
-        order.note(server.asked, of: number)
+        order.note(server.current, of: number)
         carryOut(handling, request, number)
     }
 
@@ -293,9 +287,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
         case .changesAuth(let change):
             authChange = (number, change)
             order.hold()
-        case .page(let endpoint):
-            let ticket = Ticket(connection: place, request: number)
-            if let reply = server.page(endpoint, ticket: ticket) { _ = take(reply, number: number) }
+        case .report(let endpoint):
+            let ticket = Ticket(connection: slot, request: number)
+            if let reply = server.report(endpoint, ticket: ticket) {
+                _ = send(reply, number: number)
+            }
         case .pageAfterWrite(let pages): pagesAfterWrite[number] = pages
         case .waitsToRead, .waitsForStore, .waitsForCheck, .watch, .stream:
             preconditionFailure("these steps need the request")
@@ -312,9 +308,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func send(_ answer: Answer, _ number: UInt32) {
         let placement = order.placement(of: number)
         if placement != .gone {
-            server.meter.ended(
-                order.start(of: number), answer.status,
-                now: MachineClock.monotonicNanoseconds)
+            server.meter.countAnswered(order.start(of: number), answer.status)
         }
         switch placement {
         case .gone: return
@@ -333,8 +327,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Takes the engine's outcome for a request.
-    func take(_ outcome: Outcome, number: UInt32) {
+    func receive(_ outcome: Outcome, request number: UInt32) {
         guard order.placement(of: number) != .gone else { return }
         if authChange?.number == number {
             proceed { server.proceed(&$0, outcome, ticket: $1) }
@@ -365,7 +358,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
     private func resume(_ paused: PausedRequest) {
         self.paused = nil
         order.release()
-        let ticket = Ticket(connection: place, request: paused.number)
+        let ticket = Ticket(connection: slot, request: paused.number)
+        loop.resumeRequest()
         let handling = server.handle(
             paused.request, ticket: ticket, isReadable: paused.mayReadAfter)
         carryOut(handling, paused.request, paused.number)
@@ -376,7 +370,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func wantFlush() {
         guard !willFlush else { return }
         willFlush = true
-        server.willFlush(self)
+        loop.scheduleFlush(of: self)
     }
 
     /// Writes an event that other connections get, too. It is copied only if it follows other
@@ -396,7 +390,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             wantFlush()
         } else if !hasEventsWaiting {
             hasEventsWaiting = true
-            server.streamsWaiting.append(self)
+            server.events.scheduleFlush(of: self)
         }
     }
 
@@ -417,9 +411,11 @@ final class ConnectionHandler: ChannelDuplexHandler {
         context.write(wrapOutboundOut(bytes), promise: nil)
     }
 
+    func flush() { flush(all: false) }
+
     /// Writes all answers of a batch at once. A large batch is sent in slices, one in each turn,
     /// because the kernel copies all of a write at once.
-    func flush(all: Bool = false) {
+    func flush(all: Bool) {
         willFlush = false
         guard let context else { return }
         let wasFull = !hasRoom

@@ -1,3 +1,5 @@
+internal import Monitoring
+
 /// The parameters of `/v2/keys`: etcd 2.3's, one of etcd 3.4, and kvd's own. All others are
 /// ignored.
 enum KeysParameter: Int, CaseIterable {

@@ -1,3 +1,4 @@
+internal import Monitoring
 internal import HTTPServer
 package import NIOCore
 internal import NIOHTTP1

@@ -41,7 +41,7 @@ struct RequestOrder {
     private struct Slot {
         let framing: AnswerFraming
         let isWrite: Bool
-        var start = RequestMeter.Start()
+        var start = RequestStart()
         var held: ByteBuffer?
     }
 
@@ -195,16 +195,16 @@ struct RequestOrder {
     // MARK: - Answers
 
     /// Notes the kind and the time of a request that has just started.
-    mutating func note(_ start: RequestMeter.Start, of number: UInt32) {
+    mutating func note(_ start: RequestStart, of number: UInt32) {
         let position = Int(number &- firstNumber)
         guard position < started.count else { return }
         started[offset: position].start = start
     }
 
     /// Returns the kind and the time of a request that waits for its answer.
-    func start(of number: UInt32) -> RequestMeter.Start {
+    func start(of number: UInt32) -> RequestStart {
         let position = Int(number &- firstNumber)
-        return position < started.count ? started[offset: position].start : RequestMeter.Start()
+        return position < started.count ? started[offset: position].start : RequestStart()
     }
 
     func placement(of number: UInt32) -> Placement {

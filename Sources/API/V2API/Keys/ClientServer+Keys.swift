@@ -1,3 +1,5 @@
+internal import Monitoring
+internal import ClientPort
 internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine
@@ -57,9 +59,9 @@ extension ClientServer {
 
     private func count(_ keys: KeysRequest, isResumed: Bool) {
         guard !isResumed else { return }
-        asked.kind = RequestKind(keys)
-        asked.omitsNode = keys.omitsNode
-        meter.began(asked.kind)
+        current.kind = RequestKind(keys)
+        current.omitsNode = keys.omitsNode
+        meter.countReceived(current.kind)
     }
 
     private func handle(
@@ -76,21 +78,18 @@ extension ClientServer {
         case .quorumRead:
             guard isReadable else {
                 engine.readLinearizably(ticket: ticket)
-                gaveWork()
                 return .waitsToRead
             }
             return read(path, keys)
         case .read:
             guard isReadable || engine.isReadable(at: keys.minIndex) else {
                 engine.whenReadable(at: keys.minIndex, ticket: ticket)
-                gaveWork()
                 return .waitsToRead
             }
             return read(path, keys)
         case .watch:
             guard isReadable || engine.isReadable() else {
                 engine.whenReadable(ticket: ticket)
-                gaveWork()
                 return .waitsToRead
             }
             let query = WatchQuery(
@@ -102,8 +101,7 @@ extension ClientServer {
 
     /// - Parameter lifetime: nanoseconds from now; nil if the key does not expire.
     func propose(_ command: RequestView, lifetime: Int64?, ticket: Ticket) {
-        engine.propose(command, lifetime: lifetime, ticket: ticket)
-        gaveWork()
+        engine.propose(Proposal(.v2(command), timeToLive: lifetime), ticket: ticket)
     }
 
     /// Returns the store's path of a key: below `/1`, without a slash at its end.
@@ -131,20 +129,12 @@ extension ClientServer {
 
     // MARK: - Watches
 
-    /// Asks the engine to register a watch, or for more of its past. Returns nil if the answer
-    /// comes later.
-    func ask(for query: WatchQuery, ticket: Ticket) -> WatchReply? {
-        let reply = engine.watch(query, ticket: ticket, watchersMax: configuration.watchersMax)
-        if reply == nil { gaveWork() }
-        return reply
-    }
-
     func answer(to fault: WatchError) -> Answer {
         body.removeAll()
         switch fault {
         case .tooMany: return answer(to: .tooManyWatchers(limit: configuration.watchersMax))
         case .store(let error):
-            if error.code == .eventIndexCleared { meter.clearedWatch() }
+            if error.code == .eventIndexCleared { meter.countClearedWatch() }
             return answer(to: error)
         }
     }
@@ -152,7 +142,7 @@ extension ClientServer {
     // MARK: - Answers
 
     /// - Parameter start: describes the request, which may be another than one for keys.
-    func answer(to outcome: Outcome, of start: RequestMeter.Start) -> Answer {
+    func answer(to outcome: Outcome, of start: RequestStart) -> Answer {
         body.removeAll()
         switch outcome {
         case .applied(.v2Event(let event), let at):

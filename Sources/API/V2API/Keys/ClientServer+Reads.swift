@@ -1,3 +1,5 @@
+internal import Monitoring
+internal import ClientPort
 internal import MemberEngine
 internal import V2Store
 internal import Platform
@@ -28,12 +30,12 @@ extension ClientServer {
         _ path: UnsafeRawBufferPointer, _ keys: KeysRequest, in tree: borrowing Tree
     ) -> Handling {
         do throws(StoreError) {
-            if keys.isRecursive { meter.readRecursively() }
+            if keys.isRecursive { meter.countRecursiveRead() }
             let node = try tree.node(at: path)
-            engine.countGet(isFound: true)
+            reads.count(isFound: true)
             return list(node, ByteWriter.clientKey(path), keys, of: tree)
         } catch {
-            engine.countGet(isFound: false)
+            reads.count(isFound: false)
             return .answer(answer(to: error))
         }
     }

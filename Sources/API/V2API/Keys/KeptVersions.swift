@@ -22,21 +22,23 @@ struct KeptVersions {
 
     /// Returns the version with the store's index `index`, if it is kept, and counts this as a use.
     mutating func version(_ index: UInt64, now: Int64) -> Tree? {
-        guard let place = versions.firstIndex(where: { $0.tree.index == index }) else { return nil }
-        let found = versions.remove(at: place).tree
+        guard let position = versions.firstIndex(where: { $0.tree.index == index }) else {
+            return nil
+        }
+        let found = versions.remove(at: position).tree
         versions.insert((found, now), at: 0)
         return found
     }
 
     mutating func dropUnused(now: Int64) {
-        for place in versions.indices.reversed()
-        where now - versions[place].usedAt >= Self.restNanoseconds {
-            drop(place)
+        for position in versions.indices.reversed()
+        where now - versions[position].usedAt >= Self.restNanoseconds {
+            drop(position)
         }
     }
 
-    private mutating func drop(_ place: Int) {
-        let old = versions.remove(at: place).tree
+    private mutating func drop(_ position: Int) {
+        let old = versions.remove(at: position).tree
         // Freeing nodes that only this version has can take long.
         NIOThreadPool.singleton.submit { _ in withExtendedLifetime(old) {} }
     }

@@ -1,3 +1,4 @@
+internal import Monitoring
 internal import V2Store
 
 /// Why a request for `/v2/keys` was refused before it came to the store. The answer has index 0.

@@ -1,3 +1,4 @@
+internal import Monitoring
 internal import V2Store
 internal import RaftModel
 

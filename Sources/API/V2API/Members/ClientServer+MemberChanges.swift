@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import Addresses
 internal import Cluster
 internal import HTTPServer
@@ -20,7 +21,6 @@ extension ClientServer {
         do throws(MemberRequestError) {
             let change = try conf(request, rest)
             engine.propose(change, isForced: isForced(request), ticket: ticket)
-            gaveWork()
             return .proposed
         } catch {
             return .answer(answer(to: error))

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import Cluster
 internal import HTTPServer
 internal import MemberEngine

@@ -6,6 +6,8 @@ package struct StateChanges: Sendable {
     /// Watches that missed events when a snapshot replaced the state. They end after their
     /// notifications.
     package var v2EndedWatches: [WatcherID] = []
+    /// The bounds of the history that those watches are told of. Valid only if there are any.
+    package var v2History: (oldestIndex: UInt64, storeIndex: UInt64) = (0, 0)
 
     package init() {}
 

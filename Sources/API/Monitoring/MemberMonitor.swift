@@ -1,0 +1,105 @@
+package import ClientPort
+internal import Cluster
+internal import Logging
+package import MemberEngine
+internal import Platform
+
+package enum MonitoringEndpoint: Equatable, Sendable {
+    case statsSelf, statsStore, statsLeader
+    case health, status, memberStatuses
+    case metrics, debugVariables
+    case backup
+}
+
+package enum MonitoringReply: Sendable {
+    case document(Document)
+    case backup(Backup)
+}
+
+/// Watches the member, and makes the reports on it. Used on the engine's event loop.
+package final class MemberMonitor {
+    /// Without one, a request for a backup is answered with 501.
+    package weak var backupProvider: (any BackupProvider)?
+    /// Without one, the reports describe the requests, the store and the engine only.
+    package weak var reporter: (any MemberReporter)?
+
+    private let engine: Engine
+    private let connections: ConnectionCounts
+    private let version: String
+    /// In Unix nanoseconds.
+    private let startedAt = WallClock.unixNanoseconds
+    private let backups = Backups()
+    private var problems = ProblemBoard()
+    private var problemsCheckedAt: Int64 = 0
+    private var heartbeatDelay = HeartbeatDelay()
+    private var lateHeartbeats: UInt64 = 0
+    private let log = Logger(label: "etcdserver")
+
+    /// - Parameter version: kvd's own, for `/v2/status`.
+    package init(_ engine: Engine, _ connections: ConnectionCounts, version: String) {
+        (self.engine, self.connections, self.version) = (engine, connections, version)
+    }
+
+    /// Must be called at each heartbeat interval.
+    package func tick() {
+        let now = MachineClock.monotonicNanoseconds
+        checkHeartbeat(now: now)
+        // Each problem is reported with its age, so the check also runs without requests.
+        guard now - problemsCheckedAt >= 1_000_000_000 else { return }
+        problemsCheckedAt = now
+        checkForProblems()
+    }
+
+    /// - Parameter requests: the sum of all event loops. Only `.metrics` reads it.
+    package func reply(to endpoint: MonitoringEndpoint, requests: RequestCounts) -> MonitoringReply
+    {
+        let stats = StatsReport(engine: engine)
+        return switch endpoint {
+        case .health: .document(stats.health())
+        case .statsSelf: .document(stats.member(startedAt: startedAt))
+        case .statsStore: .document(stats.store())
+        case .statsLeader: .document(stats.leader(reporter?.peerLatencies() ?? []))
+        case .status: .document(Document(.ok, .jsonWithClusterID, status()))
+        case .memberStatuses:
+            .document(Document(.ok, .jsonWithClusterID, statusReport().allMembers()))
+        case .metrics: .document(metrics(requests))
+        case .debugVariables: .document(DebugVariables.document(engine))
+        case .backup: backups.begin(by: backupProvider)
+        }
+    }
+
+    /// Returns the body of `/v2/status`.
+    package func status() -> [UInt8] { statusReport().ownStatus() }
+
+    private func statusReport() -> StatusReport {
+        checkForProblems()
+        return StatusReport(
+            engine: engine, problems: problems, reporter: reporter, version: version)
+    }
+
+    private func metrics(_ requests: RequestCounts) -> Document {
+        checkForProblems()
+        return MemberMetrics(engine: engine, meter: requests, connections: connections).document(
+            problems, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
+    }
+
+    private func checkForProblems() {
+        let found = ProblemFinder(engine: engine, connections: connections).problems()
+        let reported = reporter?.problems() ?? []
+        problems.update(
+            found + reported, now: MachineClock.monotonicNanoseconds,
+            wall: WallClock.unixNanoseconds)
+    }
+
+    /// Logs a late heartbeat in etcd's words, which alerts match.
+    private func checkHeartbeat(now: Int64) {
+        let leadsOthers = engine.isLeader && engine.membership.ids.count > 1
+        let interval = engine.configuration.heartbeatInterval.inNanoseconds
+        guard let delay = heartbeatDelay.tick(now: now, interval: leadsOthers ? interval : nil)
+        else { return }
+        lateHeartbeats += 1
+        let duration = GoDuration.text(nanoseconds: delay)
+        log.warning("failed to send out heartbeat on time (deadline exceeded for \(duration))")
+        log.warning("server is likely overloaded")
+    }
+}

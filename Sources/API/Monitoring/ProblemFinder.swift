@@ -1,0 +1,126 @@
+internal import ClientPort
+internal import Cluster
+internal import MemberEngine
+internal import Raft
+internal import RaftModel
+
+/// Finds the problems that the engine and the client port show.
+struct ProblemFinder {
+    let engine: Engine
+    let connections: ConnectionCounts
+
+    func problems() -> [Problem] {
+        stateProblems() + clockProblems() + clusterProblems() + portProblems()
+    }
+
+    private func stateProblems() -> [Problem] {
+        var found: [Problem] = []
+        if engine.isDiskFull {
+            found.append(
+                Problem(
+                    "disk-full", "the disk is full: this member takes no writes",
+                    help: "free some space; it goes on by itself"))
+        }
+        if engine.isDiskStalled {
+            found.append(
+                Problem(
+                    "disk-stalled",
+                    "a sync of the log does not end: this member answers no reads and takes no "
+                        + "entries",
+                    help: "ask another member; check the disk and what else uses it. The member "
+                        + "goes on by itself"))
+        } else if engine.needsStateTransfer {
+            found.append(
+                Problem(
+                    "state-void", "the store differs from the other members' and is being fetched",
+                    help: "ask another member meanwhile; if it lasts, see the leader's log"))
+        } else if !engine.isReadable {
+            found.append(
+                Problem(
+                    "catching-up",
+                    "reads wait until this member has caught up with the others",
+                    help: "wait; if it lasts, see whether a majority of members runs"))
+        }
+        if engine.leadership.leader == .none {
+            found.append(
+                Problem(
+                    "no-leader", "this member knows no leader: writes and quorum reads wait",
+                    help: "see that a majority of the \(engine.membership.ids.count) members "
+                        + "runs and that they reach each other's peer URLs"))
+        }
+        return found
+    }
+
+    private static let second: Int64 = 1_000_000_000
+    /// How long a jump of the wall clock is reported.
+    private static let jumpAgeMax = 300 * second
+
+    private func clockProblems() -> [Problem] {
+        func amount(_ nanoseconds: Int64) -> String {
+            "\(Int((Double(nanoseconds.magnitude) / 1e9).rounded())) s"
+        }
+        let help = "run NTP on this machine. Keys keep their TTLs meanwhile"
+        if let lead = engine.wallClockLead, lead.magnitude > 2 * Self.second {
+            let side = lead > 0 ? "ahead of" : "behind"
+            let text = "this member's wall clock is \(amount(lead)) \(side) the cluster's time"
+            return [Problem("clock", text, help: help)]
+        }
+        guard let jump = engine.wallClockJump, jump.age < Self.jumpAgeMax else { return [] }
+        let text =
+            "this member's wall clock jumped \(amount(jump.size)) "
+            + "\(jump.size > 0 ? "forward" : "back"), \(amount(jump.age)) ago"
+        return [Problem("clock", text, help: help)]
+    }
+
+    /// A smaller lag is not reported.
+    private static let lagMin: UInt64 = 1000
+
+    private func clusterProblems() -> [Problem] {
+        var found: [Problem] = []
+        let last = engine.lastLogIndex
+        for follower in engine.raftStatus.progress
+        where last > follower.match && last - follower.match > Self.lagMin {
+            found.append(
+                Problem(
+                    "lag \(follower.id)",
+                    "member \(name(of: follower.id)) is \(last - follower.match) entries behind",
+                    help: "see that member's /v2/status and log: is it down, is its disk or the "
+                        + "network slow?"))
+        }
+        for member in engine.membership.learners where member.isEtcdLearner && member.isStarted {
+            found.append(
+                Problem(
+                    "learner \(member.id)",
+                    "member \(member.name) is a learner that etcd did not promote: it serves, and "
+                        + "does not vote",
+                    help: "to make it a voter, remove it, add it again, and start it with an "
+                        + "empty data dir"))
+        }
+        for member in engine.membership.listed where !member.isStarted {
+            let counts = engine.membership[member.id] != nil
+            found.append(
+                Problem(
+                    "not-started \(member.id)",
+                    "member \(member.id) (\(member.peerURLs.joined(separator: ","))) was added and "
+                        + "has not started: it "
+                        + (counts ? "counts for the quorum" : "does not vote yet"),
+                    help: "start it, or remove it with DELETE /v2/members/\(member.id)"))
+        }
+        return found
+    }
+
+    private func portProblems() -> [Problem] {
+        let (count, limit) = (connections.open, connections.limit)
+        guard count >= limit - limit / 10, count > 0 else { return [] }
+        return [
+            Problem(
+                "connections", "\(count) of \(limit) client connections are taken",
+                help: "raise --max-connections (and the limit of open files), or close idle ones")
+        ]
+    }
+
+    private func name(of id: MemberID) -> String {
+        let name = engine.membership.enrolled(id)?.name ?? ""
+        return name.isEmpty ? "\(id)" : name
+    }
+}

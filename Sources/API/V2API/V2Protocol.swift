@@ -1,0 +1,44 @@
+package import ClientPort
+internal import MemberEngine
+package import Monitoring
+internal import NIOCore
+internal import Synchronization
+
+/// The v2 API over HTTP/1, as a protocol of a `ClientPort`.
+package final class V2Protocol: ClientProtocol {
+    /// HTTP/1 has none, so this must be the port's first protocol.
+    package let preface: [UInt8] = []
+
+    private let configuration: ClientServerConfiguration
+    private let member: EngineConfiguration
+    private let shared: SharedState
+    private let engine: NIOLoopBound<Engine>
+    private let router: NIOLoopBound<any RequestRouter>?
+
+    /// Must be called on the engine's event loop.
+    ///
+    /// - Parameter router: needs the engine, so the port must have no client threads.
+    package init(
+        for port: ClientPort, monitor: MemberMonitor, configuration: ClientServerConfiguration,
+        router: (any RequestRouter)? = nil
+    ) {
+        precondition(router == nil || !port.hasClientThreads, "a router needs the engine")
+        (self.configuration, member) = (configuration, port.engine.configuration)
+        shared = SharedState(configuration, NIOLoopBound(monitor, eventLoop: port.eventLoop))
+        engine = NIOLoopBound(port.engine, eventLoop: port.eventLoop)
+        self.router = router.map { NIOLoopBound($0, eventLoop: port.eventLoop) }
+    }
+
+    package func makeService(on loop: ClientLoop) -> any LoopService {
+        let server = ClientServer(loop, member, configuration, shared, router: router?.value)
+        shared.add(server)
+        return server
+    }
+
+    package func tick(now: Int64) {
+        shared.reads.report(to: engine.value)
+        shared.keptVersions.withLock { $0.dropUnused(now: now) }
+    }
+
+    package func finish() { shared.removeServers() }
+}

@@ -1,0 +1,65 @@
+internal import ClientPort
+internal import MemberEngine
+internal import Monitoring
+internal import NIOCore
+internal import StateMachine
+internal import V2Store
+
+/// Registers watches with the store, and ends them.
+extension ClientServer {
+    /// Registers a watch, or asks for more of its past. Returns nil if the reply comes later.
+    func register(_ query: WatchQuery, as id: WatchID, ticket: Ticket) -> WatchReply? {
+        let limit = configuration.watchersMax
+        if let local = engine.local { return local.register(query, as: id, watchersMax: limit) }
+        let server = NIOLoopBound(self, eventLoop: eventLoop)
+        engine.run(ticket: ticket) { engine in
+            let reply = engine.register(query, as: id, watchersMax: limit)
+            return { server.value.receive(reply, for: id) }
+        }
+        return nil
+    }
+
+    private func receive(_ reply: WatchReply, for id: WatchID) {
+        guard events.connection(of: id)?.receive(reply) != true else { return }
+        // The watch was ended while the engine registered it.
+        cancelWatch(id)
+    }
+
+    func cancelWatch(_ id: WatchID) {
+        if let local = engine.local { return local.cancelWatch(id) }
+        engine.run { engine in
+            engine.cancelWatch(id)
+            return nil
+        }
+    }
+
+    /// Ends the watches that missed events when a snapshot replaced the state. The answer began
+    /// with a 200, so the error is its body.
+    func endWatches(in changes: StateChanges) {
+        events.sendAll()
+        let last = events.ending(
+            .eventIndexCleared,
+            cause: "this member's state was replaced by a snapshot of the leader, whose history "
+                + "begins at \(changes.v2History.oldestIndex)", index: changes.v2History.storeIndex)
+        for watcher in changes.v2EndedWatches {
+            events.connection(of: WatchID(rawValue: watcher.rawValue))?.endWatch(last)
+            meter.countEndedWatch()
+        }
+        loop.flush()
+    }
+
+    /// Ends a stream that did not get all past events before the history dropped them.
+    func endWatch(of connection: ConnectionHandler, _ error: StoreError) {
+        let cause = String(decoding: error.cause, as: UTF8.self)
+        connection.endWatch(events.ending(error.code, cause: cause, index: error.index))
+        meter.countClearedWatch()
+    }
+
+    /// Ends the watches whose access is over. The error is the end of the body.
+    func endWatches(where isOver: (WatchAccess?) -> Bool) {
+        events.sendAll()
+        let last = events.ending(.unauthorized, cause: AuthGate.deniedText, index: 0)
+        for connection in events.connections { connection.endWatch(last, where: isOver) }
+        loop.flush()
+    }
+}

@@ -1,0 +1,202 @@
+package import Cluster
+package import MemberEngine
+internal import Platform
+package import RaftModel
+package import StateMachine
+
+/// The engine as the requests of one event loop see it.
+///
+///                      local                       remote
+///     used on          the engine's event loop     a client thread
+///     state            the current one             the one that was published last
+///     requests         go to the engine at once    go with the next batch (`RemoteEngine`)
+///
+/// The outcome of a request goes to `PortConnection.receive`. The caller ends its batch with
+/// `ClientLoop.flush`.
+package final class EngineAccess {
+    enum Location {
+        case local(Engine)
+        case remote(RemoteEngine)
+    }
+
+    private let location: Location
+    private let wake: () -> Void
+    /// The local engine got a request in this batch.
+    private var hasWork = false
+    /// A lower bound of the local engine's last clock update.
+    private var advancedAt = MachineClock.monotonicNanoseconds
+
+    /// - Parameter wake: called after each batch that gave a local engine work.
+    init(_ location: Location, wake: @escaping () -> Void = {}) {
+        (self.location, self.wake) = (location, wake)
+    }
+
+    /// The engine, or nil on a client thread.
+    package var local: Engine? {
+        if case .local(let engine) = location { engine } else { nil }
+    }
+
+    // MARK: - State
+
+    package var view: ReadView {
+        switch location {
+        case .local(let engine): engine.state.readView
+        case .remote(let remote): remote.state.view
+        }
+    }
+
+    package var appliedAt: AppliedAt {
+        switch location {
+        case .local(let engine): engine.appliedAt
+        case .remote(let remote): remote.state.appliedAt
+        }
+    }
+
+    /// Whether plain reads can be answered from a state at or after `storeIndex`.
+    package func isReadable(at storeIndex: UInt64 = 0) -> Bool {
+        switch location {
+        case .local(let engine): engine.isReadable(at: storeIndex)
+        case .remote(let remote):
+            remote.state.isReadable && remote.state.view.storeIndex >= storeIndex
+        }
+    }
+
+    /// See `ReadView.authRevision`.
+    package var authRevision: UInt64 {
+        switch location {
+        case .local(let engine): engine.authRevision
+        case .remote(let remote): remote.state.view.authRevision
+        }
+    }
+
+    /// In Unix nanoseconds.
+    package var clusterTime: Int64 {
+        switch location {
+        case .local(let engine):
+            engine.advance()
+            return engine.clusterTime
+        case .remote(let remote):
+            return MachineClock.sinceBootNanoseconds &+ remote.state.clockOffset
+        }
+    }
+
+    package var wallOffset: Int64 {
+        switch location {
+        case .local(let engine): engine.wallOffset
+        case .remote(let remote): remote.state.wallOffset
+        }
+    }
+
+    package var clusterVersion: SemanticVersion? {
+        switch location {
+        case .local(let engine): engine.clusterVersion
+        case .remote(let remote): remote.state.clusterVersion
+        }
+    }
+
+    package var membership: Membership {
+        switch location {
+        case .local(let engine): engine.membership
+        case .remote(let remote): remote.state.membership
+        }
+    }
+
+    package var leader: MemberID {
+        switch location {
+        case .local(let engine): engine.leader
+        case .remote(let remote): remote.state.leader
+        }
+    }
+
+    // MARK: - Requests
+
+    package func propose(_ proposal: Proposal, ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            // The engine's clock is stale after the process was paused.
+            if proposal.timeToLive != nil { engine.advance() }
+            engine.propose(proposal, ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.write(proposal.detached()), ticket)
+        }
+    }
+
+    package func propose(_ change: ConfChange, isForced: Bool, ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            engine.propose(change, isForced: isForced, ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.changeMembers(change, isForced: isForced), ticket)
+        }
+    }
+
+    package func readLinearizably(ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            engine.readLinearizably(ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.readLinearizably, ticket)
+        }
+    }
+
+    /// The outcome is `.readable` when `isReadable(at:)` holds.
+    package func whenReadable(at storeIndex: UInt64 = 0, ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            engine.whenReadable(at: storeIndex, ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.waitUntilReadable(storeIndex: storeIndex), ticket)
+        }
+    }
+
+    /// Runs `job` on the engine's thread, and then its reply on this one. With a local engine, both
+    /// have run on return.
+    ///
+    /// - Parameter ticket: gets a refusal if the engine stops before the job runs.
+    package func run(ticket: Ticket = .unanswered, _ job: @escaping EngineJob) {
+        switch location {
+        case .local(let engine): job(engine)?()
+        case .remote(let remote): remote.enqueue(.job(job), ticket)
+        }
+    }
+
+    // MARK: - For the loop
+
+    func beginRequest(now: Int64) {
+        switch location {
+        case .local(let engine):
+            // After the process was paused, requests may come before the next tick. Their timeouts
+            // must not count from before the pause.
+            if now - advancedAt > 1_000_000_000 {
+                advancedAt = now
+                engine.advance()
+            }
+            engine.noteClient()
+        case .remote(let remote): remote.beginRequest()
+        }
+    }
+
+    func endBatch() {
+        guard hasWork else { return }
+        hasWork = false
+        wake()
+    }
+
+    func tick(now: Int64) {
+        advancedAt = now
+        refresh()
+    }
+
+    func refresh() { if case .remote(let remote) = location { remote.refresh() } }
+
+    func sendRequests() { if case .remote(let remote) = location { remote.sendRequests() } }
+}
+
+extension Engine {
+    package var appliedAt: AppliedAt { AppliedAt(raftIndex: appliedIndex, raftTerm: term) }
+
+    /// Updates the engine's clocks, which otherwise show the time of its last turn.
+    package func advance() {
+        advance(monotonic: MachineClock.sinceBootNanoseconds, wall: WallClock.unixNanoseconds)
+    }
+}

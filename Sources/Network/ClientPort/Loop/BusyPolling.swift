@@ -1,0 +1,72 @@
+internal import Platform
+
+#if canImport(Glibc)
+    internal import Glibc
+#elseif canImport(Musl)
+    internal import Musl
+#endif
+
+/// Polls the socket of a lone client for its next request.
+///
+/// A client that sends one request at a time sends the next one some microseconds after the answer.
+/// If the event loop sleeps by then, waking it costs more than the request, above all on virtual
+/// machines. So after an answer to the only active connection, its socket is polled for up to
+/// `window`:
+///
+///     read ─▶ answer ─▶ poll, poll, poll ─▶ read            a hit: worth it
+///     read ─▶ answer ─▶ poll … window over ─▶ sleep         a miss
+///
+/// Nothing else is served meanwhile, so the window is short, and only used after many requests of
+/// one connection in a row. After some misses, more and more answers pass without polling. It is
+/// off on machines with one processor, because the client needs it.
+struct BusyPolling {
+    private static let window: Int64 = 50_000
+    private static let streakMin = 16
+    private static let missesMax = 3
+    private static let passesMax = 1024
+
+    private let isPossible: Bool
+    private var slot: UInt32 = .max
+    private var streak = 0
+    private var missCount = 0
+    /// Answers without polling before the next attempt, and their number after the next miss.
+    private var passCount = 0
+    private var nextPassCount = 1
+
+    init(processorCount: Int = sysconf(Int32(_SC_NPROCESSORS_ONLN))) {
+        isPossible = processorCount > 1
+    }
+
+    mutating func requestBegan(in slot: UInt32) {
+        if slot != self.slot { (self.slot, streak) = (slot, 0) }
+    }
+
+    /// Whether to poll after the only answer of this turn, which went to the connection in `slot`.
+    mutating func isWorthwhile(after slot: UInt32) -> Bool {
+        guard isPossible else { return false }
+        requestBegan(in: slot)
+        streak += 1
+        guard streak >= Self.streakMin else { return false }
+        guard passCount == 0 else {
+            passCount -= 1
+            return false
+        }
+        return true
+    }
+
+    /// Polls until the socket has input or the window ends.
+    mutating func wait(for socket: CInt) {
+        let deadline = MachineClock.monotonicNanoseconds + Self.window
+        var query = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+        repeat {
+            if poll(&query, 1, 0) != 0 {
+                (missCount, nextPassCount) = (0, 1)
+                return
+            }
+        } while MachineClock.monotonicNanoseconds < deadline
+        missCount += 1
+        guard missCount >= Self.missesMax else { return }
+        passCount = nextPassCount
+        nextPassCount = min(nextPassCount * 2, Self.passesMax)
+    }
+}

@@ -1,0 +1,212 @@
+internal import HTTPServer
+internal import Logging
+package import MemberEngine
+package import NIOCore
+internal import Platform
+package import StateMachine
+
+/// The client connections of one event loop, of all protocols. Used on that loop only.
+package final class ClientLoop {
+    package let engine: EngineAccess
+    package let eventLoop: any EventLoop
+    package let counts: ConnectionCounts
+    /// The time of the last tick or request, in monotonic nanoseconds.
+    package private(set) var now = MachineClock.monotonicNanoseconds
+    package private(set) var isStopping = false
+
+    private let limits: ConnectionLimits
+    private var services: [any LoopService] = []
+    /// One for each service.
+    private var prefaces: [[UInt8]] = []
+    private var slots: ConnectionSlots
+    private var watchIDs: WatchIDs
+    private var unflushed: [any PortConnection] = []
+    private var deferred = DeferredConnections()
+    private var busyPolling = BusyPolling()
+    private var idleCheckedAt: Int64 = 0
+
+    init(
+        _ engine: EngineAccess, _ eventLoop: any EventLoop, _ limits: ConnectionLimits,
+        _ counts: ConnectionCounts, thread: UInt8
+    ) {
+        (self.engine, self.eventLoop) = (engine, eventLoop)
+        (self.limits, self.counts) = (limits, counts)
+        (slots, watchIDs) = (ConnectionSlots(thread: thread), WatchIDs(thread: thread))
+    }
+
+    func add(_ clientProtocol: any ClientProtocol) {
+        services.append(clientProtocol.makeService(on: self))
+        prefaces.append(clientProtocol.preface)
+    }
+
+    // MARK: - Connections
+
+    func accept(_ channel: any Channel, isSecure: Bool) throws {
+        guard let first = services.first else { return channel.close(promise: nil) }
+        guard makeRoom() else { return try first.refuse(channel) }
+        guard services.count > 1 else { return try first.accept(channel, isSecure: isSecure) }
+        let selector = ProtocolSelector(self, prefaces, timeout: limits.headTimeout) { [services] in
+            try services[$0].accept(channel, isSecure: isSecure)
+        }
+        try channel.pipeline.syncOperations.addHandler(selector)
+    }
+
+    /// Returns whether another connection can be served. If the port is full, evicts the connection
+    /// of this loop that has been idle the longest.
+    private func makeRoom() -> Bool {
+        if counts.open < counts.limit { return true }
+        let latest = MachineClock.monotonicNanoseconds - limits.idleBeforeEviction.inNanoseconds
+        guard let oldest = slots.longestIdle(), oldest.since <= latest else {
+            counts.countRefused()
+            Self.log.warning(
+                "refused a client: \(counts.limit) connections are open (--max-connections)")
+            return false
+        }
+        counts.countEvicted()
+        oldest.connection.evict()
+        return true
+    }
+
+    private static let log = Logger(label: "etcdhttp")
+
+    /// Gives the connection a slot, and returns the ticket for its first request. The connection
+    /// numbers its further requests from there, wrapping.
+    package func add(_ connection: any PortConnection) -> Ticket {
+        counts.countOpened()
+        return slots.add(connection)
+    }
+
+    /// Frees a connection's slot.
+    ///
+    /// - Parameter next: the first ticket that the connection has not used.
+    package func remove(next: Ticket) {
+        slots.remove(next: next)
+        counts.countClosed()
+    }
+
+    /// Returns the connection in the ticket's slot, which may be a later one than the ticket's.
+    package func connection(of ticket: Ticket) -> (any PortConnection)? { slots[ticket.connection] }
+
+    /// Returns nil if this loop has `WatchID.indicesMax` watches.
+    package func makeWatchID() -> WatchID? { watchIDs.make() }
+
+    /// Must be called once for each watch, when it has ended.
+    package func release(_ id: WatchID) { watchIDs.release(id) }
+
+    // MARK: - Requests
+
+    /// Must be called before a request is handled. Returns the time in monotonic nanoseconds.
+    package func beginRequest(slot: UInt32) -> Int64 {
+        busyPolling.requestBegan(in: slot)
+        now = MachineClock.monotonicNanoseconds
+        engine.beginRequest(now: now)
+        return now
+    }
+
+    /// Must be called before a request that had to wait is handled again.
+    package func resumeRequest() { engine.beginRequest(now: now) }
+
+    /// Polls for the next request if the connection is the only active one. See `BusyPolling`.
+    package func pollForNextRequest(slot: UInt32) {
+        guard busyPolling.isWorthwhile(after: slot), let socket = slots[slot]?.descriptor else {
+            return
+        }
+        busyPolling.wait(for: socket)
+    }
+
+    // MARK: - Batches
+
+    /// Flushes the connection at the end of the batch. Call it once until then.
+    package func scheduleFlush(of connection: any PortConnection) { unflushed.append(connection) }
+
+    package var unflushedCount: Int { unflushed.count }
+
+    /// Ends a batch: sends the answers, and wakes the engine if it has work.
+    package func flush() {
+        while let connection = unflushed.popLast() { connection.flush() }
+        engine.endBatch()
+    }
+
+    /// Gives the connection a turn after the others. Call it once until then.
+    package func scheduleTurn(of connection: any PortConnection) {
+        guard deferred.append(connection) else { return }
+        eventLoop.assumeIsolated().execute { [self] in runPortion() }
+    }
+
+    private func runPortion() {
+        var left = DeferredConnections.portionBytes
+        while left > 0, let connection = deferred.next() { left -= connection.runTurn() }
+        flush()
+        if deferred.endPortion() { afterReadingSockets { [self] in runPortion() } }
+    }
+
+    /// Runs `task` after the event loop has read its sockets.
+    package func afterReadingSockets(_ task: @escaping () -> Void) {
+        _ = eventLoop.assumeIsolated().scheduleTask(in: DeferredConnections.pause, task)
+    }
+
+    // MARK: - From the engine
+
+    /// Delivers what the engine has sent to this client thread.
+    func receive(_ deliveries: [ClientDelivery]) {
+        engine.refresh()
+        for delivery in deliveries {
+            deliver(replies: delivery.replies, answers: delivery.answers, changes: delivery.changes)
+        }
+    }
+
+    /// On return, all answers and the first events are on their way.
+    func deliver(replies: [JobReply] = [], answers: [(Ticket, Outcome)], changes: StateChanges) {
+        for service in services { service.willDeliver(answers) }
+        for reply in replies { reply() }
+        for (ticket, outcome) in answers {
+            slots[ticket.connection]?.receive(outcome, request: ticket.request)
+        }
+        flush()
+        guard changes.isEmpty else {
+            for service in services { service.deliver(changes) }
+            return
+        }
+        // Only after reads: a write still needs the log's thread, and there may be two processors.
+        if answers.count == 1, case (let ticket, .readable) = answers[0] {
+            pollForNextRequest(slot: ticket.connection)
+        }
+    }
+
+    /// Called at least twice a second. Runs the idle check about once a second.
+    func tick() {
+        now = MachineClock.monotonicNanoseconds
+        engine.tick(now: now)
+        guard now - idleCheckedAt >= 1_000_000_000 else { return }
+        idleCheckedAt = now
+        slots.forEach { $0.checkTimeouts(now: idleCheckedAt) }
+        for service in services { service.releaseUnusedMemory() }
+        flush()
+    }
+
+    // MARK: - Stop
+
+    func stop() {
+        isStopping = true
+        for service in services { service.willStop() }
+        slots.forEach { $0.stop() }
+        flush()
+    }
+
+    /// Follows `stop`. Succeeds when all connections have closed, and cuts those that are still
+    /// open after `stopTimeout`.
+    func drain() -> EventLoopFuture<Void> {
+        let timeout = TimeAmount(limits.stopTimeout)
+        let deadline = eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
+            slots.forEach { $0.cut() }
+        }
+        var closed: [EventLoopFuture<Void>] = []
+        slots.forEach { if let channel = $0.channel { closed.append(channel.closeFuture) } }
+        let allClosed = EventLoopFuture.andAllComplete(closed, on: eventLoop).assumeIsolated()
+        return allClosed.map { [self] in
+            deadline.cancel()
+            // The services refer to this loop.
+            (services, prefaces) = ([], [])
+        }.nonisolated()
+    }
+}

@@ -1,0 +1,31 @@
+internal import NIOCore
+
+/// Connections that have used up their quota and have more to do, in the order of their turns.
+///
+/// The event loop handles them in portions and reads its sockets between two portions.
+struct DeferredConnections {
+    /// The most bytes in one portion, up to 1 ms of work. Smaller portions lower the throughput.
+    static let portionBytes = 32 * FairnessQuota.bytesMax
+    /// The event loop runs due tasks before it reads its sockets. With this pause the sockets come
+    /// first.
+    static let pause = TimeAmount.microseconds(10)
+
+    private var queue = CircularBuffer<any PortConnection>()
+    private var isScheduled = false
+
+    /// Returns whether the caller has to schedule a portion, to run after all sockets have been
+    /// read.
+    mutating func append(_ connection: any PortConnection) -> Bool {
+        queue.append(connection)
+        defer { isScheduled = true }
+        return !isScheduled
+    }
+
+    mutating func next() -> (any PortConnection)? { queue.popFirst() }
+
+    /// Returns whether the caller has to schedule another portion after the pause.
+    mutating func endPortion() -> Bool {
+        isScheduled = !queue.isEmpty
+        return isScheduled
+    }
+}

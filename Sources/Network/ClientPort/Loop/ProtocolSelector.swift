@@ -1,0 +1,83 @@
+internal import MemberEngine
+internal import NIOCore
+internal import Platform
+
+/// Reads the first bytes of a connection, and passes the connection to the protocol whose preface
+/// they are. The first protocol gets all other connections.
+///
+/// It holds a slot until then, so the limits and the stop also apply to a silent client.
+final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, PortConnection {
+    typealias InboundIn = ByteBuffer
+    typealias InboundOut = ByteBuffer
+
+    private let loop: ClientLoop
+    private let prefaces: [[UInt8]]
+    private let timeout: Duration
+    private let select: (Int) throws -> Void
+    private var slot: (context: ChannelHandlerContext, ticket: Ticket)?
+    private var received = ByteBuffer()
+    /// When the connection was accepted, and then when its first byte came.
+    private var since = MachineClock.monotonicNanoseconds
+
+    /// - Parameters:
+    ///   - timeout: from the first byte to the end of a preface.
+    ///   - select: adds the handlers of the protocol with this index.
+    init(
+        _ loop: ClientLoop, _ prefaces: [[UInt8]], timeout: Duration,
+        select: @escaping (Int) throws -> Void
+    ) {
+        (self.loop, self.prefaces, self.timeout, self.select) = (loop, prefaces, timeout, select)
+    }
+
+    /// Returns the index of the protocol, or nil if that needs more bytes.
+    static func match(_ bytes: some Collection<UInt8>, _ prefaces: [[UInt8]]) -> Int? {
+        let others = prefaces.indices.dropFirst()
+        if let index = others.first(where: { bytes.starts(with: prefaces[$0]) }) { return index }
+        return others.contains { prefaces[$0].starts(with: bytes) } ? nil : 0
+    }
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        slot = (context, loop.add(self))
+        if loop.isStopping { cut() }
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { freeSlot() }
+
+    private func freeSlot() {
+        if let ticket = slot.take()?.ticket { loop.remove(next: ticket) }
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard slot != nil else { return context.fireChannelRead(data) }
+        if received.readableBytes == 0 { since = MachineClock.monotonicNanoseconds }
+        received.writeImmutableBuffer(unwrapInboundIn(data))
+        guard let index = Self.match(received.readableBytesView, prefaces) else { return }
+        freeSlot()
+        do { try select(index) } catch { return context.close(promise: nil) }
+        context.fireChannelRead(wrapInboundOut(received))
+        context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { cut() }
+
+    // MARK: - PortConnection
+
+    var channel: (any Channel)? { slot?.context.channel }
+    var descriptor: CInt? { nil }
+    var idleSince: Int64? { received.readableBytes == 0 ? since : nil }
+
+    /// Drops a late answer for an earlier connection in this slot.
+    func receive(_ outcome: Outcome, request: UInt32) {}
+
+    // The selector has no output.
+    func flush() {}
+    func runTurn() -> Int { 0 }
+
+    func checkTimeouts(now: Int64) {
+        if received.readableBytes > 0, now - since > timeout.inNanoseconds { cut() }
+    }
+
+    func stop() { cut() }
+    func evict() { cut() }
+    func cut() { slot?.context.close(promise: nil) }
+}

@@ -1,0 +1,48 @@
+internal import MemberEngine
+internal import NIOCore
+internal import StateMachine
+
+/// The results of one engine turn for the clients of one thread, in delivery order.
+///
+/// `@unchecked Sendable`: an `Outcome` contains immutable values only.
+struct ClientDelivery: @unchecked Sendable {
+    var replies: [JobReply] = []
+    var answers: [(Ticket, Outcome)] = []
+    var changes = StateChanges()
+
+    var isEmpty: Bool { replies.isEmpty && answers.isEmpty && changes.isEmpty }
+}
+
+/// A client thread as the engine's thread sees it.
+struct ClientThread {
+    let loop: NIOLoopBoundBox<ClientLoop>
+    /// The results of the current turn so far.
+    var delivery = ClientDelivery()
+    private let requestsCount: ThreadCounter
+    private var requestsCountSeen: UInt64 = 0
+    private let mailbox = Mailbox<ClientDelivery>()
+
+    init(_ loop: NIOLoopBoundBox<ClientLoop>, requestsCount: ThreadCounter) {
+        (self.loop, self.requestsCount) = (loop, requestsCount)
+    }
+
+    /// Returns whether the thread has begun a request since the last call.
+    mutating func wasActive() -> Bool {
+        let count = requestsCount.value
+        defer { requestsCountSeen = count }
+        return count != requestsCountSeen
+    }
+
+    /// Sends the turn's results to the client thread.
+    ///
+    /// - Parameter always: whether to wake the thread even if there are no results.
+    mutating func send(always: Bool = false) {
+        guard always || !delivery.isEmpty else { return }
+        let batch = delivery
+        delivery = ClientDelivery()
+        guard mailbox.put(batch) else { return }
+        loop.eventLoop.execute { [loop, mailbox] in
+            loop.value.receive(mailbox.takeAll())
+        }
+    }
+}

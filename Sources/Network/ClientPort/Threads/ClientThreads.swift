@@ -1,0 +1,138 @@
+internal import HTTPServer
+internal import MemberEngine
+internal import NIOCore
+internal import StateMachine
+
+/// The engine's side of the client threads: runs their requests, and sends them the results. Used
+/// on the engine's event loop.
+final class ClientThreads {
+    private let engine: Engine
+    private let eventLoop: any EventLoop
+    private let wake: () -> Void
+    private var threads: [ClientThread] = []
+    private let publication: StatePublication
+    private let requests = Mailbox<RequestBatch>()
+    /// Client threads reach this object through it. It is empty after `finish`.
+    private let address: NIOLoopBoundBox<ClientThreads?>
+    private var tickers: [RepeatedTask] = []
+    /// One for each thread. They are empty between deliveries.
+    private var changes: [StateChanges]
+    private var authRevisionSent: UInt64 = 0
+    /// The engine has stopped.
+    private var isFinished = false
+
+    /// A client thread keeps an old version of the state for this time at most.
+    private static let tickInterval = TimeAmount.milliseconds(500)
+
+    init(
+        _ engine: Engine, _ eventLoop: any EventLoop, _ clientLoops: [any EventLoop],
+        _ limits: ConnectionLimits, _ counts: ConnectionCounts, wake: @escaping () -> Void
+    ) {
+        (self.engine, self.eventLoop, self.wake) = (engine, eventLoop, wake)
+        let state = PublishedState(engine)
+        publication = StatePublication(state)
+        changes = Array(repeating: StateChanges(), count: clientLoops.count)
+        address = NIOLoopBoundBox.makeEmptyBox(valueType: ClientThreads.self, eventLoop: eventLoop)
+        address.value = self
+        for loop in clientLoops { start(loop, state, limits, counts) }
+    }
+
+    private func start(
+        _ clientLoop: any EventLoop, _ state: PublishedState, _ limits: ConnectionLimits,
+        _ counts: ConnectionCounts
+    ) {
+        let (number, requestsCount) = (threads.count, ThreadCounter())
+        let remote = RemoteEngine(state, publication, clientLoop, requestsCount) {
+            [requests, eventLoop, address] batch in
+            guard requests.put(RequestBatch(thread: number, requests: batch)) else { return }
+            eventLoop.execute { address.value?.runRequests() }
+        }
+        let loop = NIOLoopBoundBox.makeBoxSendingValue(
+            ClientLoop(
+                EngineAccess(.remote(remote)), clientLoop, limits, counts, thread: UInt8(number)),
+            eventLoop: clientLoop)
+        let interval = Self.tickInterval
+        tickers.append(
+            clientLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+                loop.value.tick()
+            })
+        threads.append(ClientThread(loop, requestsCount: requestsCount))
+    }
+
+    var loops: [NIOLoopBoundBox<ClientLoop>] { threads.map(\.loop) }
+
+    /// Reports to the engine that client threads have answered requests by themselves.
+    func reportActivity() {
+        for thread in threads.indices where threads[thread].wasActive() { engine.noteClient() }
+    }
+
+    func deliver(answers: [(Ticket, Outcome)], changes all: StateChanges) {
+        // The state is first, so that a client sees its own writes on all threads.
+        publication.publish(PublishedState(engine))
+        for answer in answers { append(answer) }
+        all.distribute(to: &changes)
+        // All threads have to check their watches when users or roles have changed.
+        let hasAuthChanged = engine.authRevision != authRevisionSent
+        authRevisionSent = engine.authRevision
+        for thread in threads.indices {
+            swap(&threads[thread].delivery.changes, &changes[thread])
+            threads[thread].send(always: hasAuthChanged)
+        }
+    }
+
+    private func append(_ answer: (ticket: Ticket, outcome: Outcome)) {
+        // `Ticket.unanswered` names no thread.
+        guard threads.indices.contains(answer.ticket.thread) else { return }
+        threads[answer.ticket.thread].delivery.answers.append(answer)
+    }
+
+    private func runRequests() {
+        let batches = requests.takeAll()
+        engine.advance()
+        engine.noteClient()
+        for batch in batches {
+            for request in batch.requests { run(request, from: batch.thread) }
+        }
+        guard isFinished else { return wake() }
+        for thread in threads.indices { threads[thread].send() }
+    }
+
+    private func run(_ request: EngineRequest, from thread: Int) {
+        let ticket = request.ticket
+        guard !isFinished else { return append((ticket, .refused(.stopped))) }
+        switch request.kind {
+        case .write(let proposal): proposal.withProposal { engine.propose($0, ticket: ticket) }
+        case .changeMembers(let change, let isForced):
+            engine.propose(change, isForced: isForced, ticket: ticket)
+        case .readLinearizably: engine.readLinearizably(ticket: ticket)
+        case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
+        case .job(let job):
+            if let reply = job(engine) { threads[thread].delivery.replies.append(reply) }
+        }
+    }
+
+    // MARK: - Stop
+
+    /// Succeeds when all threads have received their deliveries, and the engine their requests.
+    func exchange() -> EventLoopFuture<Void> {
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        let turns = loops.map { loop in loop.eventLoop.submit { loop.value.engine.sendRequests() } }
+        return EventLoopFuture.andAllComplete(turns, on: eventLoop).map {
+            bound.value.runRequests()
+        }
+    }
+
+    /// See `ClientPort.finish`.
+    func finish() -> EventLoopFuture<Void> {
+        isFinished = true
+        tickers.forEach { $0.cancel() }
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        return exchange().flatMap { bound.value.exchange() }.flatMap { bound.value.drain() }
+            .map { bound.value.address.value = nil }
+    }
+
+    private func drain() -> EventLoopFuture<Void> {
+        let drained = loops.map { loop in loop.eventLoop.flatSubmit { loop.value.drain() } }
+        return EventLoopFuture.andAllComplete(drained, on: eventLoop)
+    }
+}
