@@ -164,7 +164,7 @@ import Testing
         for _ in 0..<100 { cluster.tick() }
         #expect(growth(of: cluster, on: leader, ticks: 90) <= 1, "there is no client")
         for member in [leader, (leader + 1) % 3] {
-            cluster[member].noteClient()
+            cluster[member].recordClientRequest()
             cluster.tick()
             for _ in 0..<2 { #expect(growth(of: cluster, on: member) >= 1) }
             for _ in 0..<40 { cluster.tick() }

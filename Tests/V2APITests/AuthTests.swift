@@ -1,5 +1,7 @@
+import ProcessSupport
 import StateMachine
 import V2API
+import BlockingHTTP
 import GoldenSupport
 import MemberEngine
 import V2Store
@@ -50,9 +52,9 @@ import Testing
 
     @discardableResult
     private func change(
-        _ client: RawClient, _ method: String, _ target: String, _ headers: String = "",
+        _ client: HTTPConnection, _ method: String, _ target: String, _ headers: String = "",
         body: String? = nil
-    ) throws -> RawClient.Response {
+    ) throws -> HTTPResponse {
         try client.send(Self.text(method, target, headers, body: body))
         let response = try client.response()
         #expect(response.status < 300, "\(method) \(target): \(response)")
@@ -62,10 +64,10 @@ import Testing
     /// A member where auth is on, guests may do nothing, and bob may use `/b/`.
     private func withAuth(
         _ configuration: ClientServerConfiguration = ClientServerConfiguration(),
-        _ body: (SingleNode, RawClient) throws -> Void
+        _ body: (SingleNode, HTTPConnection) throws -> Void
     ) throws {
         try SingleNode.with(configuration) { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try change(
                 client, "PUT", "/v2/auth/users/root",
                 body: #"{"user":"root","password":"root"}"#)
@@ -81,7 +83,7 @@ import Testing
         }
     }
 
-    private static func expectEnd(of watcher: RawClient) throws {
+    private static func expectEnd(of watcher: HTTPConnection) throws {
         let last = try #require(try watcher.chunk())
         #expect(
             String(decoding: last, as: UTF8.self)
@@ -138,12 +140,12 @@ import Testing
                 "/v2/keys/b/?wait=true&recursive=true&stream=true", "/v2/keys/b/w?wait=true",
             ]
             .map { target in
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send(Self.text("GET", target, Self.bob))
                 #expect(try watcher.head().status == 200)
                 return watcher
             }
-            let roots = try RawClient(port: node.port)
+            let roots = try HTTPConnection(port: node.port)
             try roots.send(
                 Self.text("GET", "/v2/keys/b/?wait=true&recursive=true&stream=true", Self.root))
             #expect(try roots.head().status == 200)
@@ -171,7 +173,7 @@ import Testing
 
     @Test func aNewPasswordEndsTheUsersWatches() throws {
         try withAuth { node, client in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(Self.text("GET", "/v2/keys/b/w?wait=true", Self.bob))
             #expect(try watcher.head().status == 200)
             try change(
@@ -189,7 +191,7 @@ import Testing
     @Test func watchesOfBeforeEndWhenAuthIsSwitchedOn() throws {
         try withAuth { node, client in
             try change(client, "DELETE", "/v2/auth/enable", Self.root)
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(Self.text("GET", "/v2/keys/b/w?wait=true", Self.bob))
             #expect(try watcher.head().status == 200)
             try change(
@@ -234,7 +236,7 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.passwordsWaitingMax = 2
         try withAuth(configuration) { node, _ in
-            let clients = try (0..<20).map { _ in try RawClient(port: node.port) }
+            let clients = try (0..<20).map { _ in try HTTPConnection(port: node.port) }
             for (number, client) in clients.enumerated() {
                 try client.send(
                     Self.text("GET", "/v2/keys/b/x", Self.header("ghost\(number)", "x")))
@@ -308,7 +310,7 @@ import Testing
     ])
     func paths(method: String, target: String, status: Int, answer: String) throws {
         try SingleNode.with { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(Self.text(method, target))
             let response = try client.response()
             #expect(response.status == status)
@@ -358,7 +360,7 @@ import Testing
     /// Two clients that change the same user at the same time: neither change is lost.
     @Test func changesAtTheSameTimeAllCount() throws {
         try withAuth { node, client in
-            let clients = try (0..<16).map { _ in try RawClient(port: node.port) }
+            let clients = try (0..<16).map { _ in try HTTPConnection(port: node.port) }
             for (number, client) in clients.enumerated() {
                 try client.send(
                     Self.text(

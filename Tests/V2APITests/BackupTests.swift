@@ -1,6 +1,7 @@
 import Monitoring
 import ClientPort
 import V2API
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import NIOCore
@@ -14,14 +15,14 @@ import Testing
     private let request = "GET /v2/admin/backup HTTP/1.1\r\nHost: h\r\n\r\n"
 
     private func withNode(
-        _ maker: BackupMaker?, _ body: (SingleNode, RawClient) throws -> Void
+        _ maker: BackupMaker?, _ body: (SingleNode, HTTPConnection) throws -> Void
     ) throws {
         var configuration = ClientServerConfiguration()
         configuration.unsentBytesMax = 1 << 20
         configuration.connections.stopTimeout = .milliseconds(200)
         try SingleNode.with(configuration) { node in
             try node.onMonitor { $0.backupProvider = maker }
-            try body(node, RawClient(port: node.port))
+            try body(node, HTTPConnection(port: node.port))
         }
     }
 
@@ -96,7 +97,7 @@ import Testing
             try client.send(request)
             #expect(try client.head().status == 200)
             // It stands still when nothing has been made while many other requests were answered.
-            let other = try RawClient(port: node.port)
+            let other = try HTTPConnection(port: node.port)
             var last = -1
             while last != stream.madeCount || last <= 0 {
                 last = stream.madeCount
@@ -125,9 +126,9 @@ import Testing
         }
         try withNode(maker) { node, _ in
             for _ in 0..<3 {
-                var client: RawClient?
+                var client: HTTPConnection?
                 try waitUntil("room for a backup") {
-                    client = try RawClient(port: node.port)
+                    client = try HTTPConnection(port: node.port)
                     try client?.send(request)
                     return try client?.head().status == 200
                 }
@@ -150,7 +151,7 @@ import Testing
             #expect(try client.chunk() == [1, 2, 3])
             #expect(try client.rest().isEmpty)
             #expect(client.hasEnded)
-            let again = try RawClient(port: node.port)
+            let again = try HTTPConnection(port: node.port)
             try again.send(request)
             #expect(try again.head().status == 200)
         }

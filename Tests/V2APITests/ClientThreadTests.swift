@@ -1,7 +1,9 @@
+import ProcessSupport
 import ClientPort
 import StateMachine
 import Dispatch
 import Foundation
+import BlockingHTTP
 import GoldenSupport
 import MemberEngine
 import V2Store
@@ -36,7 +38,7 @@ import Testing
         try SingleNode.with(clientThreads: 3) { node in
             let port = node.port
             inParallel(4) { number in
-                let clients = try (0..<3).map { _ in try RawClient(port: port) }
+                let clients = try (0..<3).map { _ in try HTTPConnection(port: port) }
                 for round in 0..<200 {
                     let writer = clients[round % 3]
                     let put = try writer.request(
@@ -58,7 +60,7 @@ import Testing
                 let clock = Atomic<UInt64>(0)
                 let history = Mutex(KeyHistory())
                 inParallel(4) { number in
-                    let client = try RawClient(port: port)
+                    let client = try HTTPConnection(port: port)
                     for step in 0..<12 {
                         let value = UInt32(number * 100 + step + 1)
                         let isWrite = (number + step) % 3 == 0
@@ -102,11 +104,11 @@ import Testing
     @Test func streamsMissAndRepeatNothing() throws {
         try SingleNode.with(clientThreads: 2) { node in
             let (port, writersCount, writesCount) = (node.port, 2, 400)
-            let first = try RawClient(port: port).request(
+            let first = try HTTPConnection(port: port).request(
                 "PUT", "/v2/keys/s/first", form: "value=1")
             let start = try #require(first["X-Etcd-Index"].flatMap { UInt64($0) })
             inParallel(writersCount + 6) { number in
-                let client = try RawClient(port: port)
+                let client = try HTTPConnection(port: port)
                 guard number >= writersCount else {
                     for round in 0..<writesCount {
                         let put = try client.request(
@@ -135,9 +137,9 @@ import Testing
 
     @Test func aChangeOfAuthCountsOnAllThreads() throws {
         try SingleNode.with(clientThreads: 3) { node in
-            let clients = try (0..<6).map { _ in try RawClient(port: node.port) }
+            let clients = try (0..<6).map { _ in try HTTPConnection(port: node.port) }
             let watchers = try (0..<3).map { _ in
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send("GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
                 #expect(try watcher.head().status == 200)
                 return watcher
@@ -177,7 +179,7 @@ import Testing
             let port = node.port
             inParallel(4) { number in
                 for round in 0..<100 {
-                    let client = try RawClient(port: port)
+                    let client = try HTTPConnection(port: port)
                     if round.isMultiple(of: 2) {
                         try client.send("GET /v2/keys/c?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
                     } else {
@@ -200,7 +202,7 @@ import Testing
 
     @Test func pagesCountTheRequestsOfAllThreads() throws {
         try SingleNode.with(clientThreads: 3) { node in
-            let clients = try (0..<3).map { _ in try RawClient(port: node.port) }
+            let clients = try (0..<3).map { _ in try HTTPConnection(port: node.port) }
             for client in clients {
                 #expect(try client.request("PUT", "/v2/keys/a", form: "value=1").status < 300)
                 #expect(try client.request("GET", "/v2/keys/a").status == 200)
@@ -221,7 +223,7 @@ import Testing
             let node = try SingleNode(
                 on: MultiThreadedEventLoopGroup.singleton.next(), clientThreads: 2)
             try Readiness.wait(node.port)
-            let clients = try (0..<8).map { _ in try RawClient(port: node.port) }
+            let clients = try (0..<8).map { _ in try HTTPConnection(port: node.port) }
             for client in clients {
                 #expect(try client.request("GET", "/version").status == 200)
                 try client.send("PUT /v2/keys/x?value=1 HTTP/1.1\r\nHost: h\r\n\r\n")

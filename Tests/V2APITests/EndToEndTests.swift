@@ -1,5 +1,7 @@
+import ProcessSupport
 import V2API
 import Glibc
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import NIOCore
@@ -27,7 +29,7 @@ import Testing
 
     @Test func headersAreSpelledAndOrderedAsEtcds() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let response = try client.request("PUT", "/v2/keys/a", form: "value=1")
             #expect(response.statusLine == "HTTP/1.1 201 Created")
             #expect(
@@ -46,7 +48,7 @@ import Testing
 
     @Test func pipelinedReadsSeeTheWritesBefore() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             var text = ""
             for round in 0..<40 {
                 text += put("p", "a\(round)") + put("p", "b\(round)") + get("/v2/keys/p")
@@ -65,7 +67,7 @@ import Testing
 
     @Test func faultsInAPipelineAreAnsweredInTheirTurn() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let bad = put("p?ttl=x", "2")
             try client.send(put("p", "1") + bad + put("p", "3") + "BAD\r\n\r\n")
             #expect(try client.response().text.contains(#""value":"1""#))
@@ -84,7 +86,7 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.inFlightMax = 4
         try withNode(configuration) { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             var text = ""
             for round in 0..<2000 {
                 text += round % 3 == 0 ? get("/v2/keys/n") : put("n", "\(round)")
@@ -103,14 +105,14 @@ import Testing
 
     @Test func http10ClosesUnlessAskedNotTo() throws {
         try withNode { node in
-            let plain = try RawClient(port: node.port)
+            let plain = try HTTPConnection(port: node.port)
             try plain.send("GET /version HTTP/1.0\r\n\r\n")
             let closed = try plain.response()
             #expect(closed.statusLine == "HTTP/1.0 200 OK")
             #expect(closed["Connection"] == "close")
             #expect(plain.endsWithin(milliseconds: 5000))
 
-            let kept = try RawClient(port: node.port)
+            let kept = try HTTPConnection(port: node.port)
             for _ in 0..<2 {
                 try kept.send("GET /version HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
                 #expect(try kept.response()["Connection"] == "keep-alive")
@@ -120,7 +122,7 @@ import Testing
 
     @Test func connectionCloseIsHonoured() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(put("c", "1", headers: "Connection: close\r\n") + get("/version"))
             let response = try client.response()
             #expect(response.status == 201)
@@ -131,10 +133,10 @@ import Testing
 
     @Test func aWriteAfterConnectionCloseIsDropped() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(put("c", "1", headers: "Connection: close\r\n") + put("late", "1"))
             #expect(try client.response().status == 201)
-            let other = try RawClient(port: node.port)
+            let other = try HTTPConnection(port: node.port)
             try other.send(put("late", "2"))
             #expect(try other.response().status == 201, "the key is new")
         }
@@ -142,7 +144,7 @@ import Testing
 
     @Test func halfClosedClientsGetTheirAnswers() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(put("h", "1") + get("/v2/keys/h"))
             client.endInput()
             #expect(try client.response().status == 201)
@@ -153,7 +155,7 @@ import Testing
 
     @Test func headHasLengthAndNoBody() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             _ = try client.request("PUT", "/v2/keys/h", form: "value=1")
             let got = try client.request("GET", "/v2/keys/h")
             let head = try client.request("HEAD", "/v2/keys/h")
@@ -165,7 +167,7 @@ import Testing
 
     @Test func expectContinueIsSentBeforeTheBody() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(
                 "PUT /v2/keys/e HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\n"
                     + "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: 7\r\n\r\n"
@@ -180,7 +182,7 @@ import Testing
 
     @Test func chunkedBodiesAreForms() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(
                 "PUT /v2/keys/t HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n"
                     + "Content-Type: application/x-www-form-urlencoded\r\n\r\n"
@@ -202,7 +204,7 @@ import Testing
     ])
     func malformedRequestsEndTheConnection(text: String) throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(text)
             let response = try client.response()
             #expect(response.status == 400)
@@ -217,7 +219,7 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.connections.headerFieldBytesMax = 1000
         try withNode(configuration) { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(
                 get("/version", headers: "X: \(String(repeating: "y", count: 2000))\r\n"))
             #expect(try client.response().status == 431)
@@ -226,7 +228,7 @@ import Testing
 
     @Test func targetsMayHoldAnyBytes() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let put = try client.request("PUT", "/v2/keys/ключ?value=grün")
             #expect(put.status == 201)
             #expect(put.text.contains(#""key":"/ключ","value":"grün""#))
@@ -248,7 +250,7 @@ import Testing
                 ("PUT /v2/keys/aé?value=ü HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\né"
                     + "GET /version HTTP/1.1\r\nHost: h\r\n\r\n")
                     .utf8)
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             for cut in 1..<bytes.count {
                 try client.send(Array(bytes[..<cut]))
                 // A read of its own: nothing else shows that the server has had it.
@@ -263,7 +265,7 @@ import Testing
 
     @Test func longTargets() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let value = String(repeating: "v", count: 500_000)
             #expect(try client.request("PUT", "/v2/keys/l?value=\(value)").status == 201)
             #expect(
@@ -275,7 +277,7 @@ import Testing
     /// A HEAD of a path that is not clean says the type of the page that a GET has.
     @Test func redirectionsOfHead() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let head = try client.request("HEAD", "/v2/keys//a")
             #expect(head.status == 301)
             #expect(head["Content-Type"] == "text/html; charset=utf-8")
@@ -285,7 +287,7 @@ import Testing
 
     @Test func metricsTakeAnyMethod() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let metrics = try client.request("FOO", "/metrics")
             #expect(metrics.status == 200)
             #expect(metrics.text.contains("etcd_http_received_total"))
@@ -294,7 +296,7 @@ import Testing
 
     @Test func unknownMethodsLearnWhatIsAllowed() throws {
         try withNode { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             _ = try client.request("GET", "/version")
             try client.send("FOO /v2/keys/m HTTP/1.1\r\nHost: h\r\n\r\n")
             let response = try client.response()
@@ -313,7 +315,7 @@ import Testing
                 ("Origin: http://b\r\n", "http://b"), ("origin:\thttp://a \r\n", "http://a"),
                 ("Origin: http://c\r\n", nil), ("", nil), ("\r\nOrigin: http://a\r\n", nil),
             ] {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 try client.send("FOO /v2/keys/m HTTP/1.1\r\nHost: h\r\n\(header)\r\n")
                 let response = try client.response()
                 #expect(response.status == 405)
@@ -327,7 +329,7 @@ import Testing
 enum Readiness {
     /// Waits until the member leads and the cluster has its version.
     static func wait(_ port: Int) throws {
-        let client = try RawClient(port: port)
+        let client = try HTTPConnection(port: port)
         for _ in 0..<100_000 {
             let version = try client.request("GET", "/version")
             let health = try client.request("GET", "/health")

@@ -1,5 +1,6 @@
 import StateMachine
 import FixtureSupport
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import MemberEngine
@@ -20,12 +21,12 @@ import Testing
         try SingleNode.with(configuration) { node in
             try body(node)
             // Another client is served in any case.
-            let other = try RawClient(port: node.port)
+            let other = try HTTPConnection(port: node.port)
             #expect(try other.request("GET", "/version").status == 200)
         }
     }
 
-    private func cause(_ response: RawClient.Response) -> String {
+    private func cause(_ response: HTTPResponse) -> String {
         GoldenJSON(response.text)?["cause"]?.text ?? "no cause in \(response.text)"
     }
 
@@ -35,7 +36,7 @@ import Testing
         try withNode {
             $0.formBytesMax = 2000
         } _: { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let value = String(repeating: "x", count: 2000 - 6)
             #expect(try client.request("PUT", "/v2/keys/a", form: "value=" + value).status == 201)
             let over = try client.request("PUT", "/v2/keys/a", form: "value=y" + value)
@@ -61,7 +62,7 @@ import Testing
         try withNode {
             ($0.keyBytesMax, $0.keyDepthMax) = (40, 5)
         } _: { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let long = "/v2/keys/" + String(repeating: "k", count: 39)
             let deep = "/v2/keys/a/b/c/d/e"
             for path in [long, deep] {
@@ -85,14 +86,14 @@ import Testing
         try withNode {
             $0.watchersMax = 3
         } _: { node in
-            var watchers: [RawClient] = []
+            var watchers: [HTTPConnection] = []
             for _ in 0..<3 {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 try client.send("GET /v2/keys/w?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
                 #expect(try client.head().status == 200)
                 watchers.append(client)
             }
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let refused = try client.request("GET", "/v2/keys/w?wait=true")
             #expect(refused.status == 503)
             #expect(cause(refused).contains("3 watchers are there already"))
@@ -108,21 +109,21 @@ import Testing
         configuration.connections.connectionsMax = 3
         try SingleNode.with(configuration) { node in
             // A watch is not idle, however long it waits.
-            var clients: [RawClient] = []
+            var clients: [HTTPConnection] = []
             for _ in 0..<3 {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 try client.send("GET /v2/keys/w?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
                 #expect(try client.head().status == 200)
                 clients.append(client)
             }
-            let fourth = try RawClient(port: node.port)
+            let fourth = try HTTPConnection(port: node.port)
             let refused = try fourth.response()
             #expect(refused.statusLine == "HTTP/1.1 503 Service Unavailable")
             #expect(refused.text.contains("3 connections are open"))
             #expect(fourth.endsWithin(milliseconds: 10_000))
             clients.removeLast()
             try waitUntil("a place is free") {
-                let next = try? RawClient(port: node.port)
+                let next = try? HTTPConnection(port: node.port)
                 try? next?.send("GET /version HTTP/1.1\r\nHost: h\r\n\r\n")
                 return (try? next?.response().status) == 200
             }
@@ -133,9 +134,9 @@ import Testing
         try withNode {
             ($0.connections.connectionsMax, $0.connections.idleBeforeEviction) = (4, .zero)
         } _: { node in
-            var idle: [RawClient] = []
+            var idle: [HTTPConnection] = []
             for _ in 0..<40 {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 #expect(try client.request("GET", "/version").status == 200)
                 idle.append(client)
             }
@@ -156,7 +157,7 @@ import Testing
         try withNode {
             $0.connections.headTimeout = .milliseconds(10)
         } _: { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             for piece in pieces {
                 try client.send(piece)
                 _ = client.isSilent(milliseconds: 20)
@@ -178,13 +179,14 @@ import Testing
                 $0.connections.bodyTimeout = .milliseconds(10)
             }
         } _: { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(
                 "PUT /v2/keys/slow HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n"
                     + "Content-Type: application/x-www-form-urlencoded\r\n\r\nvalue=1")
             #expect(try client.response().status == 408)
             #expect(client.endsWithin(milliseconds: 10_000))
-            #expect(try RawClient(port: node.port).request("GET", "/v2/keys/slow").status == 404)
+            #expect(
+                try HTTPConnection(port: node.port).request("GET", "/v2/keys/slow").status == 404)
         }
     }
 
@@ -198,15 +200,17 @@ import Testing
                 .milliseconds(10), .milliseconds(10)
             )
         } _: { node in
-            let (watcher, idle) = (try RawClient(port: node.port), try RawClient(port: node.port))
+            let (watcher, idle) = (
+                try HTTPConnection(port: node.port), try HTTPConnection(port: node.port)
+            )
             #expect(try idle.request("GET", "/version").status == 200)
             try watcher.send("GET /v2/keys/w?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
             #expect(try watcher.head().status == 200)
             // Two later connections time out in turn, which proves that two timeout sweeps ran.
-            let slow = try RawClient(port: node.port)
+            let slow = try HTTPConnection(port: node.port)
             try slow.send("GET")
             #expect(try slow.response().status == 408)
-            let slower = try RawClient(port: node.port)
+            let slower = try HTTPConnection(port: node.port)
             try slower.send("GET")
             #expect(try slower.response().status == 408)
             #expect(try idle.request("PUT", "/v2/keys/w", form: "value=1").status == 201)
@@ -228,13 +232,13 @@ import Testing
             ($0.unsentBytesMax, $0.connections.unreadAnswerTimeout) = (64 << 10, .milliseconds(10))
         } _: {
             node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let value = String(repeating: "v", count: 4 << 20)
             #expect(try client.request("PUT", "/v2/keys/big", form: "value=" + value).status == 201)
             try client.send(
                 String(repeating: "GET /v2/keys/big HTTP/1.1\r\nHost: h\r\n\r\n", count: 40))
             try waitUntil("the connection is cut") {
-                let page = try RawClient(port: node.port).request("GET", "/metrics").text
+                let page = try HTTPConnection(port: node.port).request("GET", "/metrics").text
                 return page.contains("kvd_client_answers_cut_total 1")
             }
             #expect(client.endsWithin(milliseconds: 10_000))
@@ -250,7 +254,7 @@ import Testing
     func isRefused(_ bytes: String) throws {
         try withNode { _ in
         } _: { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(bytes)
             client.endInput()
             let response = try client.response()
@@ -260,7 +264,8 @@ import Testing
             // request.
             #expect(try client.rest().isEmpty)
             #expect(
-                try RawClient(port: node.port).request("GET", "/v2/keys/smuggled").status == 404)
+                try HTTPConnection(port: node.port).request("GET", "/v2/keys/smuggled").status
+                    == 404)
         }
     }
 }

@@ -1,3 +1,5 @@
+import ProcessSupport
+import BlockingHTTP
 import GoldenSupport
 import MemberEngine
 import Testing
@@ -5,8 +7,8 @@ import Testing
 /// Requests that change the members of a cluster of one: what is checked, in which order, and what
 /// is answered. The recorded exchanges (`GoldenTests`) have the rest.
 @Suite struct MemberRequestTests {
-    private func withClient(_ body: (RawClient) throws -> Void) throws {
-        try SingleNode.with { try body(RawClient(port: $0.port)) }
+    private func withClient(_ body: (HTTPConnection) throws -> Void) throws {
+        try SingleNode.with { try body(HTTPConnection(port: $0.port)) }
     }
 
     private static func text(
@@ -84,7 +86,7 @@ import Testing
         try SingleNode.with { node in
             // Between kvds a member that never ran costs no quorum.
             try node.onLoop { engine, _ in engine.setAllMembersAreKvd(false) }
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(Self.text("POST", "/v2/members", #"{"peerURLs":["http://h:1"]}"#))
             let added = try client.response()
             #expect(added.statusLine == "HTTP/1.1 201 Created")

@@ -1,3 +1,5 @@
+import ProcessSupport
+import BlockingHTTP
 import GoldenSupport
 import MemberEngine
 import NIOPosix
@@ -8,7 +10,7 @@ import Testing
 
 @Suite struct MetricsPageTests {
     private static func page(_ node: SingleNode) throws -> [String: Double] {
-        let answer = try RawClient(port: node.port).request("GET", "/metrics")
+        let answer = try HTTPConnection(port: node.port).request("GET", "/metrics")
         #expect(answer.status == 200)
         #expect(answer["Content-Type"] == "text/plain; version=0.0.4")
         var samples: [String: Double] = [:]
@@ -34,7 +36,7 @@ import Testing
         defer { try? node.stop() }
         // Beside etcd members a quorum read goes through the log, and each member counts it.
         try node.onLoop { engine, _ in engine.setAllMembersAreKvd(true) }
-        let client = { try RawClient(port: node.port).request($0, $1, form: $2) }
+        let client = { try HTTPConnection(port: node.port).request($0, $1, form: $2) }
         // The first write waits for a leader.
         #expect(try client("PUT", "/v2/keys/a", "value=1").status == 201)
         let before = try Self.page(node)

@@ -1,3 +1,5 @@
+import ProcessSupport
+import BlockingHTTP
 import GoldenSupport
 import NIOPosix
 import Testing
@@ -8,9 +10,9 @@ import Testing
         let node = try SingleNode(on: MultiThreadedEventLoopGroup.singleton.next())
         defer { try? node.stop() }
         func ask(_ method: String, _ target: String, _ form: String? = nil) throws
-            -> RawClient.Response
+            -> HTTPResponse
         {
-            try RawClient(port: node.port).request(method, "/v2/keys\(target)", form: form)
+            try HTTPConnection(port: node.port).request(method, "/v2/keys\(target)", form: form)
         }
         let no = "noValueOnSuccess=true"
         let set = try ask("PUT", "/a?\(no)", "value=1")

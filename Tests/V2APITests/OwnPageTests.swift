@@ -1,5 +1,7 @@
+import ProcessSupport
 import V2API
 import Foundation
+import BlockingHTTP
 import GoldenSupport
 import Testing
 import WebPage
@@ -16,8 +18,8 @@ import WebPage
 
     private func answer(
         _ node: SingleNode, _ target: String, _ method: String = "GET", headers: String = ""
-    ) throws -> RawClient.Response {
-        let client = try RawClient(port: node.port)
+    ) throws -> HTTPResponse {
+        let client = try HTTPConnection(port: node.port)
         try client.send("\(method) \(target) HTTP/1.1\r\nHost: h\r\n\(headers)\r\n")
         return try client.response()
     }
@@ -73,7 +75,7 @@ import WebPage
                     == #"{"ui":"write","auth":false,"user":null,"read":["/*"],"write":["/*"]}"#
                     + "\n")
             func change(_ target: String, _ body: String, _ user: String = "") throws {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 try client.send(
                     "PUT \(target) HTTP/1.1\r\nHost: h\r\n\(user)Content-Length: "
                         + "\(body.utf8.count)\r\n\r\n\(body)")

@@ -1,15 +1,16 @@
 import V2API
+import BlockingHTTP
 import GoldenSupport
 import ProcessSupport
 import Testing
 
 /// Pages, counts, keys alone, large answers, and reads that wait for an index.
 @Suite(.timeLimit(.minutes(2 * Patience.factor))) struct PageTests {
-    private func withNode(_ body: (SingleNode, RawClient) throws -> Void) throws {
-        try SingleNode.with { node in try body(node, RawClient(port: node.port)) }
+    private func withNode(_ body: (SingleNode, HTTPConnection) throws -> Void) throws {
+        try SingleNode.with { node in try body(node, HTTPConnection(port: node.port)) }
     }
 
-    private func put(_ keys: [String], _ client: RawClient, value: String = "v") throws {
+    private func put(_ keys: [String], _ client: HTTPConnection, value: String = "v") throws {
         let form = "value=" + value
         try client.send(
             keys.map { key in
@@ -20,7 +21,7 @@ import Testing
         for _ in keys { #expect(try client.response().status < 300) }
     }
 
-    private func get(_ target: String, _ client: RawClient) throws -> GoldenJSON {
+    private func get(_ target: String, _ client: HTTPConnection) throws -> GoldenJSON {
         let response = try client.request("GET", "/v2/keys" + target)
         guard response.status == 200, let json = GoldenJSON(response.text) else {
             throw GoldenError("\(target): \(response.statusLine) \(response.text)")
@@ -131,7 +132,7 @@ import Testing
             try client.send("HEAD /v2/keys/big HTTP/1.1\r\nHost: h\r\n\r\n")
             #expect(try client.head().status == 200)
             #expect(try get("/big?count=true", client)["count"]?.int == count)
-            let old = try RawClient(port: node.port)
+            let old = try HTTPConnection(port: node.port)
             try old.send("GET /v2/keys/big HTTP/1.0\r\nHost: h\r\n\r\n")
             #expect(try old.response().body == response.body)
         }
@@ -158,7 +159,7 @@ import Testing
             let response = try client.request("GET", "/v2/keys/w")
             let index = try #require(response["X-Etcd-Index"].flatMap { Int($0) })
             #expect(try get("/w?minIndex=\(index)", client)["node"]?["value"]?.text == "old")
-            let waiting = try RawClient(port: node.port)
+            let waiting = try HTTPConnection(port: node.port)
             try waiting.send("GET /v2/keys/w?minIndex=\(index + 2) HTTP/1.1\r\nHost: h\r\n\r\n")
             try put(["/other"], client)
             #expect(waiting.isSilent(milliseconds: 50))

@@ -1,4 +1,6 @@
+import ProcessSupport
 import Foundation
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import Logging
@@ -11,9 +13,9 @@ import Testing
 @Suite struct ProcessTests {
     private func withClient(
         _ configuration: ClientServerConfiguration = ClientServerConfiguration(),
-        _ body: (RawClient) throws -> Void
+        _ body: (HTTPConnection) throws -> Void
     ) throws {
-        try SingleNode.with(configuration) { try body(RawClient(port: $0.port)) }
+        try SingleNode.with(configuration) { try body(HTTPConnection(port: $0.port)) }
     }
 
     @Test func theLevelOfAllLoggersIsSet() throws {

@@ -1,4 +1,5 @@
 import ClientPort
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import ProcessSupport
@@ -17,7 +18,7 @@ import Testing
         // The channel stays writable, so the connection begins to close at once.
         (configuration.pipelinedBytesMax, configuration.unsentBytesMax) = (32 << 20, 32 << 20)
         try SingleNode.with(configuration) { node in
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             try client.send(
                 "PUT /v2/keys/a HTTP/1.0\r\nContent-Type: application/x-www-form-urlencoded\r\n"
                     + "Content-Length: \(value.utf8.count + 6)\r\n\r\nvalue=\(value)")
@@ -34,12 +35,12 @@ import Testing
         configuration.connections.idleBeforeEviction = .zero
         configuration.connections.connectionsMax = 1
         try SingleNode.with(configuration, clientThreads: 0) { node in
-            let reader = try RawClient(port: node.port)
+            let reader = try HTTPConnection(port: node.port)
             try reader.send(
                 "PUT /v2/keys/a HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded\r\n"
                     + "Host: h\r\nContent-Length: \(value.utf8.count + 6)\r\n\r\nvalue=\(value)")
             let head = try reader.head(within: .milliseconds(30_000 * Patience.factor))
-            #expect(try RawClient(port: node.port).response().status == 503)
+            #expect(try HTTPConnection(port: node.port).response().status == 503)
             #expect(try reader.body(of: head).count > value.utf8.count)
         }
     }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import Metrics
@@ -12,7 +13,7 @@ import Testing
 /// `/v2/status`, and what stands in it.
 @Suite(.timeLimit(.minutes(2 * Patience.factor))) struct StatusTests {
     private func problems(_ port: Int) throws -> [GoldenJSON] {
-        let response = try RawClient(port: port).request("GET", "/v2/status")
+        let response = try HTTPConnection(port: port).request("GET", "/v2/status")
         #expect(response.status == 200)
         #expect(response["Content-Type"] == "application/json")
         return GoldenJSON(response.text)?["problems"]?.elements ?? []
@@ -24,13 +25,13 @@ import Testing
 
     @Test func aMemberThatIsWell() throws {
         try SingleNode.with { node in
-            let response = try RawClient(port: node.port).request("GET", "/v2/status")
+            let response = try HTTPConnection(port: node.port).request("GET", "/v2/status")
             let status = try #require(GoldenJSON(response.text))
             #expect(status["name"]?.text == "n1")
             #expect(status["member"]?.text == status["leader"]?.text)
             #expect((status["term"]?.int ?? 0) > 0 && (status["raftIndex"]?.int ?? 0) > 0)
             #expect(status["problems"]?.elements?.isEmpty == true)
-            let other = try RawClient(port: node.port).request("PUT", "/v2/status")
+            let other = try HTTPConnection(port: node.port).request("PUT", "/v2/status")
             #expect(other.status == 405)
         }
     }
@@ -55,15 +56,15 @@ import Testing
             reporter.found.withLock { $0 = [] }
             #expect(try names(node.port).isEmpty)
 
-            var held: [RawClient] = []
+            var held: [HTTPConnection] = []
             for _ in 0..<8 {
-                let client = try RawClient(port: node.port)
+                let client = try HTTPConnection(port: node.port)
                 #expect(try client.request("GET", "/version").status == 200)
                 held.append(client)
             }
             #expect(try names(node.port) == ["connections"])
             held.removeAll()
-            let client = try RawClient(port: node.port)
+            let client = try HTTPConnection(port: node.port)
             let body = #"{"peerURLs":["http://127.0.0.1:1"]}"#
             try client.send(
                 "POST /v2/members HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n"

@@ -1,6 +1,8 @@
+import ProcessSupport
 import ClientPort
 import StateMachine
 import V2API
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import MemberEngine
@@ -13,9 +15,9 @@ import Testing
 @Suite struct WatchTests {
     private func withNode(
         _ configuration: ClientServerConfiguration = ClientServerConfiguration(),
-        _ body: (SingleNode, RawClient) throws -> Void
+        _ body: (SingleNode, HTTPConnection) throws -> Void
     ) throws {
-        try SingleNode.with(configuration) { try body($0, RawClient(port: $0.port)) }
+        try SingleNode.with(configuration) { try body($0, HTTPConnection(port: $0.port)) }
     }
 
     private func get(_ target: String, version: String = "1.1") -> String {
@@ -33,7 +35,7 @@ import Testing
 
     @Test func headersComeBeforeTheEventAndTheConnectionGoesOn() throws {
         try withNode { node, writer in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/w?wait=true") + get("/v2/keys/w"))
             let head = try watcher.head()
             #expect(head.status == 200)
@@ -53,7 +55,7 @@ import Testing
     @Test func manyWatchersAreToldInTurn() throws {
         try withNode { node, writer in
             let watchers = try (0..<300).map { n in
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 let stream = n % 3 == 0 ? "" : "&stream=true"
                 try watcher.send(get("/v2/keys/m?wait=true&recursive=true" + stream))
                 _ = try watcher.head()
@@ -78,7 +80,7 @@ import Testing
     func eventsOfABurstShareSends(hasLargeEvents: Bool) throws {
         try withNode { node, writer in
             let watchers = try (0..<40).map { _ in
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send(get("/v2/keys/m?wait=true&recursive=true&stream=true"))
                 _ = try watcher.head()
                 return watcher
@@ -101,19 +103,20 @@ import Testing
         let node = try SingleNode(on: MultiThreadedEventLoopGroup.singleton.next())
         try Readiness.wait(node.port)
         let watchers = try (0..<300).map { _ in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/m?wait=true&stream=true"))
             _ = try watcher.head()
             return watcher
         }
-        let written = try RawClient(port: node.port).request("PUT", "/v2/keys/m", form: "value=1")
+        let written = try HTTPConnection(port: node.port).request(
+            "PUT", "/v2/keys/m", form: "value=1")
         try node.stop()
         for watcher in watchers { #expect(try watcher.chunk() == written.body) }
     }
 
     @Test func streamsGoOn() throws {
         try withNode { node, writer in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/s?wait=true&stream=true&recursive=true"))
             _ = try watcher.head()
             for round in 0..<50 {
@@ -127,7 +130,7 @@ import Testing
     @Test func manyWatchersGetTheSameBytes() throws {
         try withNode { node, writer in
             let kinds = ["wait=true", "wait=true&stream=true", "wait=true&recursive=true"]
-            let watchers = try (0..<30).map { _ in try RawClient(port: node.port) }
+            let watchers = try (0..<30).map { _ in try HTTPConnection(port: node.port) }
             for (index, watcher) in watchers.enumerated() {
                 try watcher.send(get("/v2/keys/m?\(kinds[index % 3])"))
                 _ = try watcher.head()
@@ -151,7 +154,7 @@ import Testing
 
     @Test func http10WatchersGetThePlainEvent() throws {
         try withNode { node, writer in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/o?wait=true", version: "1.0"))
             let head = try watcher.head()
             #expect(head["Transfer-Encoding"] == nil)
@@ -162,9 +165,9 @@ import Testing
 
     @Test func hangingUpCancels() throws {
         try withNode { node, _ in
-            var watchers: [RawClient] = []
+            var watchers: [HTTPConnection] = []
             for _ in 0..<10 {
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send(get("/v2/keys/x?wait=true"))
                 _ = try watcher.head()
                 watchers.append(watcher)
@@ -180,18 +183,18 @@ import Testing
     /// truncated answer makes them fail over to another member.
     @Test func stoppingCutsWatchesOff() throws {
         try withNode { node, _ in
-            var watchers: [RawClient] = []
+            var watchers: [HTTPConnection] = []
             for target in ["/v2/keys/x?wait=true", "/v2/keys/x?wait=true&stream=true"] {
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send(get(target))
                 _ = try watcher.head()
                 watchers.append(watcher)
             }
-            let idle = try RawClient(port: node.port)
+            let idle = try HTTPConnection(port: node.port)
             _ = try idle.request("GET", "/version")
             try node.onLoop { _, server in server.stop() }
             for watcher in watchers {
-                #expect(throws: RawClient.Failure.self) { try watcher.chunk() }
+                #expect(throws: HTTPConnectionError.self) { try watcher.chunk() }
                 #expect(watcher.hasEnded)
             }
             #expect(idle.endsWithin(milliseconds: 5000))
@@ -202,7 +205,7 @@ import Testing
     /// An HTTP/1.0 body ends with the connection, so a clean close would look like success.
     @Test func stoppingResetsWatchesOfHTTP10() throws {
         try withNode { node, _ in
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/x?wait=true", version: "1.0"))
             _ = try watcher.head()
             try node.onLoop { _, server in server.stop() }
@@ -217,7 +220,7 @@ import Testing
                 try writer.request("PUT", "/v2/keys/p", form: "value=\(n)")
             }
             let index = try #require(written[0]["X-Etcd-Index"])
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/p?wait=true&stream=true&waitIndex=\(index)"))
             _ = try watcher.head()
             for answer in written { #expect(try watcher.chunk() == answer.body) }
@@ -241,7 +244,7 @@ import Testing
             for _ in 0..<300 { try write() }
             let index = try #require(first["X-Etcd-Index"])
             let watchers = try (0..<3).map { _ in
-                let watcher = try RawClient(port: node.port)
+                let watcher = try HTTPConnection(port: node.port)
                 try watcher.send(get("/v2/keys/p?wait=true&stream=true&waitIndex=\(index)"))
                 _ = try watcher.head()
                 return watcher
@@ -267,7 +270,7 @@ import Testing
                 _ = try writer.request("PUT", "/v2/keys/p", form: "value=\(value)")
             }
             let index = try #require(first["X-Etcd-Index"])
-            let watcher = try RawClient(port: node.port)
+            let watcher = try HTTPConnection(port: node.port)
             try watcher.send(get("/v2/keys/p?wait=true&stream=true&waitIndex=\(index)"))
             _ = try watcher.head()
             // This member's history holds 1,000 events.
@@ -288,7 +291,7 @@ import Testing
         (configuration.pipelinedBytesMax, configuration.unsentBytesMax) = (1024, 64 << 20)
         configuration.connections.unreadAnswerTimeout = .milliseconds(10)
         try withNode(configuration) { node, writer in
-            let slow = try RawClient(port: node.port)
+            let slow = try HTTPConnection(port: node.port)
             try slow.send(get("/v2/keys/big?wait=true&stream=true"))
             _ = try slow.head()
             // The data exceeds the socket buffers.
@@ -306,7 +309,7 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.unsentBytesMax = 64 << 20
         try withNode(configuration) { node, writer in
-            let slow = try RawClient(port: node.port)
+            let slow = try HTTPConnection(port: node.port)
             try slow.send(get("/v2/keys/d?wait=true&stream=true&recursive=true"))
             _ = try slow.head()
             var readCount = 0
@@ -329,7 +332,7 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.unsentBytesMax = 64 << 10
         try withNode(configuration) { node, writer in
-            let slow = try RawClient(port: node.port)
+            let slow = try HTTPConnection(port: node.port)
             try slow.send(get("/v2/keys/big?wait=true&stream=true"))
             _ = try slow.head()
             // The data far exceeds the socket buffers.

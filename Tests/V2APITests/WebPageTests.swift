@@ -1,4 +1,6 @@
+import ProcessSupport
 import V2API
+import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import Testing
@@ -18,8 +20,8 @@ import Testing
         _ node: SingleNode, _ method: String, _ target: String, origin: String?,
         host: String? = nil,
         type: String = "application/x-www-form-urlencoded", body: String = "value=1"
-    ) throws -> RawClient.Response {
-        let client = try RawClient(port: node.port)
+    ) throws -> HTTPResponse {
+        let client = try HTTPConnection(port: node.port)
         let host = host ?? "127.0.0.1:\(node.port)"
         try client.send(
             "\(method) \(target) HTTP/1.1\r\nHost: \(host)\r\n"
@@ -96,7 +98,7 @@ import Testing
 
     /// `--host-whitelist`, of which etcd 3 says the same.
     @Test func onlyNamesOnTheListAreAnswered() throws {
-        // `h` is what `RawClient` calls every server.
+        // `h` is what `HTTPConnection` calls every server.
         try withNode(hostNames: ["kv.example", "::1", "127.0.0.1", "h"]) { node in
             for host in ["kv.example", "KV.example:2379", "[::1]:2379", "[::1]"] {
                 #expect(

@@ -296,7 +296,7 @@ extension Engine {
     }
 
     /// Records that a client has sent a request.
-    package func noteClient() { leaderClock.sawClient(now: now) }
+    package func recordClientRequest() { leaderClock.sawClient(now: now) }
 
     /// Answers all waiting requests.
     package func stop(_ reason: StopReason?) {
@@ -383,7 +383,7 @@ extension Engine {
             heard(from: message.from)
             switch message.kind {
             case .append: counters.received(message, now: now)
-            case .readIndex: noteClient()
+            case .readIndex: recordClientRequest()
             case .readIndexResponse: readTime(in: message)
             case .voteResponse, .heartbeatResponse:
                 if membership[message.from] != nil {
@@ -401,7 +401,7 @@ extension Engine {
 
     private func receiveProposal(_ proposal: Message) {
         // A proposal may be a mark that waits for the next SYNC.
-        noteClient()
+        recordClientRequest()
         for entry in proposal.entries where entry.kind == .confChange {
             confChanges.handOver(before: entry, &raft)
         }

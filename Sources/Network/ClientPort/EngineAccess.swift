@@ -171,7 +171,7 @@ package final class EngineAccess {
                 advancedAt = now
                 engine.advance()
             }
-            engine.noteClient()
+            engine.recordClientRequest()
         case .remote(let remote): remote.beginRequest()
         }
     }

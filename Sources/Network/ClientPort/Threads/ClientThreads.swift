@@ -63,7 +63,9 @@ final class ClientThreads {
 
     /// Reports to the engine that client threads have answered requests by themselves.
     func reportActivity() {
-        for thread in threads.indices where threads[thread].wasActive() { engine.noteClient() }
+        for thread in threads.indices where threads[thread].wasActive() {
+            engine.recordClientRequest()
+        }
     }
 
     func deliver(answers: [(Ticket, Outcome)], changes all: StateChanges) {
@@ -89,7 +91,7 @@ final class ClientThreads {
     private func runRequests() {
         let batches = requests.takeAll()
         engine.advance()
-        engine.noteClient()
+        engine.recordClientRequest()
         for batch in batches {
             for request in batch.requests { run(request, from: batch.thread) }
         }

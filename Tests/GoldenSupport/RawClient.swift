@@ -1,9 +1,0 @@
-@_exported import BlockingHTTP
-@_exported import ProcessSupport
-
-package typealias RawClient = HTTPConnection
-
-extension HTTPConnection {
-    package typealias Response = HTTPResponse
-    package typealias Failure = HTTPConnectionError
-}
