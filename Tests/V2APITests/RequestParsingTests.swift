@@ -27,6 +27,8 @@ import Testing
             case .methodNotAllowed(let route): return "405 \(route.allow)"
             case .endpoint(.auth(let page), let target):
                 return "auth.\(page) \(String(decoding: target.path, as: UTF8.self))"
+            case .endpoint(.monitoring(let endpoint), let target):
+                return "\(endpoint) \(String(decoding: target.path, as: UTF8.self))"
             case .endpoint(let endpoint, let target):
                 return "\(endpoint) \(String(decoding: target.path, as: UTF8.self))"
             case .redirection(let target):

@@ -1,3 +1,4 @@
+import ProcessSupport
 import HTTPServer
 import Monitoring
 import ClientPort
@@ -44,7 +45,7 @@ final class SingleNode: Sendable {
         engine configure: @escaping @Sendable (inout EngineConfiguration) -> Void = { _ in }
     ) throws {
         self.eventLoop = eventLoop
-        let port = try port == 0 ? Self.freePort(eventLoop) : port
+        let port = try port == 0 ? FreePorts.take(1)[0] : port
         let clientGroup =
             clientThreads == 0 ? nil : MultiThreadedEventLoopGroup(numberOfThreads: clientThreads)
         let clientLoops = clientGroup.map { Array($0.makeIterator()) } ?? []
@@ -106,15 +107,6 @@ final class SingleNode: Sendable {
         try listener.close().wait()
         try eventLoop.flatSubmit { [loop] in loop.value.stop() }.wait()
         try clientGroup?.syncShutdownGracefully()
-    }
-
-    private static func freePort(_ eventLoop: any EventLoop) throws -> Int {
-        let probe = try ServerBootstrap(group: eventLoop).bind(host: "127.0.0.1", port: 0).wait()
-        defer { try? probe.close().wait() }
-        guard let port = probe.localAddress?.port else {
-            preconditionFailure("a bound socket has a port")
-        }
-        return port
     }
 }
 
