@@ -82,10 +82,7 @@ package enum Daemon {
         write(configuration.tlsNotes)
         let started = ShutdownHandle()
         var hangup: (@Sendable () -> Void)?
-        if security.isUsed, !StopSignals.isHangupOfTerminal {
-            StopSignals.block(SIGHUP)
-            hangup = { security.reload() }
-        }
+        if security.isUsed, !StopSignals.isHangupOfTerminal { hangup = { security.reload() } }
         StopSignals.watch(log: log, hangup: hangup) { signal in started.stop(by: signal) }
         let end: Server.End
         do throws(StartError) {

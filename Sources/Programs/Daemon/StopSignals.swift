@@ -18,6 +18,7 @@ enum StopSignals {
     static func block() {
         signal(SIGPIPE, SIG_IGN)
         var set = makeSet()
+        sigaddset(&set, SIGHUP)
         pthread_sigmask(SIG_BLOCK, &set, nil)
     }
 
@@ -34,12 +35,12 @@ enum StopSignals {
         return handler != unsafeBitCast(SIG_IGN, to: Int.self)
     }
 
-    /// Blocks one more signal.
-    static func block(_ signal: Int32) {
+    /// Gives SIGHUP its default effect, by way of the calling thread.
+    private static func unblockHangup() {
         var set = sigset_t()
         sigemptyset(&set)
-        sigaddset(&set, signal)
-        pthread_sigmask(SIG_BLOCK, &set, nil)
+        sigaddset(&set, SIGHUP)
+        pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
 
     /// Ends the process if a signal came before `watch` was called.
@@ -51,7 +52,7 @@ enum StopSignals {
 
     /// Calls `stop` once, on the signals' thread, with the first signal.
     ///
-    /// - Parameter hangup: is called there for each SIGHUP, which must be blocked.
+    /// - Parameter hangup: is called there for each SIGHUP. With nil, SIGHUP ends the process.
     static func watch(
         log: Logger, hangup: (@Sendable () -> Void)? = nil,
         _ stop: @escaping @Sendable (Int32) -> Void
@@ -102,7 +103,7 @@ enum StopSignals {
 
         func run() {
             var set = makeSet()
-            if hangup != nil { sigaddset(&set, SIGHUP) }
+            if hangup != nil { sigaddset(&set, SIGHUP) } else { StopSignals.unblockHangup() }
             var received: Int32 = 0
             sigwait(&set, &received)
             while received == SIGHUP {
