@@ -64,8 +64,8 @@ import Testing
         }
     }
 
-    /// Whether the file or folder exists. A part in capitals, as in `Sources/X/X.swift`, stands for
-    /// any name. A name may be incomplete, if code adds the rest.
+    /// Whether the file or folder exists. A part in capitals, as in `Sources/A/X/X.swift`, stands
+    /// for any name. A name may be incomplete, if code adds the rest.
     private static func exists(_ path: String) -> Bool {
         let pattern = path.split(separator: "/").map { part in
             let stem = part.prefix { $0 != "." }

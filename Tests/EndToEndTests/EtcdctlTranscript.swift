@@ -116,6 +116,9 @@ final class EtcdctlSession {
             try waitUntil("the end of \(line)") { !command.isRunning }
             return output(command, saysZero: false)
         case .start(let name, let line):
+            // The watch of a command that has just ended may still be counted.
+            let commandCount = running.values.count(where: \.isRunning)
+            try waitUntil("the end of earlier watches") { try watcherCount() <= commandCount }
             let before = try watcherCount()
             // `exec`, so that a signal stops the program and not its shell.
             let command = try ShellCommand("exec \(line)", environment)
