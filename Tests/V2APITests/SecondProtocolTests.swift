@@ -18,7 +18,7 @@ import V2Store
         configuration.connections.connectionsMax = connectionsMax
         configuration.connections.idleBeforeEviction = .seconds(3600)
         try SingleNode.with(configuration, clientThreads: threads) { node in
-            try node.onLoop { _, port in port.add(LineProtocol()) }
+            try node.add(LineProtocol())
             try body(node)
         }
     }

@@ -97,6 +97,14 @@ final class SingleNode: Sendable {
         }.wait()
     }
 
+    /// Adds a protocol, and waits until all client threads have it. One of them also accepts the
+    /// connections here, and could otherwise accept one before it runs that task.
+    func add(_ clientProtocol: some ClientProtocol) throws {
+        try onLoop { _, port in port.add(clientProtocol) }
+        guard let clientGroup else { return }
+        for loop in clientGroup.makeIterator() { try loop.submit {}.wait() }
+    }
+
     /// Calls `body` with the monitor, on its loop.
     func onMonitor(_ body: @escaping @Sendable (MemberMonitor) -> Void) throws {
         try eventLoop.submit { [loop] in body(loop.value.monitor) }.wait()
