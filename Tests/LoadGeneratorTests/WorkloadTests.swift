@@ -128,6 +128,23 @@ private func plan(_ kind: BenchPlan.Kind = .put) throws -> BenchPlan {
         #expect(isPlain, "the value would need form encoding")
     }
 
+    /// The share of a value's 8-byte words that no other value or earlier word has.
+    @Test(arguments: [128, 4096], ValueKind.allCases)
+    func valuesDifferByTheirKind(valueSizeBytes: Int, kind: ValueKind) throws {
+        var words: Set<ArraySlice<UInt8>> = []
+        for key in 0..<100 {
+            let put = try rendered(.put, key: key) {
+                ($0.valueSizeBytes, $0.valueKind) = (valueSizeBytes, kind)
+            }
+            let value = Array(put.utf8.suffix(valueSizeBytes))
+            for start in stride(from: 0, to: value.count, by: 8) {
+                words.insert(value[start..<start + 8])
+            }
+        }
+        let percent = words.count * 8 / valueSizeBytes
+        #expect((kind == .half ? 37...51 : 0...1).contains(percent))
+    }
+
     @Test func templateIsReusable() throws {
         let template = RequestTemplate(.put, try plan(), host: "h:1")
         var bytes = [UInt8](repeating: 0, count: template.sizeBytes)

@@ -36,6 +36,7 @@ package struct BenchPlan: Sendable {
     /// The length of a key's last path element.
     package var keySizeBytes = 16
     package var valueSizeBytes = 128
+    package var valueKind = ValueKind.half
     package var keyOrder = KeyOrder.random
     /// The first path elements of all keys.
     package var prefix = "bench"

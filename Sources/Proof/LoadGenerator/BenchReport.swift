@@ -12,6 +12,8 @@ package struct BenchReport: Codable, Sendable, Equatable {
         package var keys: Int
         package var keySizeBytes: Int
         package var valueSizeBytes: Int
+        /// A `ValueKind`; nil in the results of versions that had only repeated values.
+        package var values: String?
         package var keyOrder: String
         package var prefix: String
         package var readRatio: Double?
@@ -172,6 +174,7 @@ extension BenchReport.Config {
         keys = plan.keyCount
         keySizeBytes = plan.keySizeBytes
         valueSizeBytes = plan.valueSizeBytes
+        values = plan.valueKind.rawValue
         keyOrder = plan.keyOrder.rawValue
         prefix = plan.prefix
         readRatio = plan.kind == .mixed ? plan.readRatio : nil

@@ -1,5 +1,3 @@
-internal import Platform
-
 /// The bytes of a request, rendered once. Sending copies them and fills in the key and the value's
 /// time stamp.
 ///
@@ -8,8 +6,7 @@ internal import Platform
 ///     value=00000a3f5c21e4b8k3Jx…
 ///           └── time stamp: 16 hex digits of the scheduled time, cut to the value's length
 ///
-/// The rest of a value consists of random letters and digits, which need no form encoding and do
-/// not compress well.
+/// `ValueKind` determines the rest of a value.
 package struct RequestTemplate: Sendable {
     package let operation: Operation
     private let bytes: [UInt8]
@@ -18,6 +15,8 @@ package struct RequestTemplate: Sendable {
     private let keyDigitCount: Int
     private let stampStart: Int
     private let stampSizeBytes: Int
+    private let valueKind: ValueKind
+    private let seed: UInt64
 
     /// The size of a request, which is the same for every key.
     package var sizeBytes: Int { bytes.count }
@@ -27,9 +26,11 @@ package struct RequestTemplate: Sendable {
         let keyPlaceholder = String(repeating: "0", count: plan.keySizeBytes)
         let path = "/v2/keys/\(plan.prefix)/\(keyPlaceholder)"
         self.operation = operation
+        (valueKind, seed) = (plan.valueKind, plan.seed)
         switch operation {
         case .put:
-            let body = "value=" + Self.filler(plan)
+            let filler = plan.valueKind.filler(count: plan.valueSizeBytes, seed: plan.seed)
+            let body = "value=" + String(decoding: filler, as: UTF8.self)
             let head =
                 "PUT \(path) HTTP/1.1\r\nHost: \(host)\r\n"
                 + "Content-Type: application/x-www-form-urlencoded\r\n"
@@ -64,19 +65,15 @@ package struct RequestTemplate: Sendable {
             index -= 1
         }
         assert(index >= keyEnd - keyDigitCount - 1, "the plan was validated")
+        if stampSizeBytes > 0 {
+            let value = UnsafeMutableRawBufferPointer(
+                rebasing: destination[stampStart..<bytes.count])
+            valueKind.vary(value, key: key, seed: seed)
+        }
         for offset in 0..<stampSizeBytes {
             let nibble = UInt8(truncatingIfNeeded: stamp >> UInt64(60 - 4 * offset)) & 0xF
             destination[stampStart + offset] = nibble < 10 ? 0x30 + nibble : 0x57 + nibble
         }
         return bytes.count
-    }
-
-    private static func filler(_ plan: BenchPlan) -> String {
-        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
-        var random = SplitMix64(seed: plan.seed ^ 0x76616C7565)
-        let bytes = (0..<plan.valueSizeBytes).map { _ in
-            alphabet[random.below(alphabet.count)]
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }
