@@ -4,6 +4,7 @@
 ///     kvd, etcd, …     its processes    in turns results.json └─▶ SuitePlots    SVG
 ///
 /// `ServerComparison`, `SnapshotComparison` and `TLSComparison` are shorter runs for one question
-/// each. `MachineFloor` and `GeneratorTest` measure the machine and the generator, which bound all
+/// each. `RestartTrials`, `CatchUpTrials` and `DistanceTrials` run alone or as parts of the suite.
+/// `MachineFloor` and `GeneratorTest` measure the machine and the generator, which bound all
 /// other figures.
 package enum BenchSuite {}

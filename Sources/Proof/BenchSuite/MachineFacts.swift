@@ -31,6 +31,11 @@ package struct MachineFacts: Codable, Sendable, Equatable {
         return "\(coreCount) × \(processor), \(memory) GiB, \(disk), \(kernel)"
     }
 
+    /// Returns the line above a table that says where its figures come from.
+    package func origin(date: String, command: String) -> String {
+        "Measured on \(date) with `\(command)`: \(text)."
+    }
+
     /// Returns the file system and the device of the mount point that is the longest prefix.
     ///
     ///     36 35 98:0 /root /mount/point rw,noatime shared:1 - ext4 /dev/vda rw

@@ -71,6 +71,11 @@ package struct ProcessUsage: Sendable {
         return String(name)
     }
 
+    /// The most memory that a running process has had resident.
+    static func peakBytes(of process: Int32) -> Int {
+        1024 * (number(after: "VmHWM:", in: "/proc/\(process)/status") ?? 0)
+    }
+
     private static func number(after label: String, in path: String) -> Int? {
         let lines = (FileText.read(path) ?? "").split(separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix(label) }) else { return nil }

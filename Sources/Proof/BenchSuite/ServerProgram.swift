@@ -45,8 +45,13 @@ package struct ServerProgram: Codable, Sendable, Equatable {
     /// The servers of a comparison: kvd, etcd (`ETCD_BIN`, `ETCD_FLAGS`) and the peers, each with a
     /// name of its own.
     package static func chosen(peers: [String] = []) throws(BenchError) -> [ServerProgram] {
+        try kvd(with: [line("etcd", "ETCD", "--enable-v2")] + peers)
+    }
+
+    /// kvd and the peers, each with a name of its own.
+    package static func kvd(with peers: [String]) throws(BenchError) -> [ServerProgram] {
         var servers = [kvd]
-        for peer in [line("etcd", "ETCD", "--enable-v2")] + peers {
+        for peer in peers {
             var server = try ServerProgram(commandLine: peer)
             let name = server.name
             var number = 2

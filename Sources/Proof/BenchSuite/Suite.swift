@@ -63,6 +63,7 @@ package final class Suite {
             for server in servers { try measureFanout(server, load) }
         }
         for server in servers { try measureManyKeys(server) }
+        try runTrials(Array(servers.prefix(settings.trialServersMax)))
         if let kvd = servers.first { try measureThreads(kvd) }
         result.elapsedSeconds = (Double(MonotonicClock.now() - start) / 1e9).rounded()
     }
@@ -191,6 +192,12 @@ package final class Suite {
             .init(
                 server: server.name, ratePerSecond: rate, intervalSeconds: interval.inSeconds,
                 p99Microseconds: timeline.map { BenchReport.Latency($0)?.p99 }))
+    }
+
+    private func runTrials(_ servers: [ServerProgram]) throws(BenchError) {
+        result.restarts = try settings.restarts.run(servers, on: testbed, report: report)
+        result.catchUps = try settings.catchUps.run(servers, on: testbed, report: report)
+        result.distances = try settings.distances.run(servers, on: testbed, report: report)
     }
 
     private func addSize(of cluster: ServerCluster, keys: Int) {

@@ -26,6 +26,17 @@ package struct SuiteReport {
         return parts.filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
     }
 
+    /// The tables that the docs show in sections of their own, because a command of the section's
+    /// name measures each of them alone.
+    package var sections: [(name: String, title: String, table: String)] {
+        let all: [(String, String, String?)] = [
+            ("restart", "Restart", result.restarts.map(RestartTrials.table)),
+            ("catch-up", "Catching up", result.catchUps.map(CatchUpTrials.table)),
+            ("distance", "Distant members", result.distances.map(DistanceTrials.table)),
+        ]
+        return all.compactMap { name, title, table in table.map { (name, title, $0) } }
+    }
+
     /// The comparison of the servers, for a terminal.
     package var summary: String { "\(machine)\n\n\(comparison)" }
 
@@ -33,7 +44,7 @@ package struct SuiteReport {
         "![\(text)](\(folder)\(name).svg)"
     }
 
-    private static func title(_ benchmark: String) -> String {
+    static func title(_ benchmark: String) -> String {
         benchmark == "qget" ? "quorum get" : benchmark
     }
 
@@ -44,7 +55,7 @@ package struct SuiteReport {
 
     private var machine: String {
         """
-        Measured on \(result.date) with `\(result.command)`: \(result.machine.text). The servers \
+        \(result.machine.origin(date: result.date, command: result.command)) The servers \
         share the cores with the load generator. Each figure is the median of its rounds, and \
         brackets have the range of the rounds. Values have 128 bytes unless stated otherwise, and \
         the load goes to the leader.
@@ -261,6 +272,8 @@ extension SuiteResult {
     package func report(in folder: String) throws(BenchError) {
         try SuitePlots(result: self).draw(in: folder)
         let report = SuiteReport(self, images: "")
-        try FileText.write("# Benchmarks\n\n\(report.markdown)", to: "\(folder)/report.md")
+        let sections = report.sections.map { "\n### \($0.title)\n\n\($0.table)\n" }.joined()
+        try FileText.write(
+            "# Benchmarks\n\n\(report.markdown)\(sections)", to: "\(folder)/report.md")
     }
 }

@@ -70,8 +70,11 @@ package struct SuiteResult: Codable, Sendable {
     package var sizes: [Size] = []
     package var timelines: [Timeline] = []
     package var failovers: [Failover] = []
-    /// nil in the results of versions that did not measure it.
+    /// nil in the results of versions that did not measure them.
     package var fanouts: [Fanout]?
+    package var restarts: [RestartTrials.Row]?
+    package var catchUps: [CatchUpTrials.Row]?
+    package var distances: [DistanceTrials.Row]?
 
     /// The measurements of one cell of the comparison, in the order of their rounds.
     func rounds(

@@ -22,24 +22,39 @@ package struct SuiteSettings: Sendable {
     package var keyCount: Int
     /// How long a store with that many keys is loaded while it writes snapshots.
     package var snapshotLoad: Duration
+    package var restarts: RestartTrials
+    package var catchUps: CatchUpTrials
+    package var distances: DistanceTrials
+    /// How many of the servers take those three trials. Each start of a cluster costs seconds.
+    package var trialServersMax = Int.max
 
-    /// Ten to fifteen minutes.
+    /// Fifteen to twenty minutes.
     package static let full = SuiteSettings(
-        expectedSeconds: 780, roundCount: 8, roundLoad: .milliseconds(600),
+        expectedSeconds: 1080, roundCount: 8, roundLoad: .milliseconds(600),
         load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
         ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateRoundCount: 3,
         rateLoad: .seconds(1.2),
         valueSizes: [128, 1024, 8192, 65_536, 1 << 20], memberCounts: [1, 3, 5],
-        failoverCount: 5, keyCount: 1_000_000, snapshotLoad: .seconds(30))
+        failoverCount: 5, keyCount: 1_000_000, snapshotLoad: .seconds(30),
+        restarts: RestartTrials(sizes: [
+            StoreSize(keys: 100_000), StoreSize(keys: 1_000_000),
+            StoreSize(keys: 100_000, valueSizeBytes: 4096),
+        ]),
+        catchUps: CatchUpTrials(size: StoreSize(keys: 100_000), gaps: [10_000, 200_000]),
+        distances: DistanceTrials(connectionCounts: [1, 64, 256], load: .seconds(1), roundCount: 3))
 
-    /// About two minutes: enough to see a large change.
+    /// About three minutes: enough to see a large change.
     package static let quick = SuiteSettings(
-        expectedSeconds: 120, roundCount: 1, roundLoad: .milliseconds(1000),
+        expectedSeconds: 160, roundCount: 1, roundLoad: .milliseconds(1000),
         load: .milliseconds(1000),
         connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100], rateRoundCount: 1,
         rateLoad: .milliseconds(1500), valueSizes: [128, 8192, 1 << 20], memberCounts: [1, 3],
-        failoverCount: 1, keyCount: 100_000, snapshotLoad: .seconds(10))
+        failoverCount: 1, keyCount: 100_000, snapshotLoad: .seconds(10),
+        restarts: RestartTrials(sizes: [StoreSize(keys: 10_000), StoreSize(keys: 50_000)]),
+        catchUps: CatchUpTrials(size: StoreSize(keys: 10_000), gaps: [20_000]),
+        distances: DistanceTrials(
+            connectionCounts: [1, 64], load: .milliseconds(600), roundCount: 1))
 
     /// Takes each kind of measurement once. It shows that the suite works, also with debug builds.
     package static let smoke = SuiteSettings(
@@ -47,5 +62,11 @@ package struct SuiteSettings: Sendable {
         load: .milliseconds(300), warmup: .milliseconds(100),
         connectionCounts: [1, 64], ratePercents: [40, 80], rateRoundCount: 1,
         rateLoad: .milliseconds(500), valueSizes: [128, 8192], memberCounts: [1, 3],
-        failoverCount: 1, keyCount: 10_000, snapshotLoad: .seconds(3))
+        failoverCount: 1, keyCount: 10_000, snapshotLoad: .seconds(3),
+        restarts: RestartTrials(sizes: [StoreSize(keys: 500)]),
+        catchUps: CatchUpTrials(size: StoreSize(keys: 100), gaps: [500]),
+        distances: DistanceTrials(
+            roundTripMilliseconds: [30], connectionCounts: [8], load: .milliseconds(200),
+            roundCount: 1),
+        trialServersMax: 1)
 }

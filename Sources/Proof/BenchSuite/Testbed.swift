@@ -6,6 +6,7 @@ package import LoadGenerator
 /// when it is released.
 package final class Testbed {
     package let folder: String
+    private let valueKind: ValueKind
     private let generator: BenchRun
     private let observer: Observer
     private var clusterCount = 0
@@ -15,7 +16,9 @@ package final class Testbed {
         var onProgress: (Progress) -> Void = { _ in }
     }
 
-    package init() throws(BenchError) {
+    /// - Parameter valueKind: replaces that of every plan.
+    package init(valueKind: ValueKind = .half) throws(BenchError) {
+        self.valueKind = valueKind
         let parent = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
         var template = Array("\(parent)/kvd-bench.XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else { throw .system("mkdtemp in \(parent)", errno) }
@@ -29,12 +32,12 @@ package final class Testbed {
 
     package func cluster(
         _ server: ServerProgram, memberCount: Int = 1, otherClientURL: String? = nil,
-        flags: [String] = []
+        flags: [String] = [], roundTrip: Duration? = nil
     ) throws(BenchError) -> ServerCluster {
         clusterCount += 1
         return try ServerCluster(
             server, memberCount: memberCount, folder: "\(folder)/\(clusterCount)",
-            otherClientURL: otherClientURL, flags: flags)
+            otherClientURL: otherClientURL, flags: flags, roundTrip: roundTrip)
     }
 
     /// Runs a load. Throws `.interrupted` after SIGINT or SIGTERM.
@@ -42,7 +45,7 @@ package final class Testbed {
         _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
     ) throws(BenchError) -> BenchResult {
         observer.onProgress = onProgress
-        let result = try generator(plan)
+        let result = try generator(withValues(plan))
         if result.wasInterrupted { throw Self.interrupted }
         return result
     }
@@ -52,7 +55,13 @@ package final class Testbed {
         _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
     ) throws(BenchError) {
         observer.onProgress = onProgress
-        if try generator.preload(plan) == nil { throw Self.interrupted }
+        if try generator.preload(withValues(plan)) == nil { throw Self.interrupted }
+    }
+
+    private func withValues(_ plan: BenchPlan) -> BenchPlan {
+        var plan = plan
+        plan.valueKind = valueKind
+        return plan
     }
 
     private static let interrupted = BenchError(

@@ -19,7 +19,7 @@ struct KvdBench: ParsableCommand {
         subcommands: [
             Put.self, Get.self, QuorumGet.self, Mixed.self, Watch.self, Trivial.self,
             Compared.self, RunSuite.self, Report.self, Compare.self, Snapshot.self, TLS.self,
-            TestGenerator.self,
+            Restart.self, CatchUp.self, Distance.self, TestGenerator.self,
         ])
 }
 

@@ -3,6 +3,12 @@ internal import LoadGenerator
 
 extension KeyOrder: ExpressibleByArgument {}
 extension BenchPlan.WatchMode: ExpressibleByArgument {}
+extension ValueKind: ExpressibleByArgument {}
+
+struct ValueOptions: ParsableArguments {
+    @Option(help: "half: values compress to about half. repeated: all values are the same text.")
+    var values = ValueKind.half
+}
 
 struct PreloadOptions: ParsableArguments {
     @Flag(inversion: .prefixedNo, help: "Write every key once before the run.")
@@ -26,6 +32,7 @@ struct LoadOptions: ParsableArguments {
     var keySize = 16
     @Option(help: "Bytes of a value.")
     var valueSize = 128
+    @OptionGroup var content: ValueOptions
     @Option(help: "sequential or random.")
     var keyOrder = KeyOrder.random
     @Option(help: "Directory of the keys.")
@@ -100,6 +107,7 @@ struct LoadOptions: ParsableArguments {
         plan.keyCount = keys
         plan.keySizeBytes = keySize
         plan.valueSizeBytes = valueSize
+        plan.valueKind = content.values
         plan.keyOrder = keyOrder
         plan.prefix = prefix
         plan.limit = requests.map { .requests($0) } ?? .duration(seconds(duration ?? 10))

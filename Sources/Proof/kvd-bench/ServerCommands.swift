@@ -52,6 +52,7 @@ struct Compare: ParsableCommand {
     var ops = KindList([.put, .get, .qget])
     @Option(help: "Bytes of a value.")
     var valueSize = 128
+    @OptionGroup var content: ValueOptions
     @Option(help: "Number of keys.")
     var keys = 10_000
     @Flag(help: "Load all members instead of only the leader.")
@@ -78,7 +79,7 @@ struct Compare: ParsableCommand {
         comparison.keyCount = keys
         comparison.loadsAllMembers = spread
         try explained { () throws(BenchError) in
-            let testbed = try Testbed()
+            let testbed = try Testbed(valueKind: content.values)
             let machine = MachineFacts(folder: testbed.folder).text
             let servers = try ServerProgram.chosen()
             let result = try comparison.run(servers, on: testbed, report: Console.note)
@@ -130,6 +131,7 @@ struct Snapshot: ParsableCommand {
     var seconds = 2.0
     @Option(help: "Number of snapshots to see.")
     var rounds = 7
+    @OptionGroup var content: ValueOptions
 
     func run() throws {
         var comparison = SnapshotComparison()
@@ -139,7 +141,7 @@ struct Snapshot: ParsableCommand {
         comparison.snapshotCount = rounds
         try explained { () throws(BenchError) in
             let outcome = try comparison.run(
-                .kvd, on: Testbed(), report: Console.note)
+                .kvd, on: Testbed(valueKind: content.values), report: Console.note)
             print(outcome.text)
         }
     }

@@ -36,13 +36,17 @@ struct ResultOptions: ParsableArguments {
         try result.report(in: published)
         let report = SuiteReport(result, images: "../Benchmarks/results/published/")
         try fillPage("suite", with: report.markdown)
+        let origin = result.machine.origin(date: result.date, command: result.command)
+        for section in report.sections {
+            try fillPage(section.name, with: "\(origin)\n\n\(section.table)")
+        }
     }
 
     /// Replaces a section of the docs' page if asked to.
     func fillPage(_ section: String, with text: String) throws(BenchError) {
         guard publish else { return }
         try PageSection.fill(section, of: "\(root)/docs/performance.md", with: text)
-        Console.note("docs/performance.md shows this result")
+        Console.note("docs/performance.md shows this result in its section \(section)")
     }
 
     private func create(_ folder: String) throws(BenchError) {
@@ -63,17 +67,19 @@ struct RunSuite: ParsableCommand {
         discussion: """
             KVD_BIN and ETCD_BIN name the programs, KVD_FLAGS and ETCD_FLAGS add flags to them.
             """)
-    @Flag(help: "Two minutes instead of ten.")
+    @Flag(help: "Three minutes instead of twenty.")
     var quick = false
     @Flag(help: "Only show that the suite works. The figures are too rough to compare.")
     var smoke = false
     @Option(help: "A further server: a program that takes etcd's flags, and flags for it.")
     var peer: [String] = []
+    @OptionGroup var content: ValueOptions
     @OptionGroup var results: ResultOptions
 
     func run() throws {
         let length = smoke ? ["--smoke"] : quick ? ["--quick"] : []
-        let command = ["Scripts/bench"] + length + peer.map { "--peer '\($0)'" }
+        let values = content.values == .half ? [] : ["--values \(content.values.rawValue)"]
+        let command = ["Scripts/bench"] + length + values + peer.map { "--peer '\($0)'" }
         try explained { () throws(BenchError) in
             let servers = try ServerProgram.chosen(peers: peer)
             let settings = smoke ? SuiteSettings.smoke : quick ? .quick : .full
@@ -81,7 +87,7 @@ struct RunSuite: ParsableCommand {
                 expectedSeconds: settings.expectedSeconds * servers.count / 2)
             let suite = try Suite(
                 servers, settings: settings, command: command.joined(separator: " "),
-                testbed: Testbed()
+                testbed: Testbed(valueKind: content.values)
             ) { progress.show($0) }
             try suite.run()
             progress.end()

@@ -1,0 +1,114 @@
+import BenchSuite
+
+internal import ArgumentParser
+internal import LoadGenerator
+internal import FoundationEssentials
+
+extension StoreSize: ExpressibleByArgument {
+    package init?(argument: String) { self.init(argument) }
+
+    package var defaultValueDescription: String { text }
+}
+
+/// The options of the commands that run one part of the suite and print its table.
+struct TrialOptions: ParsableArguments {
+    @Option(help: "A server to measure beside kvd, such as 'etcd --enable-v2'.")
+    var peer: [String] = []
+    @OptionGroup var content: ValueOptions
+    @OptionGroup var results: ResultOptions
+
+    /// - Parameter words: the command's name, which is also that of its section of the docs, and
+    ///   its own options.
+    func run(
+        _ words: [String], _ table: ([ServerProgram], Testbed) throws(BenchError) -> String
+    ) throws {
+        let values = content.values == .half ? [] : ["--values \(content.values.rawValue)"]
+        let command = ["Scripts/bench"] + words + values + peer.map { "--peer '\($0)'" }
+        try explained { () throws(BenchError) in
+            let testbed = try Testbed(valueKind: content.values)
+            let origin = MachineFacts(folder: testbed.folder).origin(
+                date: Date.now.formatted(.iso8601.year().month().day()),
+                command: command.joined(separator: " "))
+            let text = "\(origin)\n\n\(try table(ServerProgram.kvd(with: peer), testbed))"
+            print(text)
+            try results.fillPage(words[0], with: text)
+        }
+    }
+}
+
+struct Restart: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Measure the time and the peak memory of a restart after kill -9, by size.")
+    @Option(parsing: .upToNextOption, help: "Sizes of the store, each as KEYS or KEYSxBYTES.")
+    var sizes = SuiteSettings.full.restarts.sizes
+    @OptionGroup var trial: TrialOptions
+
+    func run() throws {
+        try trial.run(["restart", "--sizes"] + sizes.map(\.text)) {
+            servers, testbed throws(BenchError) in
+            RestartTrials.table(
+                try RestartTrials(sizes: sizes).run(servers, on: testbed, report: Console.note))
+        }
+    }
+}
+
+struct CatchUp: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "catch-up",
+        abstract: "Measure how fast a follower fetches the writes that it missed.")
+    @Option(help: "Size of the store, as KEYS or KEYSxBYTES.")
+    var size = SuiteSettings.full.catchUps.size
+    @Option(help: "Numbers of missed writes.")
+    var behind = NumberList(SuiteSettings.full.catchUps.gaps)
+    @OptionGroup var trial: TrialOptions
+
+    func run() throws {
+        let trials = CatchUpTrials(size: size, gaps: behind.numbers)
+        try trial.run(["catch-up", "--size", size.text, "--behind", behind.defaultValueDescription])
+        {
+            servers, testbed throws(BenchError) in
+            CatchUpTrials.table(try trials.run(servers, on: testbed, report: Console.note))
+        }
+    }
+}
+
+struct Distance: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Measure three members with a delay between them.")
+    @Option(help: "Round trips between the members, in milliseconds.")
+    var roundTrips = NumberList(SuiteSettings.full.distances.roundTripMilliseconds)
+    @Option(help: "Numbers of connections.")
+    var connections = NumberList(SuiteSettings.full.distances.connectionCounts)
+    @Option(help: "Loads, of put, get, qget and mixed.")
+    var ops = KindList(SuiteSettings.full.distances.kinds)
+    @Option(help: "Measured seconds of each load.")
+    var seconds = 2.0
+    @Option(help: "How often everything is measured. The medians count.")
+    var rounds = 3
+    @OptionGroup var trial: TrialOptions
+
+    func validate() throws {
+        guard rounds > 0 else { throw ValidationError("--rounds takes 1 or more.") }
+        guard seconds > 0, seconds <= 3600 else {
+            throw ValidationError("--seconds takes more than 0, and at most 3600.")
+        }
+        guard roundTrips.numbers.allSatisfy({ $0 <= 300 }) else {
+            throw ValidationError("--round-trips takes at most 300: elections need three in 1 s.")
+        }
+    }
+
+    func run() throws {
+        var trials = DistanceTrials(
+            roundTripMilliseconds: roundTrips.numbers, connectionCounts: connections.numbers,
+            load: .seconds(seconds), roundCount: rounds)
+        trials.kinds = ops.kinds
+        let words = [
+            "distance", "--round-trips", roundTrips.defaultValueDescription, "--connections",
+            connections.defaultValueDescription, "--ops", ops.defaultValueDescription, "--seconds",
+            "\(seconds)", "--rounds", "\(rounds)",
+        ]
+        try trial.run(words) { servers, testbed throws(BenchError) in
+            DistanceTrials.table(try trials.run(servers, on: testbed, report: Console.note))
+        }
+    }
+}

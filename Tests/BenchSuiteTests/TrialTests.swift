@@ -1,0 +1,56 @@
+import Glibc
+import Testing
+
+@testable import BenchSuite
+@testable import LoadGenerator
+
+@Suite struct TrialTests {
+    @Test func readsSizesOfStores() {
+        #expect(StoreSize("5") == StoreSize(keys: 5, valueSizeBytes: 128))
+        #expect(StoreSize("5x4096")?.text == "5x4096")
+        for bad in ["", "x", "5x", "x5", "0", "5x-1", "1x2x3", "5k"] {
+            #expect(StoreSize(bad) == nil)
+        }
+    }
+
+    @Test func tablesShowRatiosAndRates() {
+        let size = StoreSize(keys: 9, valueSizeBytes: 1 << 20)
+        let restart = RestartTrials.Row(
+            server: "a", size: size, residentBytes: 4 << 20, diskBytes: 2 << 20, seconds: 1.5,
+            peakBytes: 5 << 20)
+        #expect(RestartTrials.table([restart]).hasSuffix("| 1.50 s | 4 MiB | 5 MiB | 1.25 |"))
+        let catchUp = CatchUpTrials.Row(server: "a", size: size, gap: 8, seconds: 2, peakBytes: 0)
+        #expect(CatchUpTrials.table([catchUp]).hasSuffix("| 8 | 2.00 s | 4 | 4.0 MiB | 0 MiB |"))
+    }
+
+    @Test func delayLineForwardsEverythingLateInBothDirections() throws {
+        let (listener, port) = try Socket.listening(at: Endpoint(url: "127.0.0.1:0"))
+        defer { Socket.close(listener) }
+        let line = try DelayLine(to: ["127.0.0.1:\(port)"], roundTrip: .milliseconds(60))
+        defer { withExtendedLifetime(line) {} }
+        let near = try Socket.connecting(to: Endpoint(url: line.urls[0]))
+        defer { Socket.close(near) }
+        var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
+        try #require(poll(&waiting, 1, 30_000) == 1)
+        let far = try #require(Socket.accepted(listener))
+        defer { Socket.close(far) }
+        let large = Array(repeatElement(Array(0...UInt8(250)), count: 1000).joined())
+        for (bytes, from, to) in [([1], near, far), ([2], far, near), (large, near, far)] {
+            let begun = ContinuousClock.now
+            #expect(transfer(bytes, from: from, to: to) == bytes)
+            #expect(ContinuousClock.now - begun >= .milliseconds(30))
+        }
+    }
+
+    private func transfer(_ bytes: [UInt8], from: Int32, to: Int32) -> [UInt8] {
+        var (rest, received) = (bytes[...], [UInt8]())
+        var room = [UInt8](repeating: 0, count: 65_536)
+        let deadline = ContinuousClock.now + .seconds(30)
+        while received.count < bytes.count, ContinuousClock.now < deadline {
+            rest.removeFirst(rest.withUnsafeBytes { Socket.send(from, $0) } ?? 0)
+            let result = room.withUnsafeMutableBytes { Socket.receive(to, into: $0) }
+            if case .bytes(let count) = result { received += room[..<count] } else { usleep(500) }
+        }
+        return received
+    }
+}
