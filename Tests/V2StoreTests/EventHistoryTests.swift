@@ -43,6 +43,22 @@ import Testing
         #expect(store.history.bytesCount < 1_000)
     }
 
+    @Test func theLimitCanChangeAndLeavesTheContentAlone() throws {
+        let store = store()
+        for number in 0..<100 { try store.set("/1/k\(number)", String(repeating: "v", count: 900)) }
+        let hash = store.contentHash
+        store.limitHistory(toBytes: 11_000)
+        #expect(store.history.count == 10 && store.contentHash == hash)
+        #expect(throws: StoreError.self) { try store.watch("/1/k0", 1, since: 1) }
+        store.limitHistory(toBytes: 0)
+        store.restore(store.image)
+        try store.set("/1/a")
+        #expect(store.history.count == 1)
+        store.limitHistory(toBytes: 1 << 20)
+        try store.set("/1/b")
+        #expect(store.history.count == 2)
+    }
+
     /// Compares searches of every kind, from every index, with a search through all events.
     @Test func searchMatchesALinearScan() throws {
         let store = store(eventsMax: 700)

@@ -30,6 +30,20 @@ package final class MemberState {
     /// Whether anything waits for the cluster's time to pass.
     package var hasExpirations: Bool { v2Store.hasExpiringNodes }
 
+    /// The memory that the history for watches uses, roughly.
+    package var historyBytes: Int { v2Store.history.bytesCount }
+
+    /// The limit of `historyBytes`. A lower one drops the oldest events at once, but never the
+    /// newest. Each member has its own limit, because the history is not part of `contentHash`.
+    package var historyBytesMax: Int {
+        get { v2Store.options.historyBytesMax }
+        set { v2Store.limitHistory(toBytes: newValue) }
+    }
+
+    package var historyBounds: HistoryBounds {
+        HistoryBounds(oldestIndex: v2Store.history.oldestIndex, bytesMax: historyBytesMax)
+    }
+
     /// The hash of the store's content and index.
     package var contentHash: UInt64 { v2Store.contentHash }
 

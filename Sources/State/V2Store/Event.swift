@@ -153,7 +153,7 @@ extension Event {
 
     /// The memory that the event keeps alive, roughly. A value that one event made and another
     /// replaced counts for both.
-    var footprintBytes: Int {
+    package var footprintBytes: Int {
         let node = storage.fields.pointee.node?.footprintBytes ?? 0
         let previous = storage.fields.pointee.previous?.footprintBytes ?? 0
         return 80 + Int(storage.fields.pointee.keyCount) + node + previous

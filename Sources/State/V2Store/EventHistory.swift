@@ -24,7 +24,7 @@ package struct EventHistory: Sendable {
     private static let removalBit: UInt32 = 1 << 31
 
     private let eventsMax: Int
-    private let bytesMax: Int
+    private var bytesMax: Int
     private var chunks: [Chunk] = []
     /// The position of the oldest event in the first chunk.
     private var start = 0
@@ -66,6 +66,16 @@ package struct EventHistory: Sendable {
         lastIndex += 1
         count += 1
         bytesCount += event.footprintBytes
+        dropExcess()
+    }
+
+    mutating func limit(toBytes bytesMax: Int) {
+        self.bytesMax = bytesMax
+        dropExcess()
+    }
+
+    @inline(__always)
+    private mutating func dropExcess() {
         while count > eventsMax || (bytesCount > bytesMax && count > 1) { dropOldest() }
     }
 

@@ -30,14 +30,14 @@ package final class Store {
         /// The number of events kept for watchers that start at a past index. etcd keeps 1000.
         package var historyEventsMax = 100_000
         /// The memory that these events may use.
-        package var historyBytesMax = 256 << 20
+        package var historyBytesMax = 128 << 20
         /// The number of keys of each depth that `DroppedEventIndex` remembers, at least.
         package var historyKeysMax = DroppedEventIndex.keysMax
 
         package init() {}
     }
 
-    package let options: Options
+    package private(set) var options: Options
     // Checks of exclusive access would cost a tenth of a write's time. One thread uses the store,
     // and no method calls back into it.
 
@@ -70,6 +70,12 @@ package final class Store {
         var statistics = counters
         statistics.watchers = UInt64(watchersCount)
         return statistics
+    }
+
+    /// Changes `Options.historyBytesMax`, and drops the events that exceed it.
+    package func limitHistory(toBytes bytesMax: Int) {
+        options.historyBytesMax = max(1, bytesMax)
+        history.limit(toBytes: options.historyBytesMax)
     }
 
     // MARK: - Reads

@@ -13,4 +13,10 @@ package struct StateOptions: Sendable {
         get { v2.historyEventsMax }
         set { v2.historyEventsMax = newValue }
     }
+
+    /// The memory that these events may use. `MemberState.historyBytesMax` changes it later.
+    package var historyBytesMax: Int {
+        get { v2.historyBytesMax }
+        set { v2.historyBytesMax = newValue }
+    }
 }
