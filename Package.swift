@@ -190,7 +190,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/ServerSettings",
         ["Addresses", "Cluster", "Platform", "TextFormats", "WebPage", arguments]),
-    program("Sources/Programs/kvctl", ["CommandSupport", "EtcdctlCommands", "KvctlCommands"]),
+    program(
+        "Sources/Programs/kvctl",
+        ["CommandSupport", "EtcdctlCommands", "KvctlCommands", "Platform", nioCore]),
     program("Sources/Programs/kvd", ["Daemon"]),
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
 
@@ -314,6 +316,7 @@ let swiftTargets: [Target] = [
             "Platform", "ProcessSupport", "ProtoWire", "RaftModel", "Sockets", "TLS", log, nioCore,
             nioHTTP, nioPosix,
         ]),
+    tests("PlatformTests", ["Platform"]),
     tests("ProcessesTests", ["FixtureSupport", "Processes"]),
     tests("ProtoWireTests", ["ProtoWire"]),
     tests(

@@ -4,6 +4,8 @@
 ///     WorkerThread, SerialWorker    a thread; a thread that runs jobs in order
 ///     SleepingLock                  a lock with a condition to wait for
 ///     Heap, HeapTrimPolicy          free memory of malloc, and when to return it
+///     ControlGroup, Processors      the limits of a container
+///     MemoryMeter                   the memory in use, against a limit
 ///     SplitMix64                    random numbers from a seed
 ///
 /// `StorageIO` has the access to files. It re-exports this module.

@@ -24,6 +24,7 @@
 import Glibc
 import Logging
 import LogOutput
+import NIOCore
 import Platform
 import ServerSettings
 import Storage
@@ -33,7 +34,9 @@ package enum Daemon {
     /// Runs the server until a signal, its removal from the cluster or a fault ends it.
     package static func main() {
         StopSignals.block()
-        Heap.shareArenas(among: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+        Heap.shareArenas(among: Processors.usableCount)
+        // A lookup of a name can block one of the pool's threads for seconds.
+        NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
         let arguments = Array(CommandLine.arguments.dropFirst())
         let machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)

@@ -36,7 +36,7 @@ struct StartupReservation {
             }
         }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        let processorCount = System.coreCount
+        let processorCount = Processors.usableCount
         let threadCount =
             isProxy ? 0 : configuration.clientThreadCount(processorCount: processorCount)
         let clientGroup =

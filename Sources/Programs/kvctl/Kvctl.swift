@@ -2,6 +2,8 @@ internal import CommandSupport
 internal import EtcdctlCommands
 internal import Glibc
 internal import KvctlCommands
+internal import NIOCore
+internal import Platform
 
 /// `kvctl`, and etcdctl 2.3.8 when it is called `etcdctl`.
 @main
@@ -9,6 +11,7 @@ enum Kvctl {
     static func main() async {
         // `write` reports a closed pipe with EPIPE.
         Console.ignoreBrokenPipes()
+        NIOSingletons.groupLoopCountSuggestion = Processors.usableCount
         let program = arguments.first?.text ?? "kvctl"
         let words = Array(arguments.dropFirst())
         let code =

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import Glibc
 import LoadGenerator
+import Platform
 
 /// The machine that figures were taken on.
 package struct MachineFacts: Codable, Sendable, Equatable {
@@ -17,7 +18,7 @@ package struct MachineFacts: Codable, Sendable, Equatable {
         let lines = (FileText.read("/proc/cpuinfo") ?? "").split(separator: "\n")
         let model = lines.first { $0.hasPrefix("model name") }?.split(separator: ":").last
         processor = model.map { $0.split(separator: " ").joined(separator: " ") } ?? "unknown"
-        coreCount = ProcessInfo.processInfo.activeProcessorCount
+        coreCount = Processors.usableCount
         memoryBytes = Int(ProcessInfo.processInfo.physicalMemory)
         let release = FileText.read("/proc/sys/kernel/osrelease") ?? ""
         kernel = "Linux \(release.split(separator: "\n").first ?? "")"

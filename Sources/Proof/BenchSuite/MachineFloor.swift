@@ -43,7 +43,7 @@ extension MachineFloor {
     ) throws(BenchError) -> Recorder.Latencies {
         let end = MonotonicClock.now() + duration.nanosecondsClamped
         // With idle priority they take no time from the thread that syncs.
-        let spinners = (0..<ProcessInfo.processInfo.activeProcessorCount).map { _ in
+        let spinners = (0..<Processors.usableCount).map { _ in
             SerialWorker(named: "spinner", .idle)
         }
         defer { for spinner in spinners { spinner.stop() } }

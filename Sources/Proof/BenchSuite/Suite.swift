@@ -1,6 +1,7 @@
 import FoundationEssentials
 import Glibc
 package import LoadGenerator
+import Platform
 
 /// Measures all servers in turns and collects a `SuiteResult`.
 package final class Suite {
@@ -46,7 +47,7 @@ package final class Suite {
         self.settings = settings
         self.report = report
         // The servers get most of the cores.
-        generatorThreadCount = max(1, ProcessInfo.processInfo.activeProcessorCount / 4)
+        generatorThreadCount = max(1, Processors.usableCount / 4)
         report("the machine: fdatasync and loopback round trip")
         result = SuiteResult(
             machine: MachineFacts(folder: testbed.folder),

@@ -61,6 +61,9 @@ void kvd_lower_thread_priority(void);
 // As above for the disk; of the processor it gets what nobody else wants (SCHED_IDLE).
 void kvd_idle_thread_priority(void);
 
+// The number of processors that the calling thread may run on; 0 if the system does not tell.
+int kvd_affinity_count(void);
+
 // Where `pattern` begins in `bytes` at or after `from`; `count` if nowhere. Fast over zeros.
 size_t kvd_find(const void *bytes, size_t count, size_t from, const void *pattern, size_t size);
 

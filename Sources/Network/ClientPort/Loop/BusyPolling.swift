@@ -18,7 +18,7 @@ internal import Platform
 ///
 /// Nothing else is served meanwhile, so the window is short, and only used after many requests of
 /// one connection in a row. After some misses, more and more answers pass without polling. It is
-/// off on machines with one processor, because the client needs it.
+/// off if the process can use only one processor, because the client or the log needs that time.
 struct BusyPolling {
     private static let window: Int64 = 50_000
     private static let streakMin = 16
@@ -33,7 +33,7 @@ struct BusyPolling {
     private var passCount = 0
     private var nextPassCount = 1
 
-    init(processorCount: Int = sysconf(Int32(_SC_NPROCESSORS_ONLN))) {
+    init(processorCount: Int = Processors.usableCount) {
         isPossible = processorCount > 1
     }
 
