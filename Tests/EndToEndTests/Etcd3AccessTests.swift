@@ -23,7 +23,8 @@ import Testing
 
     /// Starts a member or its proxy with a trusted CA for both ports, and no `--client-cert-auth`.
     private func start(
-        _ flags: [String] = [], variables: [String: String] = [:], isProxy: Bool = false
+        _ flags: [String] = [], variables: [String: String] = [:], isProxy: Bool = false,
+        login: [String] = []
     ) throws -> KvdProcess {
         let (name, url) = isProxy ? ("proxy", proxy) : ("data", client)
         let files = ["", "peer-"].flatMap { port in
@@ -43,7 +44,7 @@ import Testing
             environment: variables)
         try waitUntil("a write; its log:\n\(process.log)") {
             try #require(process.isRunning, "\(process.log)")
-            return try status("\(url)/v2/keys/ready", own, ["-XPUT"]) / 100 == 2
+            return try status("\(url)/v2/keys/ready", own, ["-XPUT"] + login) / 100 == 2
         }
         return process
     }
@@ -141,7 +142,7 @@ import Testing
         #expect(try status("\(client)/v2/keys/k?quorum=true", own) == 404)
     }
 
-    @Test func aCertificateGetsNoMoreThanItsUser() throws {
+    @Test func aCertificateHasTheRightsOfItsUser() throws {
         let member = try start(["--enable-v2", "--client-cert-auth"])
         defer { withExtendedLifetime(member) {} }
         for (path, body) in [
@@ -157,5 +158,21 @@ import Testing
         #expect(try status("\(client)/v2/keys/app/k", app, ["-XPUT"]) == 201)
         #expect(try status("\(client)/v2/keys/other", app, ["-XPUT"]) == 401)
         #expect(try status("\(client)/v2/keys/other", own, ["-XPUT"]) == 201)
+        let root = try authority.issue("root")
+        #expect(try status("\(client)/v2/auth/roles/guest", app, ["-XDELETE"]) == 401)
+        #expect(try status("\(client)/v2/auth/roles/guest", root, ["-XDELETE"]) == 200)
+        #expect(try status("\(client)/v2/keys/app/k", app, ["-XPUT"]) == 200)
+        #expect(try status("\(client)/v2/keys/app/k", own, ["-XPUT"]) == 401)
+        // A password comes first, also a wrong one.
+        for user in ["app:a", "root:wrong"] {
+            #expect(try status("\(client)/v2/keys/other", root, ["-XPUT", "-u", user]) == 401)
+        }
+        member.kill(SIGKILL)
+        member.wait()
+        // etcd 2.3 has no such login.
+        try running(try start(["--client-cert-auth"], login: ["-u", "root:r"])) {
+            let code = try status("\(client)/v2/keys/other", root, ["-XPUT"])
+            #expect(code == 401)
+        }
     }
 }

@@ -36,7 +36,9 @@ static char *text_of(const X509_NAME *name) {
 }
 
 static char *common_name(const X509_NAME *name) {
-    int place = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
+    // Go takes the last of several, so etcd's users and allowed names refer to that one.
+    int place = -1, next;
+    while ((next = X509_NAME_get_index_by_NID(name, NID_commonName, place)) >= 0) place = next;
     if (place < 0) return NULL;
     unsigned char *text = NULL;
     int count = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, place)));

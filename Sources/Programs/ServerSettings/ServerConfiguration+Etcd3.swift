@@ -5,7 +5,7 @@ internal import Addresses
 ///
 ///     --trusted-ca-file, --peer-trusted-ca-file    demand a certificate from every caller
 ///     the peer port, the client port of a proxy    compare a caller's address with its certificate
-///     --client-cert-auth                           limits a guest to the user of its common name
+///     --client-cert-auth                           takes a certificate's common name as the user
 extension ServerConfiguration {
     /// Applies the rules of etcd 3. The first sign counts.
     ///

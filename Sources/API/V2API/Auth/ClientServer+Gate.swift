@@ -25,11 +25,6 @@ extension ClientServer {
                 guard try gate.directory.allows(identity, access, engine.tree) else {
                     return false
                 }
-                if identity == .guest, let holder = try certificateHolder(ticket),
-                    try !gate.directory.allows(holder, access, engine.tree)
-                {
-                    return false
-                }
                 if keys.operation == .watch {
                     gate.watchAccess = WatchAccess(
                         identity: identity, key: Array(key), isRecursive: keys.isRecursive)
@@ -41,8 +36,7 @@ extension ClientServer {
         }
     }
 
-    /// Returns the user that the connection's certificate names. etcd 3 gives a request without
-    /// credentials that user's rights, so it must not get more as a guest.
+    /// Returns the user that the common name of the connection's certificate names, if any.
     private func certificateHolder(_ ticket: Ticket) throws(AuthError) -> AuthDirectory.Identity? {
         guard configuration.commonName != nil,
             let name = connection(of: ticket)?.commonName,
@@ -97,7 +91,11 @@ extension ClientServer {
         _ request: ClientRequest, _ ticket: Ticket
     ) throws(AuthRefusal) -> AuthDirectory.Identity? {
         let header = request.head.headers.first(name: "Authorization") ?? ""
-        if header.isEmpty { return .guest }
+        if header.isEmpty {
+            do throws(AuthError) { return try certificateHolder(ticket) ?? .guest } catch {
+                throw .unreadable(error)
+            }
+        }
         guard let credentials = BasicCredentials(header: header) else { throw .denied }
         let hash: [UInt8]?
         do throws(AuthError) {
