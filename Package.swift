@@ -57,6 +57,7 @@ func systemLibrary(_ path: String, pkgConfig: String) -> Target {
 
 let otherTargets: [Target] = [
     cModule("Sources/Base/CAllocations"),
+    cModule("Sources/Base/CCertificateChain", linking: ["crypto"]),
     cModule("Sources/Base/CKvd"),
     cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
@@ -111,6 +112,7 @@ let swiftTargets: [Target] = [
             log,
         ]),
 
+    module("Sources/Network/CertificateRules", [nioSSL]),
     module(
         "Sources/Network/ClientPort",
         [
@@ -128,8 +130,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Network/TLS",
         [
-            "COpenSSL", "CRevocationList", "HTTPServer", "LogOutput", "StorageIO", "TextFormats",
-            log, nioCore, nioPosix, nioSSL, nioTLS,
+            "CCertificateChain", "COpenSSL", "CRevocationList", "CertificateRules", "HTTPServer",
+            "LogOutput", "StorageIO", "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
         ]),
 
     module(
@@ -160,7 +162,9 @@ let swiftTargets: [Target] = [
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
-    module("Sources/Client/KVClient", ["Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
+    module(
+        "Sources/Client/KVClient",
+        ["CertificateRules", "Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),
     module(
@@ -359,8 +363,9 @@ let swiftTargets: [Target] = [
     tests(
         "TLSTests",
         [
-            "Addresses", "CertificateSupport", "FixtureSupport", "LogOutput", "ProcessSupport",
-            "Processes", "Sockets", "TLS", log, nioCore, nioHTTP, nioPosix, nioSSL,
+            "Addresses", "CertificateRules", "CertificateSupport", "FixtureSupport", "KVClient",
+            "LogOutput", "Platform", "ProcessSupport", "Processes", "Sockets", "TLS", httpClient,
+            log, nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
     tests("TextFormatsTests", ["Platform", "TextFormats"]),
     tests(

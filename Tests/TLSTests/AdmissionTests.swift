@@ -91,15 +91,18 @@ import Testing
         let middlePEM = try Data(contentsOf: URL(filePath: middle.certificate))
         try middlePEM.write(to: URL(filePath: below.certificate))
         let leaf = try below.issue("leaf")
-        try (Data(contentsOf: URL(filePath: leaf.certificate)) + middlePEM)
-            .write(to: URL(filePath: leaf.certificate))
+        let leafPEM = try Data(contentsOf: URL(filePath: leaf.certificate))
+        try (leafPEM + middlePEM).write(to: URL(filePath: leaf.certificate))
         let list = try authority.revoke([])
         var own = files(member) { $0.revocationList = list }
-        try await expect("add its certificate to", from: own, to: files(leaf))
-        own.trustedCAs.append(middle.certificate)
         try await expect(nil, from: own, to: files(leaf))
         _ = try authority.revoke([middle])
-        try await expect("has an issuer (CN=middle) that is revoked", from: own, to: files(leaf))
+        let refusal = "has an issuer (CN=middle) that is revoked"
+        try await expect(refusal, from: own, to: files(leaf))
+        // The caller does not show the intermediate.
+        try leafPEM.write(to: URL(filePath: leaf.certificate))
+        own.trustedCAs.append(middle.certificate)
+        try await expect(refusal, from: own, to: files(leaf))
     }
 
     @Test func revocationListsAreReadWholeOrNotAtAll() throws {
@@ -110,12 +113,12 @@ import Testing
             ["crl", "-in", path, "-outform", "der", "-out", "crl.der"], in: authority.folder)
         let der = Array(try Data(contentsOf: URL(filePath: "\(authority.folder)/crl.der")))
         let facts = try #require(try Credentials(files(member)).own.first)
-        let texts = [pem, empty + pem, "\u{FEFF}" + pem.replacing("\n", with: "\r\n")]
+        let texts = [pem, empty + " " + pem, "\u{FEFF}" + pem.replacing("\n", with: "\r\n")]
         for bytes in texts.map({ Array($0.utf8) }) + [der] {
             #expect(RevocationList(bytes)?.contains(facts) == true)
         }
         #expect(RevocationList(Array(empty.utf8))?.contains(facts) == false)
-        let broken = ["", "text", empty + pem.dropLast(60), empty + " " + pem]
+        let broken = ["", "text", empty + pem.dropLast(60), empty + "# " + pem]
         for bytes in broken.map({ Array($0.utf8) }) + [Array(der.dropLast())] {
             #expect(RevocationList(bytes) == nil)
         }

@@ -1,3 +1,4 @@
+import CertificateRules
 import CertificateSupport
 import FixtureSupport
 import Foundation
@@ -73,7 +74,7 @@ import Testing
         #expect(
             found.map(\.flag) == ["--peer-cert-file", "--peer-key-file", "--peer-trusted-ca-file"])
         #expect(found[0].text.contains("\(missing): cannot be read: No such file"))
-        #expect(found[1].code == .empty(.privateKey))
+        #expect(found[1].code == .pem(.missing(.privateKey)))
         #expect(found[2].text.contains("has a certificate that cannot be read"))
         files = self.files(issued, port: .client)
         files.key = noKey
@@ -94,7 +95,7 @@ import Testing
         var files = files(issued)
         files.key = "\(authority.folder)/secret.key"
         let fault = try #require(faults(files).first)
-        #expect(fault.code == .encryptedKey)
+        #expect(fault.code == .pem(.encryptedKey))
         #expect(fault.advice.contains("openssl pkey -in \(authority.folder)/secret.key"))
     }
 
@@ -196,7 +197,8 @@ import Testing
 
     @Test func everyErrorHasAdvice() {
         let codes: [TLSError.Code] = [
-            .unreadable("x"), .empty(.certificate), .malformed(.privateKey, "x"), .encryptedKey,
+            .unreadable("x"), .pem(.missing(.certificate)), .pem(.malformed(.privateKey, line: 1)),
+            .pem(.encryptedKey),
             .keyMismatch(certificate: "c", subject: "s"), .expired(subject: "s", at: 0),
             .notYetValid(subject: "s", from: 0), .expiresSoon(subject: "s", at: 0),
             .notForHosts(["h"], names: "n", urls: "u"), .usage("serverAuth", of: "x"),

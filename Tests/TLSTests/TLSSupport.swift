@@ -12,6 +12,9 @@ import Testing
 @testable import TLS
 @testable import Sockets
 
+/// `KVClient` has a type of the same name.
+typealias MemberFiles = TLSFiles
+
 /// Log output in a temporary file.
 ///
 /// The descriptor is never closed. Connections may still log after the test, and by then another

@@ -9,14 +9,14 @@ package final class HTTPStream: @unchecked Sendable {
     package let status: Int
     package let headers: HTTPAnswerHeaders
     private var body: HTTPClientResponse.Body.AsyncIterator
-    /// Keeps the transport alive, because its connections end with it.
-    private let transport: HTTPTransport
+    /// Keeps the pool alive, because its connections end with it.
+    private let pool: ConnectionPool
 
-    init(_ response: HTTPClientResponse, of transport: HTTPTransport) {
+    init(_ response: HTTPClientResponse, of pool: ConnectionPool) {
         status = Int(response.status.code)
         headers = HTTPAnswerHeaders(fields: response.headers)
         body = response.body.makeAsyncIterator()
-        self.transport = transport
+        self.pool = pool
     }
 
     /// Returns the next bytes, or nil at the end of the body.

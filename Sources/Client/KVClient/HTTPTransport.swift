@@ -2,13 +2,14 @@ internal import AsyncHTTPClient
 internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
-internal import NIOSSL
+internal import Synchronization
 
-/// Sends requests through AsyncHTTPClient. It has no etcd logic and does not retry.
+/// Sends requests through AsyncHTTPClient. It has no etcd logic. It repeats a request only
+/// after a failed TLS handshake, if there is another way to verify the server or a new file.
 package final class HTTPTransport: Sendable {
     package typealias Observer = @Sendable (HTTPRequest) -> Void
 
-    private let client: HTTPClient
+    private let pools: Mutex<PoolSelector>
     private let observer: Observer?
 
     /// - Parameters:
@@ -18,24 +19,10 @@ package final class HTTPTransport: Sendable {
     package init(
         tls: TLSFiles, connectTimeout: Duration, observer: Observer? = nil
     ) throws(TransportError) {
-        var configuration = HTTPClient.Configuration()
-        configuration.tlsConfiguration = try tls.load()
-        configuration.httpVersion = .http1Only
-        configuration.redirectConfiguration = .disallow
-        configuration.timeout.connect = TimeAmount(bounded: connectTimeout)
-        // The caller fails over to another member instead.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        // Each watch holds a connection, and other requests must not wait for its end.
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 65_536
-        // A server may close an older idle connection just as a write goes out on it.
-        configuration.connectionPool.idleTimeout = .seconds(10)
-        // AsyncHTTPClient has no other hook for socket options.
-        configuration.http1_1ConnectionDebugInitializer = Keepalive.enable
-        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        let timeout = TimeAmount(bounded: connectTimeout)
+        pools = Mutex(PoolSelector(try LoadedCertificates(tls), connectTimeout: timeout))
         self.observer = observer
     }
-
-    deinit { client.shutdown { _ in } }
 
     /// Sends a request and returns the response as soon as its headers arrive.
     ///
@@ -44,7 +31,7 @@ package final class HTTPTransport: Sendable {
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPStream {
         observer?(request)
-        guard Self.namesServer(request.url) else {
+        guard let url = Self.server(request.url) else {
             throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
         }
         var outgoing = HTTPClientRequest(url: request.url)
@@ -52,11 +39,41 @@ package final class HTTPTransport: Sendable {
         outgoing.headers = HTTPHeaders(request.headers)
         outgoing.body = request.body.map { .bytes(ByteBuffer(bytes: $0)) }
         let deadline = headerTimeout.map { NIODeadline.now() + TimeAmount(bounded: $0) }
-        do {
-            let response = try await client.execute(outgoing, deadline: deadline ?? .distantFuture)
-            return HTTPStream(response, of: self)
-        } catch {
-            throw TransportError(error)
+        let host = url.scheme?.lowercased() == "https" ? url.host : nil
+        var pool = pools.withLock { $0.pool(for: host) }
+        // New files may need one more attempt, and a pinned certificate in them another.
+        var attemptsLeft = 3
+        while true {
+            do {
+                let limit = deadline ?? .distantFuture
+                return HTTPStream(
+                    try await pool.client.execute(outgoing, deadline: limit), of: pool)
+            } catch {
+                var error = TransportError(error)
+                guard let host else { throw error }
+                attemptsLeft -= 1
+                let next = self.pool(for: host, after: error, in: pool)
+                if error.tlsProblem == .untrusted {
+                    error.description += pools.withLock { $0.trustText }
+                }
+                guard error.kind == .handshake, next !== pool, attemptsLeft > 0 else { throw error }
+                pool = next
+            }
+        }
+    }
+
+    /// Returns the pool for the next attempt, which is `failed` unless another one may succeed.
+    private func pool(
+        for host: String, after error: TransportError, in failed: ConnectionPool
+    ) -> ConnectionPool {
+        // In TLS 1.3, a server's refusal of the client's certificate can look like a lost
+        // connection.
+        guard [.handshake, .lost].contains(error.kind) else { return failed }
+        let new = pools.withLock { $0.certificates }.changed()
+        return pools.withLock { pools in
+            if let new, new != pools.certificates { pools.replace(new) }
+            if error.tlsProblem == .untrusted { pools.noteUntrusted(host, by: failed) }
+            return pools.pool(for: host)
         }
     }
 
@@ -72,10 +89,12 @@ package final class HTTPTransport: Sendable {
 
     /// AsyncHTTPClient also accepts URLs of Unix sockets. A member list must not direct the client
     /// to one.
-    private static func namesServer(_ text: String) -> Bool {
-        guard let url = URL(string: text, encodingInvalidCharacters: false) else { return false }
-        return ["http", "https"].contains(url.scheme?.lowercased()) && url.host?.isEmpty == false
-            && url.user == nil && (1...65_535).contains(url.port ?? 80)
+    private static func server(_ text: String) -> URL? {
+        guard let url = URL(string: text, encodingInvalidCharacters: false),
+            ["http", "https"].contains(url.scheme?.lowercased()), url.host?.isEmpty == false,
+            url.user == nil, (1...65_535).contains(url.port ?? 80)
+        else { return nil }
+        return url
     }
 }
 

@@ -1,8 +1,8 @@
-internal import NIOSSL
-
-/// The certificates of a client, as PEM files.
+/// The certificates of a client, as PEM files. They are read again when a TLS handshake fails, so
+/// new files need no new client.
 public struct TLSFiles: Sendable, Hashable {
     /// The authorities that servers' certificates must come from; nil for those of the system.
+    /// The file may have roots, intermediate authorities, and the certificates of servers.
     public var trustedAuthorities: String?
     /// The client's own certificate, for servers that ask for one, followed by its chain.
     public var certificate: String?
@@ -18,31 +18,5 @@ public struct TLSFiles: Sendable, Hashable {
         self.trustedAuthorities = trustedAuthorities
         self.certificate = certificate
         self.key = key
-    }
-
-    func load() throws(TransportError) -> TLSConfiguration {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        do {
-            if let path = trustedAuthorities {
-                // Read here, so that a wrong path fails when the client is created and not at the
-                // first request.
-                let found = Result { try NIOSSLCertificate.fromPEMFile(path) }
-                configuration.trustRoots = .certificates(
-                    acceptsNoAuthorities ? (try? found.get()) ?? [] : try found.get())
-            }
-            if let path = certificate {
-                configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(path)
-                    .map { .certificate($0) }
-                configuration.privateKey = .privateKey(
-                    try NIOSSLPrivateKey(file: key ?? path, format: .pem))
-                // This fails if the key belongs to another certificate.
-                _ = try NIOSSLContext(configuration: configuration)
-            }
-        } catch {
-            let paths = [trustedAuthorities, certificate, key].compactMap(\.self)
-            throw TransportError(
-                .certificates, "cannot read \(paths.joined(separator: ", ")): \(error)")
-        }
-        return configuration
     }
 }

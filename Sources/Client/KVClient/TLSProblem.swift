@@ -10,7 +10,9 @@ package enum TLSProblem: String, Sendable {
         ("WRONG_VERSION", .noTLS), ("HTTP_REQUEST", .noTLS),
         ("CERTIFICATE_VERIFY_FAILED", .untrusted), ("unableToValidate", .untrusted),
         ("failedToValidateHostname", .wrongHost), ("CERTIFICATE_REQUIRED", .needsCertificate),
-        ("BAD_CERTIFICATE", .refusedCertificate),
+        ("BAD_CERTIFICATE", .refusedCertificate), ("ALERT_UNKNOWN_CA", .refusedCertificate),
+        ("ALERT_CERTIFICATE_UNKNOWN", .refusedCertificate),
+        ("ALERT_CERTIFICATE_EXPIRED", .refusedCertificate),
     ]
 
     /// Matches the text of a BoringSSL error, which exposes the cause in no other way.

@@ -41,8 +41,16 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
     /// The description of a response that cannot be parsed.
     package static let noHTTP = "the answer is not HTTP: the URL may have to begin with https"
 
+    /// A part of the description of a key that belongs to another certificate.
+    package static let wrongKey = "is not the key of"
+
     package init(_ kind: Kind, _ description: String, address: String? = nil) {
         (self.kind, self.description, self.address) = (kind, description, address)
+    }
+
+    init(_ problem: TLSProblem) {
+        self.init(.handshake, problem.rawValue)
+        tlsProblem = problem
     }
 
     /// Whether the server cannot have seen the request.
@@ -55,6 +63,7 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
 
     init(_ error: any Error, afterHeaders: Bool = false) {
         switch error {
+        case let error as TransportError: self = error
         case let error as HTTPClientError: self = Self.of(error)
         case let error as NIOConnectionError: self = Self.of(error)
         case let error as IOError

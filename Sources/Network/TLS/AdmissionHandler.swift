@@ -58,7 +58,7 @@ final class AdmissionHandler: ChannelDuplexHandler {
         guard let peer = CertificateFacts(peerOf: context.channel) else {
             return refuse(.noCertificate, context)
         }
-        if let objection = credentials.objection(to: peer) {
+        if let objection = credentials.files.objection(toNamesOf: peer) {
             return refuse(.badCertificate(peer.description, [objection]), context)
         }
         guard credentials.files.checksCallerAddress else { return admit(context) }

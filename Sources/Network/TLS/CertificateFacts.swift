@@ -1,8 +1,9 @@
+internal import CertificateRules
 internal import COpenSSL
 internal import NIOCore
 internal import NIOSSL
 
-/// The fields of a certificate, for checks and messages. BoringSSL decides whether to trust it.
+/// The fields of a certificate, for checks and messages.
 struct CertificateFacts: Sendable {
     /// A purpose that a certificate may be used for.
     enum Use {
@@ -18,7 +19,8 @@ struct CertificateFacts: Sendable {
     let issuer: String
     let dnsNames: [String]
     let addresses: [String]
-    /// The subject's common name. It counts as the host name if the certificate has no other names.
+    /// The subject's last common name. It counts as the host name if the certificate has no other
+    /// names.
     let commonName: String?
     /// Whether it has the field subjectAltName.
     let hasNames: Bool
@@ -102,16 +104,7 @@ struct CertificateFacts: Sendable {
             return addresses.contains(address)
         }
         let names = hasNames ? dnsNames : [commonName ?? ""]
-        return names.contains { Self.matches(host.lowercased(), $0) }
-    }
-
-    private static func matches(_ host: String, _ pattern: String) -> Bool {
-        // Lowercasing can map other characters to ASCII letters, so only ASCII patterns match.
-        guard pattern.utf8.allSatisfy({ $0 < 0x80 }) else { return false }
-        let pattern = pattern.lowercased()
-        guard pattern.hasPrefix("*."), let dot = host.firstIndex(of: "."), dot > host.startIndex
-        else { return !host.isEmpty && host == pattern }
-        return host[dot...] == pattern.dropFirst()
+        return names.contains { HostPattern.matches($0, host: host) }
     }
 
     /// Whether the signature's hash is broken, so that it can be forged. BoringSSL refuses these.

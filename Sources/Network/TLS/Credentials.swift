@@ -1,3 +1,4 @@
+internal import CertificateRules
 internal import NIOCore
 internal import NIOSSL
 internal import StorageIO
@@ -8,7 +9,8 @@ struct Credentials: Sendable {
     /// This member's certificate, followed by intermediate ones. Empty if none is configured.
     let own: [CertificateFacts]
     let trusted: [CertificateFacts]
-    let revoked: RevocationList?
+    /// nil if BoringSSL verifies chains.
+    let verifier: ChainVerifier?
     /// For accepted connections, or nil without a certificate.
     let server: NIOSSLContext?
     /// For outgoing connections, or nil if the files are not used for any.
@@ -21,7 +23,7 @@ struct Credentials: Sendable {
         var reader = Reader(files: files)
         let serving = reader.identity(files.serving)
         let calling = files.callingCertificate == nil ? serving : reader.identity(files.calling)
-        revoked = files.revocationList.flatMap { reader.revocationList($0) }
+        let revoked = files.revocationList.flatMap { reader.revocationList($0) }
         let roots = files.trustedCAs.flatMap {
             reader.certificates($0, flag: files.flag("trusted-ca-file"))
         }
@@ -34,6 +36,7 @@ struct Credentials: Sendable {
         guard reader.faults.isEmpty else { throw TLSErrors(list: reader.faults) }
         self.files = files
         own = serving.facts
+        verifier = ChainVerifier(trusted, revoked: revoked, files, now: PortSecurity.unixSeconds())
         do throws(TLSError) {
             server = try serving.pair.map { pair throws(TLSError) in
                 try Self.context(Self.serverConfiguration(files, pair, trust), files, serving)
@@ -86,6 +89,7 @@ struct Credentials: Sendable {
     ) -> TLSConfiguration {
         var configuration = configuration
         files.protocolPolicy.apply(to: &configuration)
+        configuration.acceptKeysOfGo()
         // An unresponsive peer must not delay closing the connection.
         configuration.shutdownTimeout = .seconds(1)
         return configuration
@@ -166,12 +170,8 @@ struct Credentials: Sendable {
 
         mutating func certificates(_ path: String, flag: String) -> [NIOSSLCertificate] {
             guard let bytes = bytes(path, flag: flag) else { return [] }
-            guard Self.text(bytes).contains("-----BEGIN CERTIFICATE-----") else {
-                add(.empty(.certificate), path, flag)
-                return []
-            }
-            do { return try NIOSSLCertificate.fromPEMBytes(bytes) } catch {
-                add(.malformed(.certificate, "\(error)"), path, flag)
+            do throws(PEMError) { return try PEMFile(bytes).certificates() } catch {
+                add(.pem(error), path, flag)
                 return []
             }
         }
@@ -188,17 +188,8 @@ struct Credentials: Sendable {
 
         mutating func key(_ path: String, flag: String) -> NIOSSLPrivateKey? {
             guard let bytes = bytes(path, flag: flag) else { return nil }
-            let text = Self.text(bytes)
-            guard text.contains("PRIVATE KEY-----") else {
-                add(.empty(.privateKey), path, flag)
-                return nil
-            }
-            guard !text.contains("BEGIN ENCRYPTED PRIVATE KEY"), !text.contains(",ENCRYPTED") else {
-                add(.encryptedKey, path, flag)
-                return nil
-            }
-            do { return try NIOSSLPrivateKey(bytes: bytes, format: .pem) } catch {
-                add(.malformed(.privateKey, "\(error)"), path, flag)
+            do throws(PEMError) { return try PEMFile(bytes).privateKey() } catch {
+                add(.pem(error), path, flag)
                 return nil
             }
         }
@@ -208,7 +199,7 @@ struct Credentials: Sendable {
         ) -> [CertificateFacts] {
             certificates.compactMap { certificate in
                 do { return try CertificateFacts(certificate) } catch {
-                    add(.malformed(.certificate, "\(error)"), path, flag)
+                    add(.other("has a certificate that libcrypto cannot read"), path, flag)
                     return nil
                 }
             }
@@ -216,10 +207,6 @@ struct Credentials: Sendable {
 
         private mutating func add(_ code: TLSError.Code, _ path: String, _ flag: String) {
             faults.append(TLSError(code: code, flag: flag, file: path))
-        }
-
-        private static func text(_ bytes: [UInt8]) -> String {
-            String(decoding: bytes, as: UTF8.self)
         }
     }
 }

@@ -17,6 +17,8 @@ final class HandshakeHandler: ChannelInboundHandler {
     private var promise: EventLoopPromise<Void>?
     private var timer: Scheduled<Void>?
     private var isOver = false
+    /// The reason of `ChainVerifier`. BoringSSL's error only says that the chain was refused.
+    private var chainObjection: String?
 
     /// For an accepted connection.
     init(
@@ -37,6 +39,18 @@ final class HandshakeHandler: ChannelInboundHandler {
     ) {
         (self.security, self.credentials, self.timeout) = (security, credentials, timeout)
         (self.host, self.comparesName, self.promise, plain) = (host, comparesName, promise, nil)
+    }
+
+    /// The callback for the TLS handler, or nil if BoringSSL verifies chains.
+    var chainVerification: NIOSSLCustomVerificationCallback? {
+        let files = credentials.files
+        let isVerified = host == nil ? files.requiresClientCertificate : !files.isSelfSigned
+        guard isVerified, let verifier = credentials.verifier else { return nil }
+        return { [self] chain, promise in
+            let verdict = verifier.verdict(on: chain, ofServer: host != nil)
+            if case .refused(let objection) = verdict { chainObjection = objection }
+            promise.succeed(verdict == .trusted ? .certificateVerified : .failed)
+        }
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -84,19 +98,23 @@ final class HandshakeHandler: ChannelInboundHandler {
     private func refusalOfServer(_ context: ChannelHandlerContext) -> HandshakeError? {
         // The rules of a client port are about clients, and not about the members behind a proxy.
         let files = credentials.files
-        let isRestricted = files.port == .peer && files.restrictsCertificates
+        let isRestricted = files.port == .peer && files.restrictsNames
         guard let host, comparesName || isRestricted else { return nil }
         guard let peer = CertificateFacts(peerOf: context.channel),
             !comparesName || peer.isFor(host)
         else { return fault(NIOSSLExtraError.failedToValidateHostname, context) }
-        guard isRestricted, let objection = credentials.objection(to: peer) else { return nil }
+        guard isRestricted, let objection = files.objection(toNamesOf: peer) else { return nil }
         return HandshakeError(.badCertificate(peer.description, [objection]), host: host, files)
     }
 
     private func fault(_ error: any Error, _ context: ChannelHandlerContext) -> HandshakeError {
-        HandshakeError(
-            error, peer: CertificateFacts(peerOf: context.channel), host: host, credentials,
-            now: PortSecurity.unixSeconds())
+        let peer = CertificateFacts(peerOf: context.channel)
+        if let peer, let chainObjection {
+            return HandshakeError(
+                .badCertificate(peer.description, [chainObjection]), host: host, credentials.files)
+        }
+        return HandshakeError(
+            error, peer: peer, host: host, credentials, now: PortSecurity.unixSeconds())
     }
 
     private func end() {

@@ -109,13 +109,15 @@ package final class PortSecurity: Sendable {
             throw HandshakeError(.other("there is no certificate"), host: nil, credentials.files)
         }
         let plain = PlainHTTPGuard(self)
-        try channel.pipeline.syncOperations.addHandlers([
-            plain, NIOSSLServerHandler(context: context),
-            HandshakeHandler(self, credentials, guarding: plain, timeout: handshakeTimeout),
-        ])
+        let handshake = HandshakeHandler(
+            self, credentials, guarding: plain, timeout: handshakeTimeout)
+        let tls = NIOSSLServerHandler(
+            context: context, customVerificationCallback: handshake.chainVerification,
+            configuration: .init())
+        try channel.pipeline.syncOperations.addHandlers([plain, tls, handshake])
         let files = credentials.files
         let checksAddress = files.requiresClientCertificate && files.checksCallerAddress
-        guard files.restrictsCertificates || checksAddress else { return }
+        guard files.restrictsNames || checksAddress else { return }
         try channel.pipeline.syncOperations.addHandler(AdmissionHandler(self, credentials))
     }
 
@@ -150,14 +152,19 @@ package final class PortSecurity: Sendable {
         // DNS.
         let unnamed = host.contains("_") ? credentials.clientWithoutNames : nil
         let promise = channel.eventLoop.makePromise(of: Void.self)
-        try channel.pipeline.syncOperations.addHandlers([
+        let handshake = HandshakeHandler(
+            self, credentials, calling: host, comparesName: unnamed != nil, promise,
+            timeout: timeout)
+        do {
             // Without a host name, swift-nio-ssl verifies the connection's address.
-            try NIOSSLClientHandler(
-                context: try unnamed?.get() ?? context, serverHostname: isAddress ? nil : host),
-            HandshakeHandler(
-                self, credentials, calling: host, comparesName: unnamed != nil, promise,
-                timeout: timeout),
-        ])
+            let tls = try NIOSSLClientHandler(
+                context: try unnamed?.get() ?? context, serverHostname: isAddress ? nil : host,
+                customVerificationCallback: handshake.chainVerification, configuration: .init())
+            try channel.pipeline.syncOperations.addHandlers([tls, handshake])
+        } catch {
+            promise.fail(error)
+            throw error
+        }
         return promise.futureResult
     }
 

@@ -1,4 +1,5 @@
 internal import CRevocationList
+internal import CertificateRules
 
 /// The serial numbers in a file of certificate revocation lists.
 ///
@@ -8,6 +9,11 @@ struct RevocationList: Sendable {
 
     /// Returns nil unless `bytes` are one or more well-formed lists in PEM or DER.
     init?(_ bytes: [UInt8]) {
+        let file = PEMFile(bytes)
+        // A list that is skipped would admit its certificates.
+        guard !file.hasHiddenBlock else { return nil }
+        let lists = file.blocks.filter { $0.label == "X509 CRL" }
+        let bytes = lists.isEmpty ? bytes : lists.flatMap { $0.text(as: $0.label) }
         guard let count = CInt(exactly: bytes.count) else { return nil }
         var found: Set<[UInt8]> = []
         let isRead = withUnsafeMutablePointer(to: &found) { found in

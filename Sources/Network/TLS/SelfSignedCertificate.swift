@@ -17,11 +17,10 @@ package struct SelfSignedCertificate {
     private let port: TLSFiles.Port
     private let directory: String
     private let storage = PosixStorage()
+    private let yearsValid: Int
 
-    private static let daysValid: Int64 = 365
-
-    package init(_ port: TLSFiles.Port, dataDirectory: String) {
-        self.port = port
+    package init(_ port: TLSFiles.Port, dataDirectory: String, yearsValid: Int = 1) {
+        (self.port, self.yearsValid) = (port, yearsValid)
         directory = "\(dataDirectory)/\(Self.folder)/\(port == .peer ? "peer" : "client")"
     }
 
@@ -65,7 +64,7 @@ package struct SelfSignedCertificate {
     }
 
     private func write(_ hosts: [String]) throws {
-        let (certificate, key) = try Self.make(hosts)
+        let (certificate, key) = try make(hosts)
         try storage.createDirectories(directory)
         try write(certificate, to: "\(directory)/cert.pem")
         try write(key, to: "\(directory)/key.pem")
@@ -73,13 +72,14 @@ package struct SelfSignedCertificate {
     }
 
     /// Returns a certificate for these names and addresses, and its key, as PEM.
-    private static func make(_ hosts: [String]) throws -> (certificate: String, key: String) {
+    private func make(_ hosts: [String]) throws -> (certificate: String, key: String) {
         let names = hosts.map { strdup($0) }
         defer { names.forEach { free($0) } }
         var certificate: UnsafeMutablePointer<CChar>?
         var key: UnsafeMutablePointer<CChar>?
         let isMade = kvd_certificate_make(
-            names.map { UnsafePointer($0) }, CInt(names.count), CInt(daysValid), &certificate, &key)
+            names.map { UnsafePointer($0) }, CInt(names.count), CInt(clamping: yearsValid * 365),
+            &certificate, &key)
         guard isMade == 1, let certificate, let key else { throw OpenSSLError() }
         defer {
             free(certificate)

@@ -1,3 +1,4 @@
+package import CertificateRules
 internal import TextFormats
 
 /// A problem with a certificate file, and how to solve it.
@@ -5,12 +6,8 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
         /// Holds the errno's text.
         case unreadable(String)
-        /// The file has no PEM block of this kind.
-        case empty(Kind)
-        case malformed(Kind, String)
+        case pem(PEMError)
         case malformedRevocationList
-        /// The key is protected by a passphrase, and a server cannot ask for one.
-        case encryptedKey
         case keyMismatch(certificate: String, subject: String)
         /// Unix seconds.
         case expired(subject: String, at: Int64)
@@ -27,13 +24,6 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case other(String)
     }
 
-    package enum Kind: String, Sendable {
-        case certificate
-        case privateKey = "private key"
-
-        var blockName: String { self == .certificate ? "CERTIFICATE" : "PRIVATE KEY" }
-    }
-
     package let code: Code
     /// The flag that names the file.
     package let flag: String
@@ -47,11 +37,8 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     private var problem: String {
         switch code {
         case .unreadable(let words): "cannot be read: \(words)"
-        case .empty(let kind): "has no \(kind.rawValue) in PEM (-----BEGIN \(kind.blockName)-----)"
-        case .malformed(let kind, let words): "has a \(kind.rawValue) that cannot be read: \(words)"
+        case .pem(let error): error.description
         case .malformedRevocationList: "has no revocation list, or one that cannot be read"
-        case .encryptedKey:
-            "the private key is encrypted, and there is nobody to ask for a passphrase"
         case .keyMismatch(let certificate, let subject):
             "is not the key of the certificate in \(certificate) (subject \(subject)): their "
                 + "public keys differ"
@@ -80,11 +67,12 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     package var advice: String {
         switch code {
         case .unreadable: "Check the path, and that the user that kvd runs as may read it."
-        case .empty, .malformed:
+        case .pem(.malformed): "Copy the file again, with all lines from BEGIN to END."
+        case .pem(.missing):
             "Give a PEM file; `openssl x509 -in FILE -inform der` makes one of a DER file."
         case .malformedRevocationList:
             "Give lists in PEM or DER; `openssl crl -text -in FILE` shows one."
-        case .encryptedKey:
+        case .pem(.encryptedKey):
             "Write it without: `openssl pkey -in \(file) -out NEW`, readable by kvd's user only."
         case .keyMismatch:
             "Give the key that the certificate was requested with: `openssl x509 -noout "

@@ -57,10 +57,7 @@ package struct TLSFiles: Equatable, Sendable {
             + trustedCAs
     }
 
-    /// Whether a certificate needs more than the signature of a trusted CA.
-    var restrictsCertificates: Bool {
-        revocationList != nil || !allowedCommonNames.isEmpty || !allowedHosts.isEmpty
-    }
+    var restrictsNames: Bool { !allowedCommonNames.isEmpty || !allowedHosts.isEmpty }
 
     /// The paths of a certificate and its key, and their flags.
     struct Identity {

@@ -156,7 +156,7 @@ extension EtcdctlContext {
                 tls: files,
                 connectTimeout: limit > .zero ? min(limit, .seconds(30)) : .seconds(30))
         } catch {
-            let isKey = error.description.contains("failedToLoadPrivateKey")
+            let isKey = error.description.contains(TransportError.wrongKey)
             throw ClusterError(
                 isKey ? "tls: private key does not match public key" : error.description)
         }

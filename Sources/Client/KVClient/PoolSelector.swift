@@ -1,0 +1,83 @@
+internal import Foundation
+internal import NIOCore
+internal import NIOSSL
+
+/// Chooses the pool for a server, by the way in which its certificate has to be verified.
+///
+///     the usual pool              BoringSSL verifies the chain, and swift-nio-ssl the host
+///     a host with an underscore   BoringSSL verifies the chain, and `isFor` the host
+///     a pinned host               its certificate must be one of the CA file, and for the host
+///
+/// A host for which the CA file has a certificate is pinned after its chain was refused, or at once
+/// if the file has no authority.
+struct PoolSelector: Sendable {
+    let certificates: LoadedCertificates
+    private let anchors: TrustAnchors?
+    private let tls: TLSConfiguration
+    private let connectTimeout: TimeAmount
+    private let usual: ConnectionPool
+    private var underscored: [String: ConnectionPool] = [:]
+    private var pinned: [String: ConnectionPool] = [:]
+
+    private static let hostsMax = 64
+
+    init(_ certificates: LoadedCertificates, connectTimeout: TimeAmount) {
+        (self.certificates, self.connectTimeout) = (certificates, connectTimeout)
+        anchors = certificates.trusted.map { TrustAnchors($0, now: time(nil)) }
+        tls = certificates.configuration(trusting: anchors?.roots ?? .default)
+        usual = ConnectionPool(tls, connectTimeout: connectTimeout)
+    }
+
+    /// - Parameter host: nil without TLS.
+    mutating func pool(for host: String?) -> ConnectionPool {
+        guard let host else { return usual }
+        if let anchors, time(nil) >= anchors.changesAt { replace(certificates) }
+        if let pool = pinned[host] ?? underscored[host] { return pool }
+        if tls.trustRoots == .certificates([]), let pool = pin(host) { return pool }
+        guard host.contains("_") else { return usual }
+        let pool = pool(.noHostnameVerification) { leaf in
+            guard leaf?.isFor(host) == true else { throw TransportError(.wrongHost) }
+        }
+        if underscored.count >= Self.hostsMax { underscored.removeAll() }
+        underscored[host] = pool
+        return pool
+    }
+
+    /// Running requests keep their pools.
+    mutating func replace(_ certificates: LoadedCertificates) {
+        self = PoolSelector(certificates, connectTimeout: connectTimeout)
+    }
+
+    /// Changes to the other way of trusting `host`, if there is one.
+    mutating func noteUntrusted(_ host: String, by refusing: ConnectionPool) {
+        // Another request may have made the change.
+        guard refusing === pool(for: host), tls.trustRoots != .certificates([]) else { return }
+        if pinned.removeValue(forKey: host) == nil { _ = pin(host) }
+    }
+
+    /// Returns nil if the CA file has no certificate for `host`.
+    private mutating func pin(_ host: String) -> ConnectionPool? {
+        guard let leaves = anchors?.leaves(for: host), !leaves.isEmpty else { return nil }
+        if pinned.count >= Self.hostsMax { pinned.removeAll() }
+        // The handshake proves that the server has the certificate's key, also in this mode.
+        pinned[host] = pool(.none) { leaf in
+            guard let leaf, leaves.contains(leaf) else { throw TransportError(.untrusted) }
+        }
+        return pinned[host]
+    }
+
+    /// Names the CA file, to follow the description of an untrusted certificate.
+    var trustText: String {
+        guard let path = certificates.files.trustedAuthorities else { return "" }
+        let dates = ", which has a certificate that has expired or is not valid yet"
+        return " in \(path)\(anchors?.omitsSome == true ? dates : "")"
+    }
+
+    private func pool(
+        _ verification: CertificateVerification, check: @escaping ConnectionPool.Check
+    ) -> ConnectionPool {
+        var tls = tls
+        tls.certificateVerification = verification
+        return ConnectionPool(tls, connectTimeout: connectTimeout, check: check)
+    }
+}
