@@ -2,7 +2,37 @@
 #
 # A member's identity is in its volume, and its name and URLs are those of its pod. So a pod that is
 # deleted or moved comes back as the same member, with a new IP address. There is no stop hook: nothing
-# has to leave the cluster. Clients use http://kvd:2379.
+# has to leave the cluster. A pod with an empty volume joins by itself: see the script `start`.
+# Clients use http://kvd:2379, or http://kvd.NAMESPACE.svc:2379 from other namespaces.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kvd-start
+  labels: {app: kvd}
+data:
+  start: |
+    set -eu
+    # A member with a log knows its cluster.
+    if ls "$ETCD_DATA_DIR"/member/wal/*.wal >/dev/null 2>&1; then exec kvd; fi
+    # The service answers only if the cluster has a quorum.
+    if ! members=$(kvctl member list); then
+        case $ETCD_INITIAL_CLUSTER_STATE,$ETCD_INITIAL_CLUSTER in
+            new*,"$ETCD_NAME"=*) exec kvd ;;
+        esac
+        echo "$ETCD_NAME has no data, and no cluster to join yet" >&2
+        exit 1
+    fi
+    own=$(echo "$members" | grep -F "://$ETCD_NAME." || true)
+    case $own in
+        # The member ran before and has lost its votes, so it needs a new id.
+        *:2379*) kvctl member remove "$ETCD_NAME"; own= ;;
+    esac
+    [ -n "$own" ] || kvctl member add "$ETCD_NAME" "$ETCD_INITIAL_ADVERTISE_PEER_URLS" >/dev/null
+    ETCD_INITIAL_CLUSTER=$(kvctl member list | grep -oE 'https?://[^ ,]*:2380' |
+        sed -E 's|.*://([^.]*)|\1=&|' | paste -sd ,)
+    export ETCD_INITIAL_CLUSTER_STATE=existing
+    exec kvd
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +43,7 @@ spec:
   ports:
     - {name: client, port: 2379}
 ---
-# Gives each pod a name, such as kvd-0.kvd-peers.
+# Gives each pod a name, such as kvd-0.kvd-peers.NAMESPACE.svc.
 apiVersion: v1
 kind: Service
 metadata:
@@ -50,11 +80,15 @@ spec:
     matchLabels: {app: kvd}
   template:
     metadata:
-      labels: {app: kvd}
+      # Prometheus's usual job for annotated pods copies these labels. The alerts need a `job` that
+      # begins with kvd, and another one for each cluster.
+      labels: {app: kvd, job: kvd}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "2379"
     spec:
+      # kvd would take the service's variables, such as KVD_PORT, for settings.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 2379
@@ -73,6 +107,7 @@ spec:
         - name: kvd
           # Built from the Dockerfile of the release.
           image: kvd:0.1.0
+          command: [/bin/sh, /etc/kvd/start]
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
@@ -80,19 +115,31 @@ spec:
             - name: ETCD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: ETCDCTL_ENDPOINTS
+              value: http://kvd.$(NAMESPACE).svc:2379
+            # With auth on, `start` needs root:PASSWORD to change the members.
+            - name: ETCDCTL_USERNAME
+              valueFrom:
+                secretKeyRef: {name: kvd-root, key: user, optional: true}
             - name: ETCD_DATA_DIR
               value: /var/lib/kvd/data
             - name: ETCD_LISTEN_CLIENT_URLS
               value: http://0.0.0.0:2379
             - name: ETCD_ADVERTISE_CLIENT_URLS
-              value: http://$(ETCD_NAME).kvd-peers:2379
+              value: http://$(ETCD_NAME).kvd-peers.$(NAMESPACE).svc:2379
             - name: ETCD_LISTEN_PEER_URLS
               value: http://0.0.0.0:2380
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
-              value: http://$(ETCD_NAME).kvd-peers:2380
-            # Only the first start reads it. Later the data dir knows the members.
+              value: http://$(ETCD_NAME).kvd-peers.$(NAMESPACE).svc:2380
+            # `existing` forbids pods with empty volumes to form a new cluster.
+            - name: ETCD_INITIAL_CLUSTER_STATE
+              value: new
+            # The first three members. It stays the same when the cluster grows.
             - name: ETCD_INITIAL_CLUSTER
-              value: kvd-0=http://kvd-0.kvd-peers:2380,kvd-1=http://kvd-1.kvd-peers:2380,kvd-2=http://kvd-2.kvd-peers:2380
+              value: kvd-0=http://kvd-0.kvd-peers.$(NAMESPACE).svc:2380,kvd-1=http://kvd-1.kvd-peers.$(NAMESPACE).svc:2380,kvd-2=http://kvd-2.kvd-peers.$(NAMESPACE).svc:2380
           readinessProbe:
             httpGet: {path: /health, port: client}
             periodSeconds: 5
@@ -111,6 +158,10 @@ spec:
               drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvd}
+            - {name: start, mountPath: /etc/kvd, readOnly: true}
+      volumes:
+        - name: start
+          configMap: {name: kvd-start}
   volumeClaimTemplates:
     - metadata:
         name: data

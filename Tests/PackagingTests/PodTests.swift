@@ -3,12 +3,23 @@ import ProcessSupport
 import Processes
 import Testing
 
-/// Pods of the Kubernetes manifest come back as the same members, whatever their address is.
+/// Pods of the Kubernetes manifest come back at any address, replace lost volumes, and join.
 @Suite struct PodTests {
     @Test func deletedPodsComeBack() throws {
         let script = ProcessSupport.packageFolder.appending(path: "Packaging/try-pods")
         let programs = ProcessSupport.executable("kvd").deletingLastPathComponent()
         let outcome = try Invocation([script.path, programs.path]).run()
         #expect(outcome.status == 0, "\(outcome.output)")
+    }
+
+    @Test func theAlertsSelectTheJobOfThePods() throws {
+        let texts = try ["kubernetes.yml", "monitoring/kvd.rules.yml"].map {
+            let file = ProcessSupport.packageFolder.appending(path: "Packaging/\($0)")
+            return try String(contentsOf: file, encoding: .utf8)
+        }
+        let job = try #require(texts[0].firstMatch(of: /labels: \{.*job: ([\w-]+)/)).1
+        let selectors = texts[1].matches(of: /job=~"(.*?)"/).map { String($0.1) }
+        try #require(!selectors.isEmpty)
+        #expect(try selectors.allSatisfy { try job.wholeMatch(of: Regex($0)) != nil })
     }
 }
