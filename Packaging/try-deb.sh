@@ -43,6 +43,7 @@ for name in kvd kvctl kvd-dump kvd-bench; do
     . "/usr/share/bash-completion/completions/$name"
     complete -p $name >/dev/null
 done
+grep -q BoringSSL /usr/share/doc/kvd/copyright
 [ -z "$(systemd-analyze verify kvd.service 2>&1)" ] || fail "$(systemd-analyze verify kvd.service 2>&1)"
 
 # In a container that may not raise limits, the unit's LimitNICE has no effect.
@@ -109,6 +110,27 @@ systemctl restart etcd
 healthy
 holds 'from etcd'
 [ "$(readlink "/proc/$(process etcd)/exe")" = /usr/bin/kvd ] || fail "etcd.service does not run kvd"
+
+say "an upgrade restarts it there, and leaves kvd.service alone"
+old=$(process etcd)
+quietly apt-get install -qq /next.deb
+[ "$(process etcd)" != "$old" ] || fail "the old process still runs"
+healthy
+holds 'from etcd'
+! systemctl -q is-active kvd || fail "kvd.service runs"
+
+say "etcd-server is removed, and the unit stays"
+cp /lib/systemd/system/etcd.service /etc/systemd/system/
+quietly apt-get remove -qq etcd-server
+systemctl -q reenable etcd
+systemctl start etcd
+healthy
+holds 'from etcd'
+
+say "a removal of kvd stops it there"
+quietly apt-get remove -qq kvd
+! systemctl -q is-active etcd || fail "etcd.service still runs"
+quietly apt-get install -qq /next.deb
 
 say "instead of Debian's etcd, on its own data"
 systemctl -q disable --now etcd
