@@ -63,9 +63,9 @@ import Testing
     @Test(arguments: [nil, "", "1:2", ":"])
     func ignoresOtherJournalStreams(stream: String?) throws {
         let pipe = Pipe()
-        let sink = LogSink(
+        let output = LogStream(
             descriptor: pipe.fileHandleForWriting.fileDescriptor, journalStream: stream)
-        #expect(!sink.isJournal)
+        #expect(!output.isJournal)
     }
 
     @Test func sortsAndQuotesMetadata() {

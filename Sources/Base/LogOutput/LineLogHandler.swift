@@ -39,22 +39,25 @@ package struct LineLogHandler: LogHandler {
         if let error = event.error { shown["error"] = "\(error)" }
         let line = RepetitionLimit.Line(
             level: event.level, package: package, message: event.message.description)
-        guard let limit else { return sink.write(line, metadata: shown) }
+        let caller = "\(event.file):\(event.line)"
+        guard let limit else { return sink.write(line, metadata: shown, caller: caller) }
         let decision = limit.admit(line)
         sink.write(decision.overdue)
-        if let omission = decision.omission { sink.write(line, omission, metadata: shown) }
+        if let omission = decision.omission {
+            sink.write(line, omission, metadata: shown, caller: caller)
+        }
     }
 }
 
 extension LogSink {
     fileprivate func write(
         _ line: RepetitionLimit.Line, _ omission: RepetitionLimit.Omission = .init(),
-        metadata: Logger.Metadata
+        metadata: Logger.Metadata, caller: String? = nil
     ) {
-        let line = LogLine(
+        let record = LogRecord(
             time: LogLine.now(), level: line.level, package: line.package,
-            message: line.message + omission.note, metadata: metadata, hasPriority: isJournal)
-        write(line.bytes)
+            message: line.message + omission.note, metadata: metadata, caller: caller)
+        write(record)
     }
 
     func write(_ overdue: [(line: RepetitionLimit.Line, omission: RepetitionLimit.Omission)]) {

@@ -35,10 +35,12 @@ package final class LogLevels: Sendable {
         threshold(of: package).level = level
     }
 
-    /// Applies `--debug` and `--log-package-levels`. If the latter is malformed, it is ignored, and
-    /// the returned warning is to be logged by the package etcdmain.
-    package func configure(isDebug: Bool, packageLevels: String) -> String? {
-        setAll(isDebug ? .debug : .info)
+    /// Applies `--log-level`, `--debug` and `--log-package-levels`. If the last is malformed, it is
+    /// ignored, and the returned warning is to be logged by the package etcdmain.
+    package func configure(
+        level: Logger.Level = .info, isDebug: Bool, packageLevels: String
+    ) -> String? {
+        setAll(isDebug ? .debug : level)
         guard !packageLevels.isEmpty else { return nil }
         do throws(LogLevelError) {
             try apply(packageLevels)

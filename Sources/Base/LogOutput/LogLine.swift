@@ -14,10 +14,9 @@ struct LogLine {
 
     init(
         time: timespec, level: Logger.Level, package: String, message: String,
-        metadata: Logger.Metadata, hasPriority: Bool = false
+        metadata: Logger.Metadata
     ) {
         bytes.reserveCapacity(48 + package.utf8.count + message.utf8.count)
-        if hasPriority { append(Self.priority(of: level)) }
         append(time)
         append(" ")
         bytes.append(Self.letter(of: level))

@@ -1,56 +1,39 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
-
 package import Logging
 
-/// The destination of log lines: a file descriptor, which the sink neither opens nor closes.
+/// The destination of log lines: their format, and the streams and files that get each of them.
 package struct LogSink: Sendable {
-    let descriptor: Int32
-    /// Whether systemd's journal reads the lines. Each then begins with its priority, such as
-    /// `<3>`, which the journal strips. See sd-daemon(3).
-    let isJournal: Bool
+    package enum Output: Sendable {
+        case stream(LogStream)
+        case file(LogFile)
+    }
 
-    package static let standardError = LogSink(
-        descriptor: 2, journalStream: getenv("JOURNAL_STREAM").map { String(cString: $0) })
+    private let outputs: [Output]
+    private let format: LogFormat
 
-    /// - Parameter journalStream: device and inode of the journal's socket as `DEVICE:INODE`, from
-    ///   systemd's `JOURNAL_STREAM`. Child processes inherit the variable even if their output goes
-    ///   elsewhere, so it is compared with the descriptor.
+    package static let standardError = LogSink([.stream(.standardError)], format: .text)
+
+    package init(_ outputs: [Output], format: LogFormat) {
+        (self.outputs, self.format) = (outputs, format)
+    }
+
+    /// Makes a sink of text lines on one stream: see `LogStream`.
     package init(descriptor: Int32, journalStream: String? = nil) {
-        precondition(descriptor >= 0, "a log sink needs an open file descriptor")
-        self.descriptor = descriptor
-        var file = stat()
-        isJournal =
-            journalStream != nil && fstat(descriptor, &file) == 0
-            && journalStream == "\(file.st_dev):\(file.st_ino)"
+        let stream = LogStream(descriptor: descriptor, journalStream: journalStream)
+        self.init([.stream(stream)], format: .text)
     }
 
     /// Writes a line without time, level and package.
     package func write(_ text: String, level: Logger.Level) {
-        write(Array(((isJournal ? LogLine.priority(of: level) : "") + text + "\n").utf8))
+        write(Array((text + "\n").utf8), level: level)
     }
 
-    /// Writes one line, in one `write(2)` unless the kernel takes only a part of it.
-    ///
-    /// A line that cannot be written is dropped: a closed log must not stop the server. A blocking
-    /// descriptor whose reader has stalled still blocks the caller.
-    package func write(_ line: [UInt8]) {
-        line.withUnsafeBytes { bytes in
-            var rest = UnsafeRawBufferPointer(rebasing: bytes[...])
-            while let start = rest.baseAddress, rest.count > 0 {
-                #if canImport(Glibc)
-                    let written = Glibc.write(descriptor, start, rest.count)
-                #elseif canImport(Musl)
-                    let written = Musl.write(descriptor, start, rest.count)
-                #endif
-                if written < 0 {
-                    guard errno == EINTR else { return }
-                    continue
-                }
-                rest = UnsafeRawBufferPointer(rebasing: rest[written...])
+    func write(_ record: LogRecord) { write(format.line(record), level: record.level) }
+
+    private func write(_ line: [UInt8], level: Logger.Level) {
+        for output in outputs {
+            switch output {
+            case .stream(let stream): stream.write(line, level: level)
+            case .file(let file): file.write(line)
             }
         }
     }
