@@ -32,6 +32,7 @@ let arguments = outside("ArgumentParser", "swift-argument-parser")
 let deque = outside("DequeModule", "swift-collections")
 let histogram = outside("Histogram", "hdrhistogram-swift")
 let protobuf = outside("SwiftProtobuf", "swift-protobuf")
+let yams = outside("Yams", "Yams")
 
 func folderName(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
@@ -63,6 +64,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
+    .systemLibrary(name: "CZlib", path: "Sources/Base/CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
     .target(
         name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
@@ -72,7 +74,7 @@ let otherTargets: [Target] = [
 let swiftTargets: [Target] = [
     module("Sources/Base/Addresses", ["TextFormats"]),
     module("Sources/Base/DNSWire", ["TextFormats"]),
-    module("Sources/Base/LogOutput", [log]),
+    module("Sources/Base/LogOutput", ["CZlib", "Platform", "TextFormats", log]),
     module("Sources/Base/Metrics"),
     module("Sources/Base/Platform", ["CKvd"]),
     module("Sources/Base/ProtoWire"),
@@ -193,7 +195,10 @@ let swiftTargets: [Target] = [
         ["CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO", arguments]),
     module(
         "Sources/Programs/ServerSettings",
-        ["Addresses", "Cluster", "Platform", "TextFormats", "WebPage", arguments]),
+        [
+            "Addresses", "Cluster", "LogOutput", "Platform", "TextFormats", "WebPage", arguments,
+            log, yams,
+        ]),
     program(
         "Sources/Programs/kvctl",
         ["CommandSupport", "EtcdctlCommands", "KvctlCommands", "Platform", nioCore]),
@@ -302,7 +307,7 @@ let swiftTargets: [Target] = [
             "Platform", "ProcessSupport", "Processes", "TextFormats",
         ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
-    tests("LogOutputTests", ["LogOutput", log]),
+    tests("LogOutputTests", ["LogOutput", "ProcessSupport", "Processes", log]),
     tests(
         "MemberEngineTests",
         [
@@ -333,7 +338,9 @@ let swiftTargets: [Target] = [
         "RaftModelTests",
         ["FixtureSupport", "Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
     tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
-    tests("ServerSettingsTests", ["Addresses", "Cluster", "ServerSettings", "TextFormats"]),
+    tests(
+        "ServerSettingsTests",
+        ["Addresses", "Cluster", "LogOutput", "Platform", "ServerSettings", "TextFormats"]),
     tests(
         "SimulationTests",
         [
@@ -410,6 +417,7 @@ let package = Package(
         .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
         .package(url: "https://github.com/apple/swift-protobuf.git", from: "1.39.0"),
+        .package(url: "https://github.com/jpsim/Yams.git", from: "6.2.0"),
     ],
     targets: otherTargets + swiftTargets
 )

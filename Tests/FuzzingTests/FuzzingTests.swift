@@ -30,8 +30,10 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.text)")
     }
 
-    /// Fewer runs for a command line, which takes 50 ms in a debug build.
-    private func runs(_ target: String) -> Int { target == "command-line" ? 50 : 1000 }
+    /// Fewer runs for settings, which take 50 ms in a debug build.
+    private func runs(_ target: String) -> Int {
+        ["command-line", "config-file"].contains(target) ? 50 : 1000
+    }
 
     @Test func everyCorpusFolderHasTarget() throws {
         let folders = try PosixStorage().list(FuzzProgram.corpus).filter { $0 != "README.md" }

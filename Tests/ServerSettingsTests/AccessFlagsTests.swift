@@ -18,6 +18,7 @@ import Testing
         "client-cert-allowed-hostname": "a",
         "peer-cert-allowed-hostname": "a",
         "peer-cert-allowed-cn": "a",
+        "client-cert-allowed-cn": "a",
         "host-whitelist": "a",
         "cors": "http://a",
         "proxy": "readonly",
@@ -27,7 +28,6 @@ import Testing
     private static let refused = [
         "enable-v2": "false",
         "v2-deprecation": "write-only",
-        "config-file": "etcd.yml",
         "listen-client-http-urls": "http://127.0.0.1:2381",
         "experimental-enable-v2v3": "/v2",
     ]

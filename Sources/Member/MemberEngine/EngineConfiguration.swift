@@ -13,6 +13,8 @@ package struct EngineConfiguration: Sendable {
     /// Heartbeat intervals until an election. The timeout is drawn between this and twice this.
     package var electionTicks: Int
     package var heartbeatInterval: Duration
+    /// `--initial-election-tick-advance`
+    package var advancesFirstElection = true
     /// Seeds the election timeouts. Every member should have a different one.
     package var seed: UInt64
     /// The most requests that can wait at once. More are refused.
@@ -57,7 +59,7 @@ package struct EngineConfiguration: Sendable {
 extension EngineConfiguration {
     var raft: Raft.Configuration {
         var raft = Raft.Configuration(id: member, electionTicks: electionTicks, seed: seed)
-        raft.fastForwardsFirstElection = true
+        raft.fastForwardsFirstElection = advancesFirstElection
         raft.features = .etcd23
         return raft
     }

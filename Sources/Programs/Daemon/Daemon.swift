@@ -1,6 +1,7 @@
 /// The server process: reads flags, connects the parts, starts and stops them.
 ///
 ///     Daemon                     reads flags and environment, starts a `Server`, waits for its end
+///     LogSetup, ReadyLines       open the log, and write the lines that tools wait for
 ///     DataDirectoryChecks        finds a misplaced log, and for --check what would end a start
 ///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
 ///     StartupReservation,        take the locks and the ports before anything is written
@@ -51,11 +52,8 @@ package enum Daemon {
 
     private static func run(_ asked: ServerConfiguration, _ machine: HostEnvironment) -> Never {
         var configuration = asked
-        LogOutput.bootstrap()
+        let logProblems = LogSetup.start(configuration)
         let log = Logger(label: "etcdmain")
-        let warning = LogLevels.shared.configure(
-            isDebug: configuration.isDebugLogging, packageLevels: configuration.logPackageLevels)
-        if let warning { log.warning("\(warning)") }
         write(configuration.isCheckOnly ? configuration.notes : configuration.startNotes)
         var notes: [ConfigurationNote] = []
         let reason = ProxyReason.find(&configuration, machine, &notes)
@@ -63,6 +61,7 @@ package enum Daemon {
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
         if let etcd3 { configuration.followEtcd3(sign: etcd3.databasePath) }
         var findings = configuration.findings(machine)
+        findings.add(logProblems)
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
@@ -75,7 +74,8 @@ package enum Daemon {
         checked.isCheckOnly = reservation == nil || !findings.faults.isEmpty
         let security = ServerSecurity.load(checked, machine, &findings)
         // The reason for an end is the last line, where people look for it.
-        write(findings.warnings + findings.faults.flatMap(\.notes))
+        write(findings.warnings)
+        write(findings.faults.flatMap(\.notes), isEnding: true)
         guard findings.faults.isEmpty else { exit(1) }
         if configuration.isCheckOnly {
             print("kvd would start with these flags and variables: nothing is wrong with them")
@@ -91,7 +91,7 @@ package enum Daemon {
         do throws(StartError) {
             end = try serve(reservation, configuration, reason, security, started)
         } catch {
-            write(error.notes)
+            write(error.notes, isEnding: true)
             exit(1)
         }
         LogOutput.flush()
@@ -108,7 +108,7 @@ package enum Daemon {
         do throws(StartError) {
             return try StartupReservation.take(configuration, isProxy: isProxy)
         } catch {
-            write(error.notes)
+            write(error.notes, isEnding: true)
             exit(1)
         }
     }
@@ -161,9 +161,12 @@ package enum Daemon {
         exit(report.code)
     }
 
-    static func write(_ notes: [ConfigurationNote]) {
+    /// - Parameter isEnding: the notes say why the start fails, so no log level may hide them.
+    static func write(_ notes: [ConfigurationNote], isEnding: Bool = false) {
         for note in notes {
-            Logger(label: note.package).log(level: note.level.logLevel, "\(note.text)")
+            var log = Logger(label: note.package)
+            if isEnding { log.logLevel = .info }
+            log.log(level: note.level.logLevel, "\(note.text)")
         }
     }
 

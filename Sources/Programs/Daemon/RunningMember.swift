@@ -18,6 +18,7 @@ final class RunningMember {
     let eventLoop: any EventLoop
     private var ticker: RepeatedTask?
     private var scrubTicker: RepeatedTask?
+    private var whenPublished: (() -> Void)?
     private let report: ServiceReport?
     private let onStop: @Sendable (StopReason) -> Void
 
@@ -64,6 +65,19 @@ final class RunningMember {
         io.parts?.monitor.tick()
         io.parts?.clients.tick()
         report?.update()
+        reportPublication()
+    }
+
+    /// Calls `body` once, when the cluster has this member's name and client URLs.
+    func oncePublished(_ body: @escaping () -> Void) {
+        whenPublished = body
+        reportPublication()
+    }
+
+    private func reportPublication() {
+        guard let body = whenPublished, engine.isPublished else { return }
+        whenPublished = nil
+        body()
     }
 
     /// Checks all files at intervals.

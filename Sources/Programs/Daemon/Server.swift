@@ -80,6 +80,7 @@ final class Server: Sendable {
         do {
             let running = try loop.submit { try makeRunning(seed, loop) }.wait()
             try serve(reservation.ports, security, running, loop)
+            loop.execute { running.value.node.oncePublished { ReadyLines.write(configuration) } }
             security.watchFiles(on: loop)
             let scrubber = try startScrubbing(configuration, running, loop)
             return Server(
@@ -191,6 +192,7 @@ final class Server: Sendable {
             peerURLs: configuration.advertisedPeerURLs,
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
+        transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)
         return transport
@@ -218,6 +220,7 @@ final class Server: Sendable {
             heartbeatInterval: configuration.heartbeatInterval,
             seed: identity.memberID.rawValue ^ UInt64.random(in: .min ... .max))
         engine.store = configuration.storeOptions
+        engine.advancesFirstElection = configuration.raftTuning.advancesFirstElection
         engine.snapshotEntryCount = configuration.snapshotEntryCount
         engine.snapshotLogBytes = snapshotLogBytes(configuration, start.directory.walPath)
         engine.verifyEntryCount = configuration.verifyEntryCount

@@ -1,13 +1,13 @@
 internal import Cluster
 internal import TextFormats
 
-/// A mistake in the command line or the environment.
+/// A mistake in the command line, the environment or the configuration file.
 package struct ConfigurationError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The phase in which etcd detects the fault. It determines how the fault is reported.
     package enum Stage: Sendable {
         /// Reading the command line: a plain line, then the usage. Exit code 2.
         case commandLine
-        /// Reading the environment: a critical log line. Exit code 1.
+        /// Reading the environment or the file: a critical log line. Exit code 1.
         case environment
         /// Checking the values: `error verifying flags, …`. Exit code 1.
         case check
@@ -25,6 +25,8 @@ package struct ConfigurationError: Error, Equatable, Sendable, CustomStringConve
     let flag: String?
     /// Log lines that replace those made from the texts.
     private let ownNotes: [ConfigurationNote]?
+    /// A sentence that names the lines of the configuration file.
+    var places: String?
 
     package init(
         _ stage: Stage, _ text: String, second: String? = nil, advice: String? = nil,
@@ -52,6 +54,10 @@ package struct ConfigurationError: Error, Equatable, Sendable, CustomStringConve
     /// The log lines that report the fault. Empty for the command line, whose faults are plain
     /// lines.
     package var notes: [ConfigurationNote] {
+        notesOfTexts + (places.map { [ConfigurationNote(.info, $0)] } ?? [])
+    }
+
+    private var notesOfTexts: [ConfigurationNote] {
         if let ownNotes { return ownNotes }
         var notes: [ConfigurationNote]
         switch stage {

@@ -33,7 +33,8 @@ extension ServerConfiguration {
         ]
         if isFirstStart, doubtful.isDisjoint(with: forming) {
             for fault in bootstrapCheck.faults(resolve: machine.resolve) {
-                findings.faults.append(ConfigurationError(fault, notes: notes(for: [fault])))
+                let error = ConfigurationError(fault, notes: notes(for: [fault]))
+                findings.faults.append(filePlaces?.locate(error) ?? error)
             }
         }
         findings.add(addressFindings(isFirstStart: isFirstStart, doubtful: doubtful))
@@ -52,12 +53,15 @@ extension ServerConfiguration {
         return [ConfigurationNote(.info, text)]
     }
 
-    /// Returns a flag's name as it was set: an option or a variable.
-    package func spelling(_ flag: String) -> String { settingVariables[flag] ?? "--\(flag)" }
+    /// Returns a flag's name as it was set: an option, a variable or a key of the file.
+    package func spelling(_ flag: String) -> String {
+        settingVariables[flag] ?? filePlaces?.spelling(flag) ?? "--\(flag)"
+    }
 
     /// Returns a setting to copy, in the form in which the flag was set.
     package func line(_ flag: String, _ value: String) -> String {
-        settingVariables[flag].map { "\($0)=\(value)" } ?? "--\(flag) \(value)"
+        if let variable = settingVariables[flag] { return "\(variable)=\(value)" }
+        return filePlaces == nil ? "--\(flag) \(value)" : "\(FileKeys.key(for: flag)): \(value)"
     }
 }
 

@@ -80,7 +80,7 @@ enum ConflictChecks {
             values.isSet("discovery") && values.text("discovery-fallback") == "proxy"
         let mayBeProxy = values.text("proxy") != "off" || mayFallBack
         guard !mayBeProxy, values.role == .member, values.isSet("listen-client-urls"),
-            !values.isSet("advertise-client-urls")
+            !values.isSet("advertise-client-urls"), values.filePlaces == nil
         else { return [] }
         let text = "-advertise-client-urls is required when -listen-client-urls is set explicitly"
         let second =

@@ -7,13 +7,17 @@ internal import TextFormats
 enum EnvironmentReader {
     private static let prefixes = ["KVD_", "ETCD_"]
 
+    static func variables(of flag: FlagDefinition) -> [String] {
+        prefixes.map { $0 + flag.environmentSuffix }
+    }
+
     static func read(
         _ environment: [String: String], _ addresses: AddressPlaceholders,
         into values: inout FlagValues, faults: inout [ConfigurationError]
     ) {
         var known: Set<String> = []
         for flag in FlagTable.all.sorted(by: { $0.name < $1.name }) {
-            let keys = prefixes.map { $0 + flag.environmentSuffix }
+            let keys = variables(of: flag)
             known.formUnion(keys)
             var winner = values.isSet(flag.name) ? "flag" : nil
             for key in keys {

@@ -55,6 +55,9 @@ extension FlagDefinition {
         case .cipherSuites:
             try CipherSuites.check(text)
             return text
+        case .syntax(let syntax):
+            try syntax.check(text)
+            return text
         case .oldAddress:
             return try OldAddress(text).description
         case .withdrawn:

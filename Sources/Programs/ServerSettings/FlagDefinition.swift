@@ -14,6 +14,7 @@ struct FlagDefinition: Sendable {
         case tlsVersion
         /// Comma-separated names of cipher suites.
         case cipherSuites
+        case syntax(ValueSyntax)
         /// etcd 0.4's `IP:PORT`, which sets the given URL flag.
         case oldAddress(for: String)
         /// A flag of etcd 0.4 without effect. Takes any value or none.
@@ -82,6 +83,7 @@ struct FlagDefinition: Sendable {
     var isSetting: Bool {
         switch kind {
         case .oldAddress, .ignored, .withdrawn, .withoutEffect, .refused: false
+        case .syntax: true
         case .text, .boolean, .unsigned, .choice, .urls, .origins, .tlsVersion, .cipherSuites:
             !["version", "interface"].contains(name)
         }

@@ -1,7 +1,7 @@
 /// Flags that etcd 3 added. The v2 API needs none of them, but deployments that switch from etcd 3
 /// to kvd may set them. Source: the flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
-    static let ofEtcd3 = v2Switches + refused + withoutEffect
+    static let ofEtcd3 = v2Switches + logging + raftTuning + refused + withoutEffect
 
     private static let v2Switches: [FlagDefinition] = [
         .init(
@@ -10,9 +10,14 @@ extension FlagTable {
         .init(
             "v2-deprecation", .text, default: "not-yet", .etcd3, since: "3.5",
             "An error unless not-yet, as the later stages switch the v2 API off."),
+        .init(
+            "feature-gates", .syntax(.featureGates), .etcd3, since: "3.6",
+            "Switches of etcd 3.6 and 3.7. A warning says why each has no effect."),
     ]
 
-    private static let v3Only = "it concerns the v3 API only, which kvd does not have"
+    static let v3Only = "it concerns the v3 API only, which kvd does not have"
+    static let alwaysVerifies =
+        "kvd always verifies its data at a start, and compares members as -verify-every says"
 
     /// None of these keeps a caller of the v2 API or of the peer port out.
     private static let withoutEffect: [FlagDefinition] =
@@ -39,7 +44,7 @@ extension FlagTable {
             compact-hash-check-time compaction-batch-limit compaction-sleep-interval
             corrupt-check-time distributed-tracing-address distributed-tracing-instance-id
             distributed-tracing-sampling-rate distributed-tracing-service-name
-            downgrade-check-time feature-gates max-learners snapshot-catchup-entries
+            downgrade-check-time max-learners snapshot-catchup-entries
             warning-apply-duration warning-unary-request-duration watch-progress-notify-interval
             """,
             booleans: """
@@ -59,15 +64,11 @@ extension FlagTable {
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
         + without(
-            "kvd logs to standard error in the form of etcd 2; -debug logs more",
-            "logger log-level log-output log-outputs log-format log-rotation-config-json",
-            booleans: "enable-log-rotation")
-        + without(
             "kvd serves /metrics and /health on all client URLs", "metrics listen-metrics-urls")
         + without(
-            "kvd has its own way of doing this", "raft-read-timeout raft-write-timeout",
+            "kvd has its own way of doing this", "",
             booleans: """
-                initial-election-tick-advance pre-vote socket-reuse-address socket-reuse-port
+                pre-vote socket-reuse-address socket-reuse-port
                 unsafe-no-fsync
                 """)
         + without("kvd makes such a certificate for one year", "self-signed-cert-validity")
@@ -88,9 +89,6 @@ extension FlagTable {
     /// Ignoring these would weaken access control, or show clients an empty store.
     private static let refused: [FlagDefinition] =
         refuse(
-            "config-file", "kvd reads no configuration file",
-            advice: "Give its settings as flags, or as variables that begin with ETCD_.")
-        + refuse(
             "listen-client-http-urls", "kvd serves HTTP on all client URLs",
             advice: "Name these URLs in -listen-client-urls.")
         + refuse(

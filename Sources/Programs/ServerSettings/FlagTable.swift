@@ -18,6 +18,9 @@ enum FlagTable {
         + oldAddresses + withdrawn + ignored + ofEtcd3
 
     private static let member: [FlagDefinition] = [
+        .init(
+            "config-file", .text, .member, since: "3.0",
+            "A YAML file with the settings. It replaces etcd's other flags and variables."),
         .init("name", .text, default: defaultName, .member, "This member's name."),
         .init(
             "data-dir", .text, .member,
@@ -140,6 +143,10 @@ enum FlagTable {
         .init(
             "client-cert-allowed-hostname", .text, .security, since: "3.4",
             "Takes only clients whose certificate is for one of these hosts."),
+        .init(
+            "client-cert-allowed-cn", .text, .security, since: "3.5",
+            "Takes only clients whose certificate has one of these common names. etcd has this "
+                + "in its configuration file only."),
         .init(
             "peer-cert-allowed-hostname", .text, .security, since: "3.4",
             "Takes only peers whose certificate is for one of these hosts."),

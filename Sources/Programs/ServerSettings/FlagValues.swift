@@ -4,6 +4,8 @@ struct FlagValues: Sendable {
         case commandLine
         /// The variable's full name.
         case environment(String)
+        /// A line of the configuration file.
+        case file(line: Int)
         /// Another flag, such as `addr` for `advertise-client-urls`.
         case derived(from: String)
     }
@@ -31,10 +33,10 @@ struct FlagValues: Sendable {
         return values[name]?.text ?? flag.defaultValue
     }
 
-    /// Whether the flag was given on the command line or in the environment.
+    /// Whether the flag was given on the command line, in the environment or in the file.
     func isSet(_ name: String) -> Bool {
         switch values[name]?.source {
-        case .commandLine, .environment: true
+        case .commandLine, .environment, .file: true
         case .derived, nil: false
         }
     }
@@ -46,6 +48,18 @@ struct FlagValues: Sendable {
             return key
         }
     }
+
+    /// nil without a configuration file.
+    var filePlaces: FilePlaces? {
+        let lines = values.compactMapValues { value -> Int? in
+            guard case .file(let line) = value.source else { return nil }
+            return line
+        }
+        let path = text("config-file")
+        return path.isEmpty ? nil : FilePlaces(path: path, lines: lines)
+    }
+
+    mutating func unset(_ name: String) { values[name] = nil }
 
     var setNames: Set<String> { Set(values.keys.filter(isSet)) }
 

@@ -10,12 +10,14 @@ extension HostEnvironment {
     package static func system(
         holdsMember: @escaping @Sendable (_ dataDirectory: String, _ walDirectory: String?) -> Bool
     ) -> HostEnvironment {
-        HostEnvironment(
+        var machine = HostEnvironment(
             environmentFile: parse(environmentFile: contents(of: "/etc/environment") ?? ""),
             defaultInterface: {
                 contents(of: "/proc/net/route").flatMap(defaultInterface(routes:))
             },
             address: addressOfInterface, holdsMember: holdsMember, resolve: HostResolver.system)
+        machine.readFile = bytes
+        return machine
     }
 
     /// Returns the interface of the default route with the lowest metric, or nil without one.
@@ -56,18 +58,24 @@ extension HostEnvironment {
         return nil
     }
 
-    /// Returns the contents of a small file, or nil if it cannot be opened.
+    /// Returns the contents of a small file, or nil if it cannot be read.
     private static func contents(of path: String) -> String? {
+        (try? bytes(of: path, bytesMax: 16 << 20).get()).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    private static func bytes(of path: String, bytesMax: Int) -> Result<[UInt8], ReadError> {
+        var failure: ReadError { ReadError(reason: String(cString: strerror(errno))) }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
+        guard descriptor >= 0 else { return .failure(failure) }
         defer { close(descriptor) }
         var bytes: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 4096)
-        while true {
-            let count = read(descriptor, &buffer, buffer.count)
-            guard count > 0 else { break }
+        while bytes.count < bytesMax {
+            let count = read(descriptor, &buffer, min(buffer.count, bytesMax - bytes.count))
+            guard count >= 0 else { return .failure(failure) }
+            if count == 0 { break }
             bytes += buffer[..<count]
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return .success(bytes)
     }
 }

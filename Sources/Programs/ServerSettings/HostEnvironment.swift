@@ -14,6 +14,15 @@ package struct HostEnvironment: Sendable {
     package var holdsMember: @Sendable (_ dataDirectory: String, _ walDirectory: String?) -> Bool
     /// Returns a host's first address.
     package var resolve: @Sendable (_ host: String) -> String?
+    /// Returns a file's bytes, up to the given count.
+    package var readFile:
+        @Sendable (_ path: String, _ bytesMax: Int) -> Result<[UInt8], ReadError> = {
+            _, _ in .failure(ReadError(reason: "No such file or directory"))
+        }
+
+    package struct ReadError: Error {
+        let reason: String
+    }
 
     package init(
         environmentFile: [String: String] = [:],

@@ -58,6 +58,7 @@ struct ServerArguments: ParsableArguments {
     @Option var clientCrlFile: String = ""
     @Option var peerCrlFile: String = ""
     @Option var clientCertAllowedHostname: String = ""
+    @Option var clientCertAllowedCn: String = ""
     @Option var peerCertAllowedHostname: String = ""
     @Option var peerCertAllowedCn: String = ""
     @Option var peerSkipClientSanVerification: Bool
@@ -69,6 +70,19 @@ struct ServerArguments: ParsableArguments {
     @Option var enableV2: Bool
     @Option var v2Deprecation: String = ""
 
+    @Option var configFile: String = ""
+    @Option var featureGates: String = ""
+    @Option var initialElectionTickAdvance: Bool
+    @Option var raftReadTimeout: String = ""
+    @Option var raftWriteTimeout: String = ""
+
+    @Option var logLevel: String = ""
+    @Option var logOutputs: String = ""
+    @Option var logOutput: String = ""
+    @Option var logger: String = ""
+    @Option var logFormat: String = ""
+    @Option var enableLogRotation: Bool
+    @Option var logRotationConfigJson: String = ""
     @Option var debug: Bool
     @Option var logPackageLevels: String = ""
     @Option var forceNewCluster: Bool

@@ -17,6 +17,9 @@ extension ServerConfiguration {
             arguments, bootstrap: bootstrap, role: values.role, setFlags: values.setNames,
             notes: values.notes)
         configuration.settingVariables = values.variables
+        configuration.filePlaces = values.filePlaces
+        configuration.notes += configuration.log.notes
+        configuration.notes += (try? FeatureGates(parsing: arguments.featureGates))?.notes ?? []
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
@@ -83,6 +86,8 @@ extension ServerConfiguration {
             arguments.peerSkipClientSanVerification
             || arguments.experimentalPeerSkipClientSanVerification
 
+        raftTuning = RaftTuning(arguments)
+        log = LogSettings(arguments)
         isDebugLogging = arguments.debug
         logPackageLevels = arguments.logPackageLevels
         enablesProfiling = arguments.enablePprof
@@ -138,6 +143,7 @@ extension ServerArguments {
             trustedCAFiles: [trustedCaFile, caFile].filter { !$0.isEmpty },
             isCertificateDemandedByFlag: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls,
             revocationListFile: clientCrlFile.nilIfEmpty,
+            allowedCommonNames: clientCertAllowedCn.listItems,
             allowedHosts: clientCertAllowedHostname.listItems)
     }
 

@@ -74,6 +74,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package internal(set) var etcd3Sign: String?
     var skipsPeerAddressCheck: Bool
 
+    package var raftTuning: RaftTuning
+    package var log: LogSettings
     package var isDebugLogging: Bool
     /// `--log-package-levels` as given, possibly empty. Not validated, because etcd only warns.
     package var logPackageLevels: String
@@ -82,7 +84,10 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// `--check`: report problems and exit.
     package var isCheckOnly: Bool
 
-    /// Names of the flags that were set on the command line or in the environment.
+    /// The path of `--config-file`, or nil.
+    package var configurationFile: String? { filePlaces?.path }
+    var filePlaces: FilePlaces?
+    /// Names of the flags that were set on the command line, in the environment or in the file.
     package var setFlags: Set<String>
     /// The variables of the flags that the environment set.
     package var settingVariables: [String: String] = [:]

@@ -1,8 +1,8 @@
-/// The server's command line and environment: etcd 2.3's flags and kvd's additions.
+/// The server's command line, environment and configuration file: etcd's flags and kvd's additions.
 ///
 ///     arguments ──▶ CommandLineScanner ──▶ FlagValues ◀── EnvironmentReader ◀── environment
 ///                   Go's rules for words    each flag's text   ETCD_*, KVD_*
-///                                           and its source
+///                                           and its source ◀── ConfigurationFile ◀── YAML
 ///                        │
 ///                        ▼
 ///     ConflictChecks (etcd's, in its order) ──▶ ServerArguments ──▶ ServerConfiguration
@@ -24,9 +24,12 @@ package enum Configuration {
     ) -> CommandLineResult {
         let role = ServerRole(arguments)
         let words = Array(arguments.dropFirst(role.words.count))
+        let early = earlyValues(words, environment, machine)
+        let path = early.text("config-file")
+        let file = path.isEmpty ? nil : ConfigurationFile(path: path, machine: machine)
+        let interface = early.isSet("interface") ? early.text("interface") : file?.text("interface")
         let addresses = AddressPlaceholders(
-            environment: environment, machine: machine,
-            interface: interface(words, environment, machine))
+            environment: environment, machine: machine, interface: interface ?? "")
         var values = FlagValues(role: role)
         var faults: [ConfigurationError] = []
         switch CommandLineScanner.scan(words, addresses, into: &values, faults: &faults) {
@@ -38,13 +41,31 @@ package enum Configuration {
         if faults.isEmpty, values.text("version") == "true" {
             return .exit(ExitReport(code: 0, standardOutput: ProductVersion.report))
         }
-        EnvironmentReader.read(environment, addresses, into: &values, faults: &faults)
+        let variables =
+            file == nil
+            ? environment : FilePrecedence.dropOthers(from: &values, environment, path: path)
+        EnvironmentReader.read(variables, addresses, into: &values, faults: &faults)
+        file?.apply(to: &values, addresses, faults: &faults)
+        guard file?.isReadable != false else {
+            return .exit(ExitReport(faults, notes: values.notes))
+        }
+        return check(values, addresses, faults: faults)
+    }
+
+    /// Adds the defaults that depend on other values, and checks the values together.
+    private static func check(
+        _ values: FlagValues, _ addresses: AddressPlaceholders, faults: [ConfigurationError]
+    ) -> CommandLineResult {
+        var (values, faults) = (values, faults)
+        let machine = addresses.machine
         DiscoveryFlags.addDefaults(to: &values)
+        Etcd3Defaults.add(to: &values, addresses)
         faults += ConflictChecks.faults(in: &values, doubtful: doubtful(faults))
         let configuration = ServerConfiguration.make(from: values, addresses, faults: &faults)
         if let configuration, faults.isEmpty { return .run(configuration) }
         // Also report faults of the configuration as a whole, as far as it is known.
         faults += configuration?.findings(machine, doubtful: doubtful(faults)).faults ?? []
+        if let places = values.filePlaces { faults = faults.map(places.locate) }
         return .exit(ExitReport(faults, notes: values.notes))
     }
 
@@ -58,16 +79,17 @@ package enum Configuration {
         return flags
     }
 
-    /// Returns the value of `--interface`, which is needed to parse other flags.
-    private static func interface(
+    /// Reads flags and variables for `--config-file` and `--interface`, which are needed to parse
+    /// the others.
+    private static func earlyValues(
         _ arguments: [String], _ environment: [String: String], _ machine: HostEnvironment
-    ) -> String {
+    ) -> FlagValues {
         let none = AddressPlaceholders(environment: [:], machine: machine, interface: "")
         var values = FlagValues()
         var faults: [ConfigurationError] = []
         _ = CommandLineScanner.scan(arguments, none, into: &values, faults: &faults)
         EnvironmentReader.read(environment, none, into: &values, faults: &faults)
-        return values.text("interface")
+        return values
     }
 }
 

@@ -27,6 +27,7 @@ enum UsageText {
             Flags: -flag or --flag; -flag=VALUE or -flag VALUE, booleans -flag or -flag=false.
             Each can be set in the environment: --data-dir is KVD_DATA_DIR or ETCD_DATA_DIR.
             The command line comes first, then KVD_, then ETCD_, then the default.
+            With --config-file, only the file and kvd's own additions count.
 
             """
         for group in FlagDefinition.Group.allCases {
@@ -63,6 +64,7 @@ enum UsageText {
         case .origins: " ORIGIN,…"
         case .tlsVersion: " TLS1.2|TLS1.3"
         case .cipherSuites: " SUITE,…"
+        case .syntax(let syntax): " " + syntax.placeholder
         case .oldAddress: " IP:PORT"
         case .text: " " + textPlaceholder(flag.name)
         case .ignored, .withdrawn, .withoutEffect, .refused: ""
@@ -77,7 +79,8 @@ enum UsageText {
         case "initial-cluster": return "NAME=URL,…"
         case "discovery", "discovery-proxy", "advertise-url": return "URL"
         case "client-cert-allowed-hostname", "peer-cert-allowed-hostname": return "HOST,…"
-        case "peer-cert-allowed-cn": return "NAME,…"
+        case "log-outputs", "log-output": return "OUTPUT,…"
+        case "client-cert-allowed-cn", "peer-cert-allowed-cn": return "NAME,…"
         case "dns-server": return "HOST:PORT"
         case "discovery-srv": return "DOMAIN"
         case "log-package-levels": return "PACKAGE=LEVEL,…"

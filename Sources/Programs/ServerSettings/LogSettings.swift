@@ -1,0 +1,123 @@
+package import LogOutput
+package import Logging
+internal import TextFormats
+
+/// The level, the form and the destinations of the log.
+package struct LogSettings: Equatable, Sendable {
+    package enum Output: Hashable, Sendable {
+        case standardOutput
+        case standardError
+        case file(String)
+
+        /// Under systemd, standard error leads to the journal.
+        fileprivate init(named name: String) {
+            switch name {
+            case "stdout", "/dev/stdout": self = .standardOutput
+            case "default", "stderr", "/dev/stderr", "systemd/journal": self = .standardError
+            default: self = .file(name.hasPrefix("file:///") ? String(name.dropFirst(7)) : name)
+            }
+        }
+    }
+
+    package let level: Logger.Level
+    package let format: LogFormat
+    /// At least one, and none twice.
+    package let outputs: [Output]
+    /// nil to let files grow.
+    package let rotation: LogRotation?
+
+    package var files: [String] {
+        outputs.compactMap { if case .file(let path) = $0 { path } else { nil } }
+    }
+
+    /// The lines are those of etcd 2, unless a setting needs etcd 3's logger zap.
+    init(_ arguments: ServerArguments) {
+        level = (try? Self.level(named: arguments.logLevel)) ?? .info
+        let given = [arguments.logOutputs, arguments.logOutput].map(\.listItems)
+        let names = given.first { !$0.isEmpty && $0 != ["default"] } ?? ["default"]
+        var seen: Set<Output> = []
+        outputs = names.map(Output.init(named:)).filter { seen.insert($0).inserted }
+        let needsZap =
+            !arguments.logFormat.isEmpty
+            || names.contains { !["default", "stdout", "stderr"].contains($0) }
+        let isZap = arguments.logger.isEmpty ? needsZap : arguments.logger == "zap"
+        format = !isZap ? .text : arguments.logFormat == "console" ? .console : .json
+        rotation =
+            arguments.enableLogRotation
+            ? (try? Self.rotation(parsing: arguments.logRotationConfigJson)) ?? LogRotation() : nil
+    }
+
+    var notes: [ConfigurationNote] {
+        guard rotation != nil, files.isEmpty else { return [] }
+        let text = "enable-log-rotation has no effect: log-outputs names no file"
+        return [ConfigurationNote(.warning, "flags", text)]
+    }
+
+    static func level(named name: String) throws(ValueError) -> Logger.Level {
+        switch name.lowercased() {
+        case "debug": return .debug
+        case "info": return .info
+        case "warn", "warning": return .warning
+        case "error": return .error
+        case "dpanic", "panic", "fatal": return .critical
+        default:
+            throw ValueError(
+                "unrecognized level", advice: "Use debug, info, warn, error, panic or fatal.")
+        }
+    }
+
+    static func rotation(parsing text: String) throws(ValueError) -> LogRotation {
+        var rotation = LogRotation()
+        do throws(JSONError) {
+            let json = try JSONValue(parsing: Array(text.utf8))
+            guard case .object = json else {
+                throw JSONError(.unexpectedByte(text.utf8.first ?? 0), at: 0)
+            }
+            // 0 selects the default. The upper bound keeps products within an Int.
+            func number(_ key: String) throws(JSONError) -> Int? {
+                let number = try json.unsigned(key)
+                return number == 0 ? nil : Int(min(number, 1 << 30))
+            }
+            func flag(_ key: String) throws(JSONError) -> Bool {
+                guard let value = json[key] else { return false }
+                if case .bool(let isSet) = value { return isSet }
+                throw JSONError(.wrongType(expected: "true or false", field: key), at: 0)
+            }
+            if let megabytes = try number("maxsize") { rotation.bytesMax = megabytes << 20 }
+            (rotation.daysMax, rotation.backupsMax) = try (number("maxage"), number("maxbackups"))
+            (rotation.usesLocalTime, rotation.compresses) = try (
+                flag("localtime"), flag("compress")
+            )
+        } catch {
+            throw ValueError(
+                error.description,
+                advice: #"Write it like '{"maxsize": 100, "maxbackups": 5, "compress": true}'."#)
+        }
+        return rotation
+    }
+}
+
+extension FlagTable {
+    static let logging: [FlagDefinition] = [
+        .init(
+            "log-level", .syntax(.logLevel), default: "info", .logging, since: "3.4",
+            "The lowest level that is logged: debug, info, warn, error, panic or fatal."),
+        .init(
+            "log-outputs", .text, default: "default", .logging, since: "3.4",
+            "Where lines go: stderr (the default), stdout, systemd/journal, or files."),
+        .init("log-output", .text, .logging, since: "3.0", "The older name of log-outputs."),
+        .init(
+            "logger", .syntax(.word(["capnslog", "zap"])), .logging, since: "3.4",
+            "capnslog writes the text lines of etcd 2, zap those of log-format. Without it: zap "
+                + "with log-format, a file or systemd/journal, and capnslog otherwise."),
+        .init(
+            "log-format", .syntax(.word(["json", "console"])), .logging, since: "3.5",
+            "The lines of zap: JSON objects (the default), or columns for a console."),
+        .init(
+            "enable-log-rotation", .boolean, default: "false", .logging, since: "3.5",
+            "Replaces a full file of log-outputs by a new one."),
+        .init(
+            "log-rotation-config-json", .syntax(.logRotation), .logging, since: "3.5",
+            "JSON with maxsize (MiB, 100), maxage (days), maxbackups, localtime and compress."),
+    ]
+}

@@ -1,0 +1,41 @@
+internal import TextFormats
+
+/// Values with a syntax of their own. An empty one stands for the default.
+enum ValueSyntax: Sendable, Equatable {
+    /// One of Go's durations.
+    case duration
+    case logLevel
+    case logRotation
+    case featureGates
+    /// One of these words.
+    case word([String])
+
+    func check(_ text: String) throws(ValueError) {
+        guard !text.isEmpty else { return }
+        switch self {
+        case .duration:
+            guard GoValue.duration(text) != nil else {
+                throw ValueError("parse error", advice: "Write a number and its unit, such as 10s.")
+            }
+        case .logLevel: _ = try LogSettings.level(named: text)
+        case .logRotation: _ = try LogSettings.rotation(parsing: text)
+        case .featureGates: _ = try FeatureGates(parsing: text)
+        case .word(let words):
+            guard words.contains(text) else {
+                throw ValueError(
+                    "invalid value", advice: "Use one of: \(words.joined(separator: ", ")).")
+            }
+        }
+    }
+
+    /// The value's form in the help text.
+    var placeholder: String {
+        switch self {
+        case .duration: "DURATION"
+        case .logLevel: "debug|info|warn|error|panic|fatal"
+        case .logRotation: "JSON"
+        case .featureGates: "GATE=true|false,…"
+        case .word(let words): words.joined(separator: "|")
+        }
+    }
+}
