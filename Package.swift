@@ -59,12 +59,12 @@ func systemLibrary(_ path: String, pkgConfig: String) -> Target {
 let otherTargets: [Target] = [
     cModule("Sources/Base/CAllocations"),
     cModule("Sources/Base/CCertificateChain", linking: ["crypto"]),
+    cModule("Sources/Base/CGzip", linking: ["z"]),
     cModule("Sources/Base/CKvd"),
     cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
-    .systemLibrary(name: "CZlib", path: "Sources/Base/CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
     .target(
         name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
@@ -74,7 +74,7 @@ let otherTargets: [Target] = [
 let swiftTargets: [Target] = [
     module("Sources/Base/Addresses", ["TextFormats"]),
     module("Sources/Base/DNSWire", ["TextFormats"]),
-    module("Sources/Base/LogOutput", ["CZlib", "Platform", "TextFormats", log]),
+    module("Sources/Base/LogOutput", ["CGzip", "Platform", "TextFormats", log]),
     module("Sources/Base/Metrics"),
     module("Sources/Base/Platform", ["CKvd"]),
     module("Sources/Base/ProtoWire"),

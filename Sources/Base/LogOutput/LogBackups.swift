@@ -1,4 +1,4 @@
-internal import CZlib
+internal import CGzip
 #if canImport(Glibc)
     internal import Glibc
 #elseif canImport(Musl)
@@ -104,22 +104,8 @@ struct LogBackups: Sendable {
         let flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW
         let target = open(path + ".gz", flags, file.st_mode & 0o777)
         guard target >= 0 else { return }
-        guard let stream = gzdopen(target, "wb") else {
-            close(target)
-            return
-        }
-        let isDurable =
-            copy(source, to: stream) && gzflush(stream, Z_FINISH) == Z_OK && fsync(target) == 0
-        let isClosed = gzclose(stream) == Z_OK
-        unlink(isDurable && isClosed ? path : path + ".gz")
-    }
-
-    private static func copy(_ source: Int32, to stream: gzFile) -> Bool {
-        var buffer = [UInt8](repeating: 0, count: 64 << 10)
-        while true {
-            let count = read(source, &buffer, buffer.count)
-            guard count > 0 else { return count == 0 }
-            guard gzwrite(stream, buffer, UInt32(count)) == count else { return false }
-        }
+        defer { close(target) }
+        let isDurable = kvd_gzip(source, target) == 0 && fsync(target) == 0
+        unlink(isDurable ? path : path + ".gz")
     }
 }
