@@ -47,6 +47,7 @@ final class ClusterNode {
     /// Whether each other member is a kvd, as the driver was told.
     private var kinds: [MemberID: Bool] = [:]
     private var hasSent = false
+    private var isTurnScheduled = false
 
     init(
         _ configuration: EngineConfiguration, _ i: Int, of cluster: EngineCluster,
@@ -129,9 +130,11 @@ final class ClusterNode {
         driver?.tick()
     }
 
+    var isIdle: Bool { !isTurnScheduled && jobs.isEmpty && written.isEmpty }
+
     /// Returns whether there was anything to do.
     func turn(isStalled: Bool) -> Bool {
-        hasSent = false
+        (hasSent, isTurnScheduled) = (false, false)
         driver?.turn()
         let due = jobs
         jobs = []
@@ -152,7 +155,7 @@ final class ClusterNode {
             snapshot = (try? files.snapshots.load(name))?.image ?? snapshot
         }
         if let first = batch.entries.first {
-            entries.removeAll { $0.index >= first.index }
+            while let last = entries.last, last.index >= first.index { entries.removeLast() }
             entries += batch.entries
         }
         hardState = batch.hardState ?? hardState
@@ -186,8 +189,7 @@ final class ClusterNode {
 extension ClusterNode: MemberIO {
     var clocks: Clocks { cluster.clocks(of: i) }
 
-    /// `settle` calls `turn` for every member.
-    func scheduleTurn() {}
+    func scheduleTurn() { isTurnScheduled = true }
 
     func wait(_ duration: Duration, then: @escaping () -> Void) {
         timers.append((clocks.monotonic + duration.inNanoseconds, then))

@@ -1,5 +1,6 @@
 import StateMachine
 import Cluster
+import Logging
 import MemberEngine
 import V2Store
 import MemberDriver
@@ -93,6 +94,8 @@ final class EngineCluster {
             attributes: MemberAttributes(
                 name: "m\(i + 1)", clientURLs: ["http://127.0.0.1:\(4000 + i)"]),
             electionTicks: 10, heartbeatInterval: .milliseconds(100), seed: UInt64(i + 1))
+        // The members of all tests would write 17,000 lines, among which a failure gets lost.
+        (configuration.serverLog.logLevel, configuration.raftLog.logLevel) = (.error, .error)
         configure(&configuration)
         members.append(ClusterNode(configuration, i, of: self, hardState, entries))
     }
@@ -128,14 +131,16 @@ final class EngineCluster {
 
     /// Runs all members, writes and delivers until nothing is left to do.
     func settle() {
-        while step() {}
+        // Tests call engines directly, which asks for no turn. So the first step has all members.
+        var isBusy = step()
+        while isBusy { isBusy = step(skipsIdle: true) }
     }
 
     /// Runs one turn of each member, and delivers their messages. Returns whether any had work.
-    @discardableResult func step() -> Bool {
+    @discardableResult func step(skipsIdle: Bool = false) -> Bool {
         var isBusy = false
-        for i in members.indices where isActive(i) {
-            introduce(i)
+        for i in members.indices where isActive(i) && !(skipsIdle && members[i].isIdle) {
+            if !skipsIdle { introduce(i) }
             if members[i].turn(isStalled: stalledDisks.contains(i)) { isBusy = true }
             etcds?.applied(self[i], log: members[i].entries)
         }
@@ -157,9 +162,17 @@ final class EngineCluster {
 
     func send(_ messages: [Message], from i: Int) -> Bool {
         guard !cutOff.contains(i), !mute.contains(i) else { return false }
-        delayed += messages.filter(isDelayed)
-        inbox += messages.filter { !isDelayed($0) }
+        for message in messages where !isForRemovedEtcd(message, from: i) {
+            if isDelayed(message) { delayed.append(message) } else { inbox.append(message) }
+        }
         return true
+    }
+
+    /// With the last etcd removed, a member can ask its former leader what only kvds know. The
+    /// transport drops that.
+    private func isForRemovedEtcd(_ message: Message, from i: Int) -> Bool {
+        message.kind == .readIndex && etcds?.ids.contains(message.to) == true
+            && self[i].membership.removed.contains(message.to)
     }
 
     /// Delivers the delayed messages, and delays no more.
