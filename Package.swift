@@ -312,7 +312,7 @@ let swiftTargets: [Target] = [
         "MemberEngineTests",
         [
             "Cluster", "EtcdFiles", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft",
-            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
         ]),
     tests("MetricsTests", ["Metrics"]),
     tests(
@@ -421,3 +421,18 @@ let package = Package(
     ],
     targets: otherTargets + swiftTargets
 )
+
+// SwiftPM builds every target for any test. So `Scripts/test --filter NAME` sets this variable, and
+// the package shrinks to that test target and what it needs.
+if let tests = Context.environment["KVD_ONLY_TESTS"] {
+    var (needed, open) = (Set<String>(), [tests])
+    while let name = open.popLast() {
+        guard needed.insert(name).inserted else { continue }
+        let below = package.targets.first { $0.name == name }?.dependencies ?? []
+        for case .byNameItem(let name, _) in below { open.append(name) }
+        // Tests of whole processes start programs that they do not import.
+        if name == "ProcessSupport" { open += ["kvd", "kvctl", "kvd-dump"] }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !($0 is Product.Executable && needed.contains($0.name)) }
+}

@@ -36,6 +36,16 @@ install_promtool() {
     return $status
 }
 
+# narrow_package ARGUMENTS...: if the arguments are one filter for one test target, tells Package.swift so.
+narrow_package() {
+    [[ $# = 2 && $1 = --filter && $2 =~ ^\^?([A-Za-z0-9]+Tests)($|[\\./][^|]*$) ]] || return 0
+    local name=${BASH_REMATCH[1]}
+    [ -d "$root/Tests/$name" ] || return 0
+    # Without ^, the filter also selects suites of that name in other targets.
+    [[ $2 = ^* ]] || ! grep -rqE "(struct|class|enum) \w*$name" "$root"/Tests/*Tests --exclude-dir="$name" || return 0
+    export KVD_ONLY_TESTS=$name
+}
+
 # prepare_tests SANITIZER: SANITIZER is tsan, asan or nothing.
 prepare_tests() {
     require_swift
@@ -57,7 +67,7 @@ prepare_tests() {
     sanitize "$1"
     quietly "building kvd and its tests (debug${1:+, $1})" swift build --build-tests "${build_flags[@]}"
     # What `swift test` runs, without its start and its lock.
-    programs=$(swift build "${build_flags[@]}" --show-bin-path)
+    programs=$root/.build/${1:+$1/}debug
     runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
