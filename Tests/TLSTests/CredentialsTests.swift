@@ -210,6 +210,13 @@ import Testing
         }
     }
 
+    @Test func selfSignedCertificatesLastAsLongAsWanted() throws {
+        let own = SelfSignedCertificate(.client, dataDirectory: directory.path, yearsValid: 1000)
+        #expect(try own.prepare(hosts: ["localhost"]))
+        let leaf = try #require(try Credentials(own.files).own.first)
+        #expect((leaf.notAfter - leaf.notBefore) / 86400 == 365_000)
+    }
+
     @Test func reusesSuitableSelfSignedCertificates() throws {
         let own = SelfSignedCertificate(.peer, dataDirectory: "\(directory.path)/data")
         #expect(try own.prepare(hosts: ["127.0.0.1", "localhost", "::1"]))

@@ -139,7 +139,9 @@ struct ServerSecurity: Sendable {
             if !hosts.contains(url.host) { hosts.append(url.host) }
         }
         if hosts.isEmpty { hosts = ["localhost", "127.0.0.1"] }
-        let own = SelfSignedCertificate(port, dataDirectory: configuration.dataDirectory)
+        let own = SelfSignedCertificate(
+            port, dataDirectory: configuration.dataDirectory,
+            yearsValid: configuration.selfSignedYears)
         if try own.prepare(hosts: hosts) {
             let (names, file) = (hosts.joined(separator: ", "), own.files.certificate ?? "")
             Logger(label: "etcdmain").notice("made a self-signed certificate for \(names): \(file)")

@@ -71,7 +71,6 @@ extension FlagTable {
                 pre-vote socket-reuse-address socket-reuse-port
                 unsafe-no-fsync
                 """)
-        + without("kvd makes such a certificate for one year", "self-signed-cert-validity")
 
     private static func without(
         _ why: String, _ names: String, booleans: String = "", since: String = "3.0"

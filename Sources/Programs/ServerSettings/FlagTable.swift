@@ -115,6 +115,9 @@ enum FlagTable {
             "auto-tls", .boolean, default: "false", .security, since: "3.0",
             "Makes a certificate for the client port where none is given. It proves nothing."),
         .init(
+            "self-signed-cert-validity", anyNumber, default: "1", .security, since: "3.4",
+            "Years for which a new certificate of auto-tls or peer-auto-tls is valid, 1 to 1000."),
+        .init(
             "host-whitelist", .text, .security, since: "3.3",
             "Host names that requests without TLS may name; none or *: any. "
                 + "Against DNS rebinding."),

@@ -46,6 +46,7 @@ struct ServerArguments: ParsableArguments {
     @Option var trustedCaFile: String = ""
     @Option var caFile: String = ""
     @Option var autoTls: Bool
+    @Option var selfSignedCertValidity: UInt64
     @Option var hostWhitelist: String = ""
     @Option var peerCertFile: String = ""
     @Option var peerKeyFile: String = ""

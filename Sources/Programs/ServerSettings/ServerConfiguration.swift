@@ -70,6 +70,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var clientTLS: TLSSettings
     package var peerTLS: TLSSettings
     package var tlsProtocol: TLSProtocolSettings
+    package var selfSignedYears: Int
     /// The flag or file that shows that kvd replaces an etcd 3, or nil. See `followEtcd3`.
     package internal(set) var etcd3Sign: String?
     var skipsPeerAddressCheck: Bool
