@@ -3,7 +3,8 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// A member receives snapshots over a faulty connection, on real processes.
+/// A member catches up from the log on disk, or receives snapshots over a faulty connection, on
+/// real processes.
 @Suite(.serialized) struct CatchingUpTests {
     /// Values that do not compress, 6 MB in all.
     private static let keyCount = 100
@@ -52,10 +53,11 @@ import Testing
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Fills a cluster of three while its third member is stopped, so that it needs a snapshot.
-    /// `body` starts it.
+    /// Fills a cluster of three while its third member is stopped. `body` starts it.
+    ///
+    /// - Parameter isLogRotten: damages the others' logs, so that it needs a snapshot.
     private func withLaggingMember(
-        _ faults: [TransferFault], _ body: ([KvdProcess]) throws -> Void
+        _ faults: [TransferFault], isLogRotten: Bool = true, _ body: ([KvdProcess]) throws -> Void
     ) throws {
         defer { proxy.stop() }
         proxy.disturbTransfers(faults)
@@ -76,7 +78,29 @@ import Testing
             members[n] = try start(n)
         }
         for n in 0..<2 { try members[n].waitReady() }
+        if isLogRotten { for n in 0..<2 { try damageLog(of: n) } }
         try body(members)
+    }
+
+    private func damageLog(of n: Int) throws {
+        let segment = "m\(n + 1).etcd/member/wal/0000000000000000-0000000000000000.wal"
+        let file = try #require(FileHandle(forUpdatingAtPath: folder.path(segment)))
+        try file.seek(toOffset: 1_000_000)
+        try file.write(contentsOf: Data("-rotten-".utf8))
+        try file.close()
+    }
+
+    @Test func aRestartedLeaderSendsItsLogFromTheDisk() throws {
+        try withLaggingMember([], isLogRotten: false) { members in
+            let third = try start(2)
+            try waitForAll(on: 2)
+            #expect(!third.log.contains("took a snapshot"))
+            let leader = try #require(
+                (0..<2).first { members[$0].log.contains("catches up from the log on disk") })
+            let page = try HTTPConnection(port: clientPorts[leader]).request("GET", "/metrics").text
+            #expect(page.contains("\nkvd_catch_up_entries_total "))
+            #expect(!page.contains("\nkvd_catch_up_entries_total 0\n"))
+        }
     }
 
     private func waitForAll(on n: Int) throws {
@@ -109,6 +133,7 @@ import Testing
             #expect(whole > 5_000_000)
             let log = members[0].log + members[1].log
             #expect(log.contains(", from byte "))
+            #expect(log.contains("the log on disk is damaged"))
         }
     }
 

@@ -12,7 +12,7 @@ import Testing
     @Test(arguments: [false, true])
     func aFourthMemberJoinsAndCatchesUp(bySnapshot: Bool) throws {
         let timing = ["--heartbeat-interval", "20", "--election-timeout", "200"]
-        let snapshots = bySnapshot ? ["--snapshot-count", "100"] : []
+        let snapshots = bySnapshot ? ["--snapshot-bytes", "200000"] : []
         let cluster = try GrowingCluster(size: 3, extra: timing + snapshots)
         let client = try cluster.members[0].client()
         for n in 0..<500 {
@@ -20,6 +20,9 @@ import Testing
             try #require(put.status == 201)
         }
         if bySnapshot {
+            // A refused write makes the log much larger than the snapshot that follows it.
+            let form = "prevExist=true&value=" + String(repeating: "v", count: 600_000)
+            try #require(try client.request("PUT", "/v2/keys/none", form: form).status == 404)
             for member in cluster.members {
                 let path = "\(member.dataDirectory)/member/snap"
                 try waitUntil("\(member.name) has a snapshot") {

@@ -143,16 +143,21 @@ import Testing
     }
 
     @Test func aLaggingMemberGetsASnapshot() throws {
-        // Writes more than the 5000 entries that a log keeps in memory.
         let cluster = try KvdCluster(size: 3, extra: Self.extra)
         try cluster.startAll()
         try cluster.waitReady()
         try put(cluster, on: 0, 0..<20)
         cluster.killNine(2)
-        try load(cluster, count: 9000)
-        try put(cluster, on: 0, 20..<60)
-        try waitUntil("the log is compacted behind 5000", within: .seconds(60)) {
-            [0, 1].allSatisfy { compactedIndex(cluster, $0) > 1000 }
+        // Refused writes make the log larger than its part in memory, and than a snapshot.
+        let form = "prevExist=true&value=" + String(repeating: "v", count: 200_000)
+        for _ in 0..<100 {
+            let answer = try cluster.client(0).request("PUT", "/v2/keys/none", form: form)
+            try #require(answer.status == 404)
+        }
+        let end = try raftIndex(cluster, 0)
+        try waitUntil("snapshots after those writes", within: .seconds(60)) {
+            try put(cluster, on: 0, 20..<60)
+            return [0, 1].allSatisfy { savedIndex(cluster, $0) >= end }
         }
         try cluster.start(2)
         try cluster.members[2]?.waitReady()
@@ -169,25 +174,11 @@ import Testing
         }
     }
 
-    private func compactedIndex(_ cluster: KvdCluster, _ member: Int) -> UInt64 {
-        let lines = (cluster.members[member]?.log ?? "").split(separator: "\n")
-        let last = lines.last { $0.contains("compacted raft log at") }
-        return last?.split(separator: " ").last.flatMap { UInt64($0) } ?? 0
-    }
-
-    private func load(_ cluster: KvdCluster, count: Int) throws {
-        let group = DispatchGroup()
-        let port = cluster.clientPorts[0]
-        for writer in 0..<8 {
-            DispatchQueue.global().async(group: group) {
-                guard let client = try? HTTPConnection(port: port) else { return }
-                for number in 0..<(count / 8) {
-                    _ = try? client.request(
-                        "PUT", "/v2/keys/load/\(writer)-\(number % 50)", form: "value=\(number)")
-                }
-            }
-        }
-        group.wait()
+    /// The index of the member's newest snapshot, from its name.
+    private func savedIndex(_ cluster: KvdCluster, _ member: Int) -> UInt64 {
+        snapshots(cluster, of: member).last.flatMap {
+            UInt64($0.dropFirst(17).prefix(16), radix: 16)
+        } ?? 0
     }
 
     /// A follower with a damaged log does not start. With --rejoin it gets the lost entries.

@@ -192,6 +192,8 @@ extension ClusterNode: MemberIO {
     func scheduleTurn() { isTurnScheduled = true }
 
     func wait(_ duration: Duration, then: @escaping () -> Void) {
+        // Clocks stand still between ticks, and a turn that continues must not wait for one.
+        guard duration >= .milliseconds(1) else { return jobs.append(then) }
         timers.append((clocks.monotonic + duration.inNanoseconds, then))
     }
 
@@ -251,7 +253,7 @@ extension ClusterNode: MemberIO {
         switch event {
         case .snapshotInstalled: installedCount += 1
         case .stateIsVoid: wasVoid = true
-        case .logHandedOver, .snapshotSaved, .snapshotFailed, .rejoined: break
+        case .logHandedOver, .snapshotSaved, .snapshotFailed, .logRead, .rejoined: break
         }
     }
 }

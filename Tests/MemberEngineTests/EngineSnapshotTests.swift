@@ -37,11 +37,13 @@ import Testing
     }
 
     @Test func aFollowerFarBehindGetsASnapshot() throws {
-        let (cluster, leader) = try started(size: 3)
+        let (cluster, leader) = try EngineCluster.started {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
+        }
         let follower = (leader + 1) % 3
         cluster.crash(follower)
-        // More than the log keeps for followers that are slightly behind.
-        fill(cluster, on: leader, 0..<9000, bytes: 10)
+        // More than the log keeps in memory. These members have no log on disk.
+        fill(cluster, on: leader, 0..<200, bytes: 10)
         cluster.restart(follower)
         try #require(
             cluster.tick(
@@ -77,6 +79,7 @@ import Testing
         #expect(cluster.members[follower].installedCount == 0)
     }
 
+    /// These members have no log on disk.
     @Test func aNewLeaderMakesASnapshotForTheEntriesThatItDropped() throws {
         let (cluster, leader) = try startedWithoutSnapshots()
         let follower = (leader + 1) % 3
@@ -93,7 +96,7 @@ import Testing
     @Test func aSnapshotCountsAsAppliedOnceItIsDurable() throws {
         let cluster = EngineCluster(size: 3) { configuration in
             configuration.snapshotEntryCount = 20
-            configuration.catchUpEntries = 5
+            configuration.flow.cachedBytes = 500
         }
         try #require(cluster.tick(until: { cluster.leader != nil }))
         let leader = try #require(cluster.leader)

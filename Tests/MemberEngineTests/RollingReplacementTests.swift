@@ -44,7 +44,7 @@ import Testing
                 $0.seed = $0.member.rawValue &* 31 &+ seed
                 guard snapshots else { return }
                 $0.snapshotEntryCount = 40
-                $0.catchUpEntries = 10
+                ($0.catchUpEntries, $0.flow.cachedBytes) = (10, 1000)
             }
             etcds = Etcd23Models(cluster.ids)
             cluster.etcds = etcds

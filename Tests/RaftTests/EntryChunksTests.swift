@@ -46,11 +46,20 @@ import Testing
             #expect(chunks[place] == model[place])
             let end = place + Int(random.next() % UInt64(model.count - place + 1))
             #expect(chunks.array(place..<end) == Array(model[place..<end]))
+            #expect(chunks.bytes(place..<end) == model[place..<end].reduce(0) { $0 + $1.costBytes })
         }
         #expect(chunks.array(0..<model.count) == model)
     }
 
-    /// Dropped entries are freed by `release` only, so that no single call frees them all.
+    @Test func droppedEntriesOfAChunkThatStaysAreFreed() {
+        let data = [UInt8](repeating: 1, count: 1000)
+        var chunks = EntryChunks((1...100).map { Entry(index: $0, data: data) })
+        chunks.removeFirst(40)
+        chunks.removeFirst(58)
+        #expect(chunks.heldDataBytes == 2000)
+    }
+
+    /// Dropped chunks are freed by `release` only, so that no single call frees them all.
     @Test func dropsWithoutFreeing() {
         let size = EntryChunks.chunkEntries
         var chunks = EntryChunks(Self.entries(1..<UInt64(size * 10 + 1)))

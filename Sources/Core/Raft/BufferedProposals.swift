@@ -15,10 +15,11 @@ struct BufferedProposals: Sendable {
     var hasCommand: Bool { entries.contains { $0.kind == .normal } }
     var hasConfChange: Bool { entries.contains { $0.kind == .confChange } }
 
-    /// Adds all entries. Returns false, and adds none, if they do not fit into `bytesMax`.
+    /// Adds all entries. Returns false, and adds none, if they do not fit into `bytesMax`. The
+    /// first ones always fit.
     mutating func add(_ more: [Entry], bytesMax: Int) -> Bool {
         let size = more.reduce(0) { $0 + $1.costBytes }
-        guard bytes + size <= bytesMax else { return false }
+        guard entries.isEmpty || bytes + size <= bytesMax else { return false }
         if entries.isEmpty { ageTicks = 0 }
         entries += more
         bytes += size

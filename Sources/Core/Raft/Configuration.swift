@@ -24,7 +24,7 @@ extension Raft {
         /// Unanswered appends with entries to one follower.
         public var inFlightMessagesMax = 512
         /// Unacknowledged bytes of entries to one follower. The message that exceeds the limit is
-        /// still sent.
+        /// still sent. At either limit the follower gets only empty appends.
         public var inFlightBytesMax = 64 << 20
         /// Uncommitted bytes in a leader's log. More proposals are refused.
         public var uncommittedBytesMax = 256 << 20
@@ -35,6 +35,11 @@ extension Raft {
         /// The limit on concurrent rounds of heartbeats that confirm reads. At the limit, new reads
         /// wait for the next round.
         public var readRoundsMax = 4
+        /// Bytes of entries that cannot leave memory yet. See `Raft+Backlog`.
+        package var backlogBytesMax = Int.max
+        /// Whether the owner can read entries after it has compacted them. See
+        /// `Raft+CompactedEntries`.
+        package var readsCompactedEntries = false
 
         public init(id: MemberID, electionTicks: Int, heartbeatTicks: Int = 1, seed: UInt64) {
             self.id = id

@@ -15,12 +15,20 @@ import RaftModel
 struct EntryChunks: Sendable {
     static let chunkEntries = 512
 
-    private var chunks = Deque<[Entry]>()
+    private struct Chunk: Sendable {
+        var entries: [Entry] = []
+        /// The value of `totalBytes` before each entry was appended.
+        var starts: [Int] = []
+    }
+
+    private var chunks = Deque<Chunk>()
+    /// The size of all appended entries, including those that were dropped from the front.
+    private var totalBytes = 0
     /// Dropped entries at the front of the first chunk.
     private var skipped = 0
     private(set) var count = 0
     /// Dropped chunks that are not freed yet.
-    private var dropped: [[Entry]] = []
+    private var dropped: [Chunk] = []
 
     init(_ entries: [Entry] = []) { append(entries) }
 
@@ -29,20 +37,37 @@ struct EntryChunks: Sendable {
         precondition(position >= 0 && position < count, "no such entry")
         let (chunk, slot) = (position + skipped).quotientAndRemainder(
             dividingBy: Self.chunkEntries)
-        return chunks[chunk][slot]
+        return chunks[chunk].entries[slot]
+    }
+
+    /// Returns the size of the entries in `range`, in constant time.
+    func bytes(_ range: Range<Int>) -> Int { start(range.upperBound) - start(range.lowerBound) }
+
+    private func start(_ position: Int) -> Int {
+        precondition(position >= 0 && position <= count, "no such entry")
+        guard position < count else { return totalBytes }
+        let (chunk, slot) = (position + skipped).quotientAndRemainder(
+            dividingBy: Self.chunkEntries)
+        return chunks[chunk].starts[slot]
     }
 
     mutating func append(_ entries: [Entry]) {
         var next = 0
         while next < entries.count {
-            if chunks.last.map({ $0.count == Self.chunkEntries }) ?? true {
-                var chunk: [Entry] = []
-                chunk.reserveCapacity(Self.chunkEntries)
+            if chunks.last.map({ $0.entries.count == Self.chunkEntries }) ?? true {
+                var chunk = Chunk()
+                chunk.entries.reserveCapacity(Self.chunkEntries)
+                chunk.starts.reserveCapacity(Self.chunkEntries)
                 chunks.append(chunk)
             }
             let lastChunk = chunks.count - 1
-            let end = min(entries.count, next + Self.chunkEntries - chunks[lastChunk].count)
-            chunks[lastChunk] += entries[next..<end]
+            let room = Self.chunkEntries - chunks[lastChunk].entries.count
+            let end = min(entries.count, next + room)
+            chunks[lastChunk].entries += entries[next..<end]
+            for i in next..<end {
+                chunks[lastChunk].starts.append(totalBytes)
+                totalBytes += entries[i].costBytes
+            }
             next = end
         }
         count += entries.count
@@ -58,7 +83,7 @@ struct EntryChunks: Sendable {
         while slot < end {
             let (chunk, first) = slot.quotientAndRemainder(dividingBy: Self.chunkEntries)
             let last = min(Self.chunkEntries, first + end - slot)
-            out += chunks[chunk][first..<last]
+            out += chunks[chunk].entries[first..<last]
             slot += last - first
         }
         return out
@@ -68,14 +93,18 @@ struct EntryChunks: Sendable {
     mutating func removeAll(from position: Int) {
         precondition(position >= 0 && position <= count, "no such entry")
         if position == 0 { return removeAll() }
+        totalBytes = start(position)
         let slots = position + skipped
         while chunks.count * Self.chunkEntries >= slots + Self.chunkEntries { chunks.removeLast() }
         let rest = slots % Self.chunkEntries
-        if rest > 0 { chunks[chunks.count - 1].removeSubrange(rest...) }
+        if rest > 0 {
+            chunks[chunks.count - 1].entries.removeSubrange(rest...)
+            chunks[chunks.count - 1].starts.removeSubrange(rest...)
+        }
         count = position
     }
 
-    /// Drops the first `dropCount` entries. `release` frees them.
+    /// Drops the first `dropCount` entries. `release` frees whole chunks of them.
     mutating func removeFirst(_ dropCount: Int) {
         precondition(dropCount >= 0 && dropCount <= count, "no such entries")
         guard dropCount < count else { return removeAll() }
@@ -85,6 +114,8 @@ struct EntryChunks: Sendable {
             dropped.append(chunks.removeFirst())
             skipped -= Self.chunkEntries
         }
+        // The chunk that stays could hold gigabytes of dropped entries.
+        for slot in max(0, skipped - dropCount)..<skipped { chunks[0].entries[slot].data = [] }
     }
 
     mutating func removeAll() {
@@ -101,4 +132,11 @@ struct EntryChunks: Sendable {
     }
 
     var droppedCount: Int { dropped.count }
+
+    /// The data that is in memory, dropped or not.
+    var heldDataBytes: Int {
+        (dropped + chunks).reduce(0) { sum, chunk in
+            chunk.entries.reduce(sum) { $0 + $1.data.count }
+        }
+    }
 }

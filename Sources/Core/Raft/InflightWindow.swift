@@ -5,6 +5,8 @@ struct InflightWindow: Sendable {
     struct Limits: Sendable {
         var messages: Int
         var bytes: Int
+        /// Bytes of repeated probes.
+        var probeBytes: Int
     }
 
     private struct Flight: Sendable {
@@ -29,13 +31,9 @@ struct InflightWindow: Sendable {
 
     /// Removes appends that the follower acknowledged.
     mutating func free(through index: UInt64) {
-        while let first = flights.first, first.lastIndex <= index { freeFirst() }
-    }
-
-    /// Makes room for one append, in case the acknowledgements were lost.
-    mutating func freeFirst() {
-        guard let first = flights.popFirst() else { return }
-        bytes -= first.bytes
+        while let first = flights.first, first.lastIndex <= index {
+            bytes -= flights.removeFirst().bytes
+        }
         assert(bytes >= 0)
     }
 

@@ -11,7 +11,7 @@ import RaftModel
 ///     └──────────────┘   unreachable  │ last answer  │
 ///       ▲          │                  └──────────────┘
 ///  reported        └─ its next entry ──┐      │
-///       │             is compacted     ▼      ▼
+///       │             is gone          ▼      ▼
 ///       │                     ┌─────────────────┐
 ///       └─────────────────────│ snapshot: quiet │
 ///                             └─────────────────┘
@@ -41,6 +41,14 @@ struct Progress: Sendable {
     /// intact, so appends continue.
     var needsState = false
     var inFlight = InflightWindow()
+    /// In `probe`: the bytes that were sent from `next` on without an answer.
+    private var probedBytes = 0
+    /// The entry before `next` as of the last append. The log in memory may have lost its term.
+    private(set) var lastSent = Raft.LogPosition(index: 0, term: 0)
+    /// The owner is reading compacted entries for this member. See `Raft+CompactedEntries`.
+    var isReading = false
+    /// How many entries the next probe among compacted entries skips after a conflict.
+    private var backoff: UInt64 = 0
 
     /// The member has responded since the last quorum check.
     var isRecentlyActive = false
@@ -72,6 +80,7 @@ struct Progress: Sendable {
         readRound = 0
         rejoinsAt = 0
         needsState = false
+        (lastSent, isReading) = (Raft.LogPosition(index: 0, term: 0), false)
         become(.probe)
     }
 
@@ -101,6 +110,12 @@ struct Progress: Sendable {
         isPaused = false
         pendingSnapshot = 0
         inFlight.removeAll()
+        (probedBytes, backoff) = (0, 0)
+    }
+
+    /// Whether appends have to be empty until the member answers one.
+    func isWindowFull(_ limits: InflightWindow.Limits) -> Bool {
+        state == .probe ? probedBytes >= limits.probeBytes : inFlight.isFull(limits)
     }
 
     /// Whether the leader, whose log has this last and commit index, should send an append now.
@@ -108,20 +123,24 @@ struct Progress: Sendable {
         let hasUpdate = next <= lastIndex || commitSent < commit || isAppendDue
         return switch state {
         case .probe: !isPaused && hasUpdate
-        case .replicate: hasUpdate && !inFlight.isFull(limits)
+        case .replicate: inFlight.isFull(limits) ? isAppendDue : hasUpdate
         case .snapshot: false
         }
     }
 
-    mutating func sent(count: Int, bytes: Int, commit: UInt64) {
+    /// Records an append whose entries have `bytes`.
+    mutating func sent(_ append: Message, bytes: Int) {
         assert(state != .snapshot, "nothing is appended while a snapshot is on its way")
-        commitSent = commit
+        commitSent = append.commit
         isAppendDue = false
+        lastSent = Raft.LogPosition(index: append.index, term: append.logTerm)
         if state == .probe {
             isPaused = true
-        } else if count > 0 {
-            next += UInt64(count)
-            inFlight.add(lastIndex: next - 1, bytes: bytes)
+            probedBytes += bytes
+        } else if let last = append.entries.last {
+            lastSent = Raft.LogPosition(index: last.index, term: last.term)
+            next = last.index + 1
+            inFlight.add(lastIndex: last.index, bytes: bytes)
         }
     }
 
@@ -136,13 +155,18 @@ struct Progress: Sendable {
 
     /// Handles the refusal of the append that followed `rejected`. The member's log can match up to
     /// `hint`.
-    mutating func refused(rejected: UInt64, hint: UInt64) {
+    ///
+    /// - Parameter backsOff: whether the entries before `rejected` are on disk only. Their terms
+    ///   are unknown and each probe costs a read, so the steps back grow.
+    mutating func refused(rejected: UInt64, hint: UInt64, backsOff: Bool) {
         guard rejected > match else { return }
         switch state {
         case .probe:
             guard next - 1 == rejected else { return }
-            next = max(min(rejected, hint + 1), match + 1)
-            isPaused = false
+            let skipped = backsOff ? min(backoff, rejected) : 0
+            next = max(min(rejected - skipped, hint + 1), match + 1)
+            if backsOff { backoff = min(skipped, 1 << 32) * 4 + 1 }
+            (isPaused, probedBytes) = (false, 0)
         case .replicate: becomeProbe()
         case .snapshot: break
         }

@@ -51,6 +51,7 @@ extension Raft {
             return acknowledge(commitIndex, to: message.from)  // an old append that was overtaken
         }
         guard log.term(at: message.index) == message.logTerm else { return refuse(message) }
+        guard !lacksRoom(for: message) else { return }
         acceptEntries(message.entries)
         let last = message.index + UInt64(message.entries.count)
         // Beyond the last new entry, this log may differ from the leader's.

@@ -25,7 +25,10 @@ extension Raft {
     }
 
     /// Whether appending is suspended by a leadership transfer or a stalled disk.
-    var isHoldingProposals: Bool { transferTarget != .none || isDiskStalled }
+    private var isSuspended: Bool { transferTarget != .none || isDiskStalled }
+
+    /// Whether this leader buffers forwarded proposals.
+    var isHoldingProposals: Bool { isSuspended || isLeaderBacklogged }
 
     mutating func lead(_ entries: [Entry], isLocal: Bool) throws(ProposalError) {
         guard transferTarget == .none else { throw .transferring(to: transferTarget) }
@@ -131,7 +134,9 @@ extension Raft {
 
     /// Appends or forwards the buffered proposals, if there is a leader that accepts them.
     mutating func releaseBufferedProposals() {
-        guard !buffered.isEmpty, !mustBuffer(hasConfChange: buffered.hasConfChange) else { return }
+        guard !buffered.isEmpty, !isLeaderBacklogged,
+            !mustBuffer(hasConfChange: buffered.hasConfChange)
+        else { return }
         let entries = buffered.takeAll()
         if role == .leader { leadBuffered(entries) } else { forward(entries) }
     }
@@ -143,6 +148,8 @@ extension Raft {
     }
 
     mutating func expireBufferedProposals() {
+        // A busy leader gets to them, and their senders would not hear of a loss.
+        guard isSuspended || !isLeaderBacklogged else { return }
         let ticks = 2 * configuration.electionTicks
         let count = buffered.tick(ageTicksMax: ticks) + bufferedInTerm.tick(ageTicksMax: ticks)
         guard count > 0 else { return }

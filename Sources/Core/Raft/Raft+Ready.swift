@@ -5,7 +5,10 @@ extension Raft {
     ///
     /// The leader's appends are made here, one for each follower (more only past
     /// `messageBytesMax`), so that everything proposed since the last call travels together.
-    public mutating func takeReady() -> Ready? {
+    public mutating func takeReady() -> Ready? { takeReady(withCommitted: true) }
+
+    /// - Parameter withCommitted: if false, committed entries wait for a later `Ready`.
+    package mutating func takeReady(withCommitted: Bool) -> Ready? {
         releaseBufferedProposals()
         releaseOrderedProposals()
         if role == .leader {
@@ -15,10 +18,11 @@ extension Raft {
         var ready = Ready()
         emitSoftState(&ready)
         ready.persist = takePersistBatch()
-        ready.committed = takeCommitted()
+        if withCommitted { ready.committed = takeCommitted() }
         swap(&ready.messages, &outbox)
         swap(&ready.readStates, &readStates)
         swap(&ready.snapshotsWanted, &snapshotsWanted)
+        swap(&ready.entriesWanted, &entriesWanted)
         swap(&ready.refusedConfChanges, &refusedConfChanges)
         swap(&ready.events, &events)
         assert(durability.isHeldCovered, "a held message waits for a batch that was never issued")

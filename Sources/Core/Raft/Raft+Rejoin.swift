@@ -147,11 +147,6 @@ extension Raft {
         return able > left / 2 ? nil : rejoining
     }
 
-    /// Whether this leader has requested a snapshot for a member whose state is damaged.
-    package func owesState(to member: MemberID) -> Bool {
-        role == .leader && members.position(of: member).map { members.all[$0].needsState } ?? false
-    }
-
     /// Requests a snapshot for a member that reports a damaged state machine.
     mutating func sendState(_ request: Message) {
         guard let i = members.position(of: request.from), members.all[i].state != .snapshot,

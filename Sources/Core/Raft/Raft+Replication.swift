@@ -2,9 +2,10 @@ public import RaftModel
 
 /// The leader's side of the log (Raft paper, sections 5.3 and 5.4.2).
 extension Raft {
-    private var windowLimits: InflightWindow.Limits {
+    var windowLimits: InflightWindow.Limits {
         InflightWindow.Limits(
-            messages: configuration.inFlightMessagesMax, bytes: configuration.inFlightBytesMax)
+            messages: configuration.inFlightMessagesMax, bytes: configuration.inFlightBytesMax,
+            probeBytes: configuration.messageBytesMax)
     }
 
     // MARK: Sending
@@ -20,23 +21,33 @@ extension Raft {
         }
     }
 
-    /// Sends the next entries to a member, or requests a snapshot for it. Returns whether it sent
-    /// an append.
+    /// Sends the next entries to a member, or requests them or a snapshot from the owner. Returns
+    /// whether it sent an append.
     private mutating func sendAppend(toMemberAt i: Int) -> Bool {
-        let next = members.all[i].next
+        let (next, lastSent) = (members.all[i].next, members.all[i].lastSent)
         precondition(next > 0 && next <= log.lastIndex + 1, "next \(next) is beyond the log")
+        if members.all[i].isWindowFull(windowLimits), lastSent.index == next - 1 {
+            // The answer frees the window, or shows that appends were lost.
+            send([], bytes: 0, previousTerm: lastSent.term, toMemberAt: i)
+            return true
+        }
         guard let previousTerm = log.term(at: next - 1) else {
-            wantSnapshot(forMemberAt: i)
+            wantCompactedEntries(forMemberAt: i)
             return false
         }
         let (entries, bytes) = log.slice(
             from: next, through: log.lastIndex, bytesMax: configuration.messageBytesMax)
-        members.all[i].sent(count: entries.count, bytes: bytes, commit: commitIndex)
-        outbox.append(
-            Message(
-                .append, to: members.all[i].id, from: id, term: term, logTerm: previousTerm,
-                index: next - 1, entries: entries, commit: commitIndex))
+        send(entries, bytes: bytes, previousTerm: previousTerm, toMemberAt: i)
         return true
+    }
+
+    /// Sends entries that begin at the member's `next`.
+    mutating func send(_ entries: [Entry], bytes: Int, previousTerm: UInt64, toMemberAt i: Int) {
+        let append = Message(
+            .append, to: members.all[i].id, from: id, term: term, logTerm: previousTerm,
+            index: members.all[i].next - 1, entries: entries, commit: commitIndex)
+        members.all[i].sent(append, bytes: bytes)
+        outbox.append(append)
     }
 
     /// Each heartbeat carries the last read round, which makes up for lost ones.
@@ -68,7 +79,9 @@ extension Raft {
             if message.index >= members.all[i].match { members.all[i].becomeReplicate() }
         case .snapshot:
             // The log reaches back far enough to continue from here.
-            if members.all[i].match >= log.offset {
+            let (match, pending) = (members.all[i].match, members.all[i].pendingSnapshot)
+            let continuesOnDisk = configuration.readsCompactedEntries && pending > 0
+            if match >= log.offset || (continuesOnDisk && match >= pending) {
                 members.all[i].becomeReplicate()
             }
         case .replicate:
@@ -82,20 +95,19 @@ extension Raft {
     private mutating func receiveRefusal(_ message: Message, ofMemberAt i: Int) {
         guard message.index <= log.lastIndex else { return malformed(message) }
         var hint = min(message.rejectHint, message.index)
-        if message.logTerm > 0 {
+        let isOnDisk = configuration.readsCompactedEntries && hint <= log.offset
+        if message.logTerm > 0, !isOnDisk {
             // A kvd adds the term at its hint. Entries of later terms cannot match its log.
             hint = log.lastIndex(ofTermUpTo: message.logTerm, atOrBefore: hint)
         }
-        members.all[i].refused(rejected: message.index, hint: hint)
+        members.all[i].refused(rejected: message.index, hint: hint, backsOff: isOnDisk)
     }
 
     mutating func receiveHeartbeatResponse(_ message: Message) {
         guard role == .leader, let i = members.position(of: message.from) else { return }
         members.all[i].isRecentlyActive = true
         members.all[i].isPaused = false
-        if members.all[i].state == .replicate, members.all[i].inFlight.isFull(windowLimits) {
-            members.all[i].inFlight.freeFirst()
-        }
+        // A member whose disk is slow answers heartbeats too, so the answer frees no window.
         if members.all[i].match < log.lastIndex { members.all[i].isAppendDue = true }
         confirmReads(message, byMemberAt: i)
     }

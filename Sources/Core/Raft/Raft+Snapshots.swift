@@ -4,21 +4,17 @@ public import RaftModel
 extension Raft {
     // MARK: On the leader
 
-    mutating func wantSnapshot(forMemberAt i: Int) {
+    mutating func wantSnapshot(forMemberAt i: Int, indexMin: UInt64) {
         // A member is sent one snapshot at a time.
         guard !members.all[i].needsState else { return }
         // A snapshot for a member that is down would be wasted. The member's next response resumes
         // the transfer.
-        guard members.all[i].isRecentlyActive else {
-            if members.all[i].state == .replicate { members.all[i].becomeProbe() }
-            members.all[i].isPaused = true
-            return
-        }
+        guard members.all[i].isRecentlyActive else { return pause(memberAt: i) }
         events.append(
             .snapshotNeeded(
                 by: members.all[i].id, next: members.all[i].next, firstIndex: log.firstIndex))
         members.all[i].becomeSnapshot()
-        snapshotsWanted.append(SnapshotWanted(member: members.all[i].id, indexMin: log.offset))
+        snapshotsWanted.append(SnapshotWanted(member: members.all[i].id, indexMin: indexMin))
     }
 
     /// Returns the message that announces the owner's snapshot to a follower, or nil if the
@@ -33,7 +29,9 @@ extension Raft {
             members.all[i].state == .snapshot || members.all[i].needsState
         else { return nil }
         if !members.all[i].needsState {
-            precondition(snapshot.metadata.index >= log.offset, "the log begins after the snapshot")
+            precondition(
+                snapshot.metadata.index >= log.offset || configuration.readsCompactedEntries,
+                "the log begins after the snapshot")
             members.all[i].pendingSnapshot = snapshot.metadata.index
         }
         events.append(.snapshotSent(to: member, index: snapshot.metadata.index))
@@ -105,13 +103,9 @@ extension Raft {
     public func compactionIndex(
         behind index: UInt64, keepingEntries entries: Int, bytes: Int
     ) -> UInt64 {
-        var (kept, size, cutoff) = (0, 0, min(index, log.lastIndex))
-        while cutoff > log.offset, kept < entries {
-            size += log.costBytes(at: cutoff)
-            if size > bytes { break }
-            (kept, cutoff) = (kept + 1, cutoff - 1)
-        }
-        return cutoff
+        let last = min(index, log.lastIndex)
+        let byCount = last - min(last, UInt64(max(0, entries)))
+        return max(byCount, log.index(keeping: bytes, through: last))
     }
 
     /// The last entry that all voters and learners are known to have; nil on a follower.

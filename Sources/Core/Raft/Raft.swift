@@ -45,6 +45,7 @@ public import RaftModel
 ///     Raft+Replication   the leader's log       Raft+Transfer     leadership on request
 ///     Raft+Following     the follower's log     Raft+Membership   conf changes and learners
 ///     Raft+StalledDisk   syncs that do not end  Raft+OrderedProposals
+///     Raft+Backlog       the limit on memory    Raft+CompactedEntries
 public struct Raft: Sendable {
     let configuration: Configuration
     public internal(set) var features: Features
@@ -116,6 +117,7 @@ public struct Raft: Sendable {
     var outbox: [Message] = []
     var readStates: [ReadState] = []
     var snapshotsWanted: [SnapshotWanted] = []
+    var entriesWanted: [EntriesWanted] = []
     var refusedConfChanges: [Entry] = []
     var events: [Event] = []
     var emittedSoftState = SoftState(leader: .none, role: .follower)

@@ -1,9 +1,9 @@
-import RaftModel
+package import RaftModel
 
 extension Entry {
     /// An entry's size in all byte limits: its data plus the approximate overhead on the wire and
     /// in memory.
-    var costBytes: Int { data.count + 32 }
+    package var costBytes: Int { data.count + 32 }
 }
 
 /// The log in memory: every entry after `offset`.
@@ -56,8 +56,6 @@ struct RaftLog: Sendable {
         return index == offset ? offsetTerm : entries[position(index)].term
     }
 
-    func costBytes(at index: UInt64) -> Int { costBytes(atPosition: position(index)) }
-
     private func costBytes(atPosition position: Int) -> Int { entries[position].costBytes }
 
     private func position(_ index: UInt64) -> Int {
@@ -73,7 +71,8 @@ struct RaftLog: Sendable {
         entries.append(new)
         entries.release(chunks: 1)
         if emitted + 1 == first.index {
-            lastSlice = Slice(first: first.index, bytes: Self.cost(of: new), entries: new)
+            let bytes = bytes(from: first.index, through: lastIndex)
+            lastSlice = Slice(first: first.index, bytes: bytes, entries: new)
         }
     }
 
@@ -162,13 +161,24 @@ struct RaftLog: Sendable {
     func bytes(from first: UInt64, through last: UInt64) -> Int {
         let (first, last) = (max(first, firstIndex), min(last, lastIndex))
         guard first <= last else { return 0 }
-        return (position(first)...position(last)).reduce(0) { $0 + costBytes(atPosition: $1) }
+        return entries.bytes(position(first)..<position(last) + 1)
+    }
+
+    /// Returns the lowest index after which the entries through `last` have at most `bytesMax`.
+    /// Returns at least `offset`, unless `last` is lower.
+    func index(keeping bytesMax: Int, through last: UInt64) -> UInt64 {
+        var (low, high) = (min(offset, last), last)
+        while low < high {
+            let middle = low + (high - low) / 2
+            if bytes(from: middle + 1, through: last) <= bytesMax {
+                high = middle
+            } else {
+                low = middle + 1
+            }
+        }
+        return low
     }
 
     /// Frees some of the dropped entries.
     mutating func tick() { entries.release(chunks: 16) }
-
-    private static func cost(of entries: [Entry]) -> Int {
-        entries.reduce(0) { $0 + $1.costBytes }
-    }
 }

@@ -26,6 +26,8 @@ extension Raft {
         /// Followers that need entries which the log no longer has. For each, make a snapshot and
         /// call `sendSnapshot(_:to:)`. Call `snapshotReported(for:succeeded:)` in any case.
         public var snapshotsWanted: [SnapshotWanted] = []
+        /// Followers that need entries from the owner's disk. See `Raft+CompactedEntries`.
+        package var entriesWanted: [EntriesWanted] = []
         /// Conf changes that this leader refused, because another one was pending. They will never
         /// be applied, so tell their proposers. An empty entry took their place in the log.
         public var refusedConfChanges: [Entry] = []
@@ -37,7 +39,7 @@ extension Raft {
         var isEmpty: Bool {
             persist == nil && messages.isEmpty && committed.isEmpty && readStates.isEmpty
                 && snapshotsWanted.isEmpty && refusedConfChanges.isEmpty && softState == nil
-                && events.isEmpty
+                && events.isEmpty && entriesWanted.isEmpty
         }
     }
 

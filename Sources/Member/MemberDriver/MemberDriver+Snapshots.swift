@@ -36,7 +36,7 @@ extension MemberDriver {
             note(saved)
             nameInLog(saved.metadata)
             engine.snapshotSaved(index: index, stateBytes: saved.stateBytes)
-            if let oldest = saved.oldestIndex { io.releaseLog(through: oldest) }
+            if let oldest = saved.oldestIndex { releaseLog(through: oldest) }
             send(waiting)
         case .failure where files.isStopping:
             log.info("the snapshot at index \(index) is broken off, because this member stops")
@@ -48,6 +48,12 @@ extension MemberDriver {
             if engine.isDiskFull { makeSpaceLater() }
         }
         needsTurn()
+    }
+
+    /// Keeps the log after a snapshot that is being sent, because the follower needs it next.
+    private func releaseLog(through index: UInt64) {
+        let offered = engine.isDiskFull ? nil : offers.values.map(\.file.metadata.index).min()
+        io.releaseLog(through: min(index, offered ?? index))
     }
 
     /// The snapshot did not fit. Tries again, because other programs may free some space.
@@ -73,15 +79,14 @@ extension MemberDriver {
 
     // MARK: To followers
 
-    /// An interrupted transfer continues with the same file, if the log still has the entries after
-    /// it.
+    /// An interrupted transfer continues with the same file, if that is new enough.
     func send(_ wanted: [Raft.SnapshotWanted]) {
         for wanted in wanted {
             let takesFiles = abilities[wanted.member]?.takesSnapshotFiles ?? false
-            if takesFiles, let file = offers[wanted.member]?.file,
-                file.metadata.index >= wanted.indexMin
+            if takesFiles, let offer = offers[wanted.member], offer.isWorthRepeating,
+                offer.file.metadata.index >= wanted.indexMin
             {
-                send(.file(file), to: wanted)
+                send(.file(offer.file), to: wanted, failures: offer.failures)
                 continue
             }
             let files = files
@@ -93,7 +98,9 @@ extension MemberDriver {
         }
     }
 
-    private func send(_ outgoing: OutgoingSnapshot<IO.Disk>?, to wanted: Raft.SnapshotWanted) {
+    private func send(
+        _ outgoing: OutgoingSnapshot<IO.Disk>?, to wanted: Raft.SnapshotWanted, failures: Int = 0
+    ) {
         advance()
         defer { needsTurn() }
         guard let outgoing else {
@@ -109,9 +116,10 @@ extension MemberDriver {
             offers[wanted.member] = nil
             return engine.reportSnapshot(wanted.member, succeeded: false)
         }
+        feeds.sentSnapshot(at: outgoing.metadata.index, to: wanted.member)
         switch outgoing {
         case .file(let file):
-            offers[wanted.member] = SnapshotOffer(file: file)
+            offers[wanted.member] = SnapshotOffer(file: file, failures: failures)
             io.send(file, with: message)
         case .data(let data, _):
             message.snapshot?.data = data
@@ -127,6 +135,7 @@ extension MemberDriver {
             offers[member] = nil
         } else {
             offers[member]?.failedAt = io.clocks.monotonic
+            offers[member]?.failures += 1
         }
         engine.reportSnapshot(member, succeeded: succeeded)
         needsTurn()
@@ -228,6 +237,10 @@ struct SnapshotOffer<Disk: FileStorage> {
     var file: OpenSnapshot<Disk>
     /// The monotonic time of the interruption, or nil while the file is being sent.
     var failedAt: Int64?
+    var failures = 0
+
+    /// The file can be damaged, so the newest snapshot takes its place after some failures.
+    var isWorthRepeating: Bool { failures < 8 }
 
     /// How long an interrupted transfer can be resumed.
     private static var patience: Int64 { 60_000_000_000 }

@@ -42,9 +42,8 @@ package final class MemberDriver<IO: MemberIO> {
     /// Followers that wait for the next snapshot, because existing ones are too old.
     var waitingForSnapshot: [Raft.SnapshotWanted] = []
     /// The snapshot files that followers are being sent, or whose transfer failed.
-    var offers: [MemberID: SnapshotOffer<IO.Disk>] = [:] {
-        didSet { engine.offeredIndex = offers.values.map(\.file.metadata.index).min() }
-    }
+    var offers: [MemberID: SnapshotOffer<IO.Disk>] = [:]
+    var feeds = DiskFeeds<IO.Disk>()
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
 
@@ -96,6 +95,7 @@ package final class MemberDriver<IO: MemberIO> {
     package func tick() {
         advance()
         if !offers.isEmpty { withdrawOffers() }
+        feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         engine.tick()
         noteAppliedIndex()
         needsTurn()
@@ -169,9 +169,16 @@ package final class MemberDriver<IO: MemberIO> {
         if effects.wantsVersions { askVersions() }
         if let image = effects.snapshot.take() { save(image) }
         if !effects.snapshotsWanted.isEmpty { send(effects.snapshotsWanted) }
+        for wanted in effects.entriesWanted { readLog(wanted) }
+        if effects.hasEntriesToApply { turnAfterInput() }
         noteState()
         continueRetiring()
         if let reason = effects.stop { stopSoon(for: reason) }
+    }
+
+    /// An event loop runs all its tasks before it looks at its sockets, so the turn has to wait.
+    private func turnAfterInput() {
+        io.wait(.microseconds(100)) { [weak self] in self?.needsTurn() }
     }
 
     private func persist(_ batch: Raft.PersistBatch) {

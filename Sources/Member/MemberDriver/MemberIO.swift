@@ -89,6 +89,8 @@ package enum FileJob: Sendable {
     case writeNote
     /// Can run before earlier jobs of other kinds.
     case noteAppliedIndex
+    /// Reads entries for a follower. Can run before earlier jobs of other kinds.
+    case readLog
 }
 
 package enum MemberEvent {
@@ -98,6 +100,8 @@ package enum MemberEvent {
     case snapshotInstalled(SnapshotMetadata, sequence: UInt64)
     case snapshotSaved(SavedSnapshot)
     case snapshotFailed(SnapshotError)
+    /// A read of the log for a follower has ended, with this error or without one.
+    case logRead(LogCursorError?)
     /// The store differs from that of a majority.
     case stateIsVoid
     /// The member has restored everything that its log had lost, and the data dir says so.

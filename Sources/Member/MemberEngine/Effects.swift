@@ -14,6 +14,11 @@ package struct Effects {
     package var snapshot: StateImage?
     /// Followers that need a snapshot.
     package var snapshotsWanted: [Raft.SnapshotWanted] = []
+    /// Followers that need entries from the log on disk. The owner answers each with
+    /// `Engine.entriesRead` or `entriesUnavailable`.
+    package var entriesWanted: [Raft.EntriesWanted] = []
+    /// Committed entries are left for the next pump, which the owner has to schedule.
+    package var hasEntriesToApply = false
     /// The store is damaged. The data dir has to say so, in case this member restarts.
     package var stateIsVoid = false
     /// This member has restored what its log had lost, so the data dir's note about it can go.
@@ -42,6 +47,8 @@ package struct Effects {
         garbage.removeAll()
         snapshot = nil
         snapshotsWanted.removeAll()
+        entriesWanted.removeAll()
+        hasEntriesToApply = false
         (stateIsVoid, hasRejoined) = (false, false)
         peersChanged = false
         wantsVersions = false

@@ -35,6 +35,9 @@ extension Engine {
     package var firstLogIndex: UInt64 { raft.firstIndex }
     /// The last entry of the log in memory, durable or not.
     package var lastLogIndex: UInt64 { raft.lastIndex }
+    /// The size of the log in memory, and of its entries that are not applied.
+    package var logBytes: Int { raft.logBytes }
+    package var unappliedBytes: Int { raft.unappliedBytes }
     package var commitIndex: UInt64 { raft.commitIndex }
     package var appliedIndex: UInt64 { state.appliedIndex }
     /// The last entry that a restart would find applied. A leader's snapshot counts once the log
@@ -42,6 +45,11 @@ extension Engine {
     package var durablyAppliedIndex: UInt64 { raft.appliedIndex }
     /// The index of the newest durable snapshot, or 0.
     package var snapshotIndex: UInt64 { snapshots.index }
+    /// A follower gets the newest snapshot if that replaces more bytes of the log than these.
+    package var snapshotCostBytes: Int {
+        let slack = min(configuration.flow.catchUpSlackBytes, configuration.snapshotLogBytes)
+        return snapshots.stateBytes + slack
+    }
     /// As of the last applied entry.
     package var membership: Membership { state.membership }
     package var clusterVersion: SemanticVersion? { state.clusterVersion }
@@ -90,6 +98,7 @@ extension Engine {
     /// Writes that wait for their answer, and writes that are not proposed yet.
     package var pendingCount: Int { proposals.pendingCount }
     package var queuedCount: Int { proposals.queuedCount }
+    package var queuedBytes: Int { proposals.queuedBytes }
 
     /// Whether no write or linearizable read waits for an answer.
     package var isIdle: Bool { pendingCount == 0 && reads.linearizableCount == 0 }

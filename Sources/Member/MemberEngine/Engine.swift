@@ -37,6 +37,8 @@ package final class Engine {
     private(set) var followerClock: FollowerClock
     private(set) var snapshots: Snapshots
     private var trimmer: LogTrimmer
+    /// The first pump has no limit, because a start must not serve a part of its log.
+    private var turnBytesMax = Int.max
     private var hashes = ContentHashes()
     private var confChanges: ConfChanges
     private var learners = Learners()
@@ -135,11 +137,15 @@ extension Engine {
     }
 
     private func drainRaft() {
-        while let ready = raft.takeReady() {
+        var budget = exchange(&turnBytesMax, with: configuration.flow.turnBytes)
+        defer { effects.hasEntriesToApply = stopReason == nil && raft.hasEntriesToApply }
+        while let ready = raft.takeReady(withCommitted: budget > 0) {
+            for entry in ready.committed { budget -= entry.costBytes }
             ready.events.forEach(report)
             if let state = ready.softState { leadershipChanged(state) }
             handOut(ready)
             effects.snapshotsWanted += ready.snapshotsWanted
+            effects.entriesWanted += ready.entriesWanted
             for state in ready.readStates {
                 reads.confirm(state.context, index: state.index)
                 leaders.confirmed(state.context)
@@ -256,6 +262,9 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
+        guard queuedBytes < configuration.flow.queuedBytes else {
+            return refuse(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
+        }
         let time = proposal.timeToLive == nil ? nil : knownTime
         proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
     }
@@ -496,7 +505,7 @@ extension Engine {
     /// The image in the last `effects.snapshot` is durable.
     package func snapshotSaved(index: UInt64, stateBytes: Int) {
         guard snapshots.saved(index: index, stateBytes: stateBytes) else { return }
-        trimmer.compact(&raft, behind: snapshotIndex, isAlone: membership.listed.count < 2)
+        trimmer.trim(&raft, isAlone: membership.listed.count < 2)
         if firstLogIndex > 1 { log.info("compacted raft log at \(firstLogIndex - 1)") }
     }
 
@@ -508,18 +517,23 @@ extension Engine {
         snapshots.failed(index: index, isReadBack: isReadBack, now: now)
     }
 
-    /// The index of the oldest snapshot that is being sent to a follower. The log keeps the entries
-    /// after it, because the follower needs them next.
-    package var offeredIndex: UInt64? {
-        get { trimmer.offeredIndex }
-        set { trimmer.offeredIndex = newValue }
+    /// Takes entries that the owner has read from its disk. See `Raft.entriesRead`.
+    package func entriesRead(
+        _ entries: [Entry], previousTerm: UInt64, for wanted: Raft.EntriesWanted
+    ) {
+        counters.sentFromDisk(raft.entriesRead(entries, previousTerm: previousTerm, for: wanted))
+    }
+
+    /// The follower gets a snapshot in place of the wanted entries.
+    package func entriesUnavailable(_ wanted: Raft.EntriesWanted, isDamaged: Bool) {
+        if isDamaged { counters.failedLogReads += 1 }
+        raft.entriesUnavailable(wanted, isDamaged: isDamaged)
     }
 
     /// Returns the message that announces a snapshot to a follower, or nil if it needs none any
     /// more. The state is sent separately. Call `reportSnapshot` in any case.
     package func snapshotMessage(_ metadata: SnapshotMetadata, to member: MemberID) -> Message? {
-        let isNewEnough = metadata.index >= raft.firstIndex - 1 || raft.owesState(to: member)
-        guard isNewEnough, metadata.index <= raft.appliedIndex else { return nil }
+        guard metadata.index <= raft.appliedIndex else { return nil }
         return raft.sendSnapshot(Snapshot(metadata: metadata), to: member)
     }
 

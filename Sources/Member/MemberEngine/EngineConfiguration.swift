@@ -23,8 +23,9 @@ package struct EngineConfiguration: Sendable {
     /// `--snapshot-count` and `--snapshot-bytes`: see `SnapshotPolicy`.
     package var snapshotEntryCount: UInt64 = 10_000
     package var snapshotLogBytes = 64 << 20
-    /// Entries that stay in memory after a snapshot, for followers that are slightly behind. As in
-    /// etcd.
+    package var flow = FlowLimits()
+    /// Applied entries that stay in memory although all followers have them, within
+    /// `flow.cachedBytes`. A new leader may need them.
     package var catchUpEntries = 5000
     /// The log in memory is trimmed whenever so many bytes of it were applied. Entries that stay
     /// longer keep the pages of closed connections from going back to the system.
@@ -61,6 +62,15 @@ extension EngineConfiguration {
         var raft = Raft.Configuration(id: member, electionTicks: electionTicks, seed: seed)
         raft.fastForwardsFirstElection = advancesFirstElection
         raft.features = .etcd23
+        raft.readsCompactedEntries = true
+        raft.messageBytesMax = flow.messageBytes
+        raft.inFlightBytesMax = flow.inFlightBytes
+        raft.backlogBytesMax = flow.backlogBytes
+        raft.committedBytesMax = flow.turnBytes
+        // The backlog's limit holds proposals back, where this one would drop them.
+        raft.uncommittedBytesMax = .max
+        // This is room for what six followers can forward.
+        raft.bufferedBytesMax = 64 << 20
         return raft
     }
 }

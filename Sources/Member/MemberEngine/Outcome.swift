@@ -27,6 +27,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case stopped
     /// Too many requests are waiting already. Nothing was written.
     case tooManyRequests(limit: Int)
+    /// Too many bytes of writes are waiting already. Nothing was written.
+    case tooManyBytes(limit: Int)
     /// The member was removed from its cluster.
     case removed
     /// This member's disk is full. Nothing was written.
@@ -51,6 +53,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
         case .stopped: "etcdserver: server stopped"
         case .tooManyRequests(let limit):
             "etcdserver: too many requests (\(limit) are waiting already); retry with a pause"
+        case .tooManyBytes(let limit):
+            """
+            etcdserver: too many requests (\(limit) bytes of writes are waiting already); retry \
+            with a pause
+            """
         case .removed: "etcdserver: member was removed from the cluster"
         case .diskFull:
             "etcdserver: no space left on this member's disk; free some, or write to another member"

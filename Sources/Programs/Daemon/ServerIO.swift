@@ -69,6 +69,8 @@ final class ServerIO: MemberIO {
         // A snapshot may take a minute, which is too long for the applied index.
         if kind == .noteAppliedIndex {
             DispatchQueue.global(qos: .utility).async(execute: work)
+        } else if kind == .readLog {
+            workers.logReader.submit(work)
         } else {
             workers.files.submit(work)
         }
@@ -118,7 +120,7 @@ final class ServerIO: MemberIO {
         switch event {
         case .snapshotSaved(let saved): statistics.note(saved)
         case .snapshotFailed(let error): statistics.note(error)
-        case .logHandedOver, .snapshotInstalled, .stateIsVoid, .rejoined: break
+        case .logHandedOver, .snapshotInstalled, .logRead, .stateIsVoid, .rejoined: break
         }
     }
 }

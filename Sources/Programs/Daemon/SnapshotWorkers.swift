@@ -6,6 +6,8 @@ import StorageIO
 /// The threads that write notes and snapshots, one job after the other.
 final class SnapshotWorkers: Sendable {
     let files = SerialWorker(named: "kvd-snapshot", .background)
+    /// Reads the log for followers. A quorum can wait for it, so it has the usual priority.
+    let logReader = SerialWorker(named: "kvd-catch-up", .usual)
     private let idle = SerialWorker(named: "kvd-idle", .idle)
 
     /// Slow enough not to delay the log's syncs. It rests seven times as long as it works, because
@@ -17,6 +19,7 @@ final class SnapshotWorkers: Sendable {
 
     /// Returns when the current job has ended. Drops the jobs that wait.
     func stop() {
+        logReader.stop()
         files.stop()
         idle.stop()
     }

@@ -168,6 +168,7 @@ struct MemberMetrics {
             let lag = engine.lastLogIndex - min(follower.match, engine.lastLogIndex)
             page.sample([("peer", "\(follower.id)")], lag)
         }
+        engine.writeFlowMetrics(&page)
     }
 }
 

@@ -30,6 +30,16 @@ package struct PeerCounters: Equatable, Sendable {
     /// How often this member has followed a new leader.
     package internal(set) var leaderChanges: UInt64 = 0
     package internal(set) var diskStalls: UInt64 = 0
+    /// The entries that followers were sent from the log on disk, and their data.
+    package private(set) var entriesFromDisk: UInt64 = 0
+    package private(set) var bytesFromDisk: UInt64 = 0
+    /// Reads for followers that found the log damaged.
+    package internal(set) var failedLogReads: UInt64 = 0
+
+    mutating func sentFromDisk(_ entries: ArraySlice<Entry>) {
+        entriesFromDisk += UInt64(entries.count)
+        for entry in entries { bytesFromDisk += UInt64(entry.data.count) }
+    }
 
     mutating func received(_ append: Message, now: Int64) {
         appendsReceived += 1

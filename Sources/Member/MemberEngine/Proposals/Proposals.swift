@@ -20,12 +20,16 @@ struct Proposals {
     private var ids: RequestIDGenerator
     private var pending = PendingRequests()
     private var queue: [QueuedCommand] = []
+    private(set) var queuedBytes = 0
     private var sent = SentCommands()
+    private let forwardedBytesMax: Int
+    private var proposedAt: Int64 = 0
     /// Whether a queued command has a `timeToLive`.
     private var awaitsTime = false
 
     init(_ configuration: EngineConfiguration, wall: Int64) {
         timeouts = Timeouts(configuration)
+        forwardedBytesMax = configuration.flow.forwardedBytes
         run = configuration.seed ^ UInt64(bitPattern: wall)
         ids = RequestIDGenerator(
             member: configuration.member, unixMilliseconds: UInt64(max(0, wall / 1_000_000)))
@@ -56,7 +60,7 @@ struct Proposals {
                 (waiting, awaitsTime) = (.init(nanoseconds: timeToLive, since: now), true)
             }
         }
-        queue.append(
+        enqueue(
             QueuedCommand(
                 id: id, entry: Entry(data: proposal.entryData(id: id, expiration: expiration)),
                 isAwaited: true, connection: ticket.connection, timeToLive: waiting))
@@ -67,12 +71,17 @@ struct Proposals {
         var queued = QueuedCommand(
             id: id, entry: Entry(data: command.entryData(id: id)), isAwaited: owner != nil)
         if case .client(let ticket)? = owner { queued.connection = ticket.connection }
-        queue.append(queued)
+        enqueue(queued)
     }
 
     /// Adds a command of another member.
     mutating func add(forwarded command: QueuedCommand) {
         assert(!command.isAwaited, "its owner waits on the other member")
+        enqueue(command)
+    }
+
+    private mutating func enqueue(_ command: QueuedCommand) {
+        queuedBytes += command.bytes
         queue.append(command)
     }
 
@@ -83,7 +92,7 @@ struct Proposals {
         requeue(sent.removeLost(appliedTerm: appliedTerm, now: now, wait: timeouts.election / 2))
     }
 
-    /// Proposes all queued commands, or none, so that a client's commands keep their order.
+    /// Proposes the oldest queued commands, as many as there is room for.
     ///
     /// - Parameters:
     ///   - isOrdered: whether the leader takes ordered proposals.
@@ -95,19 +104,37 @@ struct Proposals {
             setExpirations(clusterTime: clusterTime, now: now)
         }
         assert(queue.allSatisfy { $0.timeToLive == nil }, "no key lives for ever by mistake")
-        let entries = queue.map(\.entry)
+        let count = proposableCount(raft, now: now)
+        guard count > 0 else { return }
+        let entries = queue[..<count].map(\.entry)
         do throws(ProposalError) {
             if isOrdered {
                 try raft.proposeInOrder(entries, run: run)
             } else {
                 try raft.propose(entries)
             }
-            sent.add(queue, term: raft.term, isOrdered: isOrdered)
-            queue.removeAll(keepingCapacity: true)
+            sent.add(queue[..<count], term: raft.term, isOrdered: isOrdered)
+            queuedBytes -= queue[..<count].bytes
+            queue.removeFirst(count)
+            proposedAt = now
         } catch {
-            // A transfer is in progress, or too much is uncommitted. The commands stay queued in
-            // order, until a later pump succeeds or their clients time out.
+            // A transfer is in progress. The commands stay queued in order, until a later pump
+            // succeeds or their clients time out.
         }
+    }
+
+    private func proposableCount(_ raft: Raft, now: Int64) -> Int {
+        var room = raft.isLeader ? raft.proposalRoomBytes : forwardedBytesMax - sent.bytes
+        guard room < queuedBytes else { return queue.count }
+        let count = queue.prefix {
+            room -= $0.bytes
+            return room >= 0
+        }.count
+        guard count == 0 else { return count }
+        // A command above the limit must not wait for ever.
+        if raft.isLeader { return raft.proposalRoomBytes > 0 ? 1 : 0 }
+        // The sent commands may be lost, which only a later one can show.
+        return sent.bytes == 0 || now - proposedAt >= timeouts.election ? 1 : 0
     }
 
     private mutating func setExpirations(clusterTime: Int64, now: Int64) {
@@ -116,11 +143,13 @@ struct Proposals {
             let expiration = clusterTime &- (now - time.since) &+ time.nanoseconds
             Proposal.setExpiration(expiration, in: &queue[i].entry.data)
         }
-        awaitsTime = false
+        (awaitsTime, queuedBytes) = (false, queue.bytes)
     }
 
     private mutating func requeue(_ commands: [QueuedCommand]) {
-        if !commands.isEmpty { queue.insert(contentsOf: commands, at: 0) }
+        guard !commands.isEmpty else { return }
+        queue.insert(contentsOf: commands, at: 0)
+        queuedBytes += commands.bytes
     }
 
     // MARK: Ends
@@ -143,6 +172,7 @@ struct Proposals {
         while let owner = pending.removeExpired(now: now) { owners.append(owner) }
         guard !owners.isEmpty else { return [] }
         queue.removeAll { [pending] in !pending.isWaiting($0.id) }
+        queuedBytes = queue.bytes
         sent.removeAll { [pending] in !pending.isWaiting($0) }
         if awaitsTime { awaitsTime = queue.contains { $0.timeToLive != nil } }
         return owners
@@ -150,12 +180,12 @@ struct Proposals {
 
     /// Drops the queued commands, which are in no log, and returns their owners.
     mutating func removeQueued() -> [Owner] {
-        awaitsTime = false
+        (awaitsTime, queuedBytes) = (false, 0)
         return exchange(&queue, with: []).compactMap { pending.remove($0.id) }
     }
 
     mutating func removeAll() -> [Owner] {
-        (queue, sent, awaitsTime) = ([], SentCommands(), false)
+        (queue, queuedBytes, sent, awaitsTime) = ([], 0, SentCommands(), false)
         return pending.removeAll()
     }
 

@@ -1,3 +1,4 @@
+import Raft
 import RaftModel
 
 /// An encoded command that waits to be proposed.
@@ -11,9 +12,15 @@ struct QueuedCommand {
     /// Set while the command has no valid expiration, because the cluster's time is unknown.
     var timeToLive: TimeToLive?
 
+    var bytes: Int { entry.costBytes }
+
     struct TimeToLive {
         var nanoseconds: Int64
         /// When the request arrived, in monotonic nanoseconds.
         var since: Int64
     }
+}
+
+extension Sequence<QueuedCommand> {
+    var bytes: Int { reduce(0) { $0 + $1.bytes } }
 }

@@ -19,6 +19,7 @@ struct SentCommands {
     }
 
     private var sent = Deque<Sent>()
+    private(set) var bytes = 0
     /// Since when plain proposals of past terms are awaited, in monotonic nanoseconds.
     private var waitingSince: Int64?
 
@@ -26,10 +27,11 @@ struct SentCommands {
     func hasAny(before term: UInt64) -> Bool { sent.first.map { $0.term < term } ?? false }
 
     /// Keeps those commands that a request waits for.
-    mutating func add(_ commands: [QueuedCommand], term: UInt64, isOrdered: Bool) {
+    mutating func add(_ commands: some Sequence<QueuedCommand>, term: UInt64, isOrdered: Bool) {
         assert(!hasAny(before: term), "older commands are settled first")
         for command in commands where command.isAwaited {
             sent.append(Sent(command: command, term: term, isOrdered: isOrdered))
+            bytes += command.bytes
         }
     }
 
@@ -38,12 +40,13 @@ struct SentCommands {
     /// their connection is ahead of them. Returns nil if there are none.
     mutating func applied(_ id: UInt64) -> (again: [QueuedCommand], failed: [QueuedCommand])? {
         if sent.first?.command.id == id {
-            sent.removeFirst()
+            bytes -= sent.removeFirst().command.bytes
             return nil
         }
         guard let position = sent.firstIndex(where: { $0.command.id == id }) else { return nil }
         let lost = sent[position].isOrdered ? sent[..<position].filter(\.isOrdered) : []
         let ahead = Set(sent[position...].compactMap(\.command.connection))
+        bytes -= sent[...position].lazy.map(\.command).bytes
         sent.removeFirst(position + 1)
         var (again, failed): ([QueuedCommand], [QueuedCommand]) = ([], [])
         for command in lost.map(\.command) {
@@ -73,5 +76,6 @@ struct SentCommands {
 
     mutating func removeAll(where isGivenUp: (UInt64) -> Bool) {
         sent.removeAll { isGivenUp($0.command.id) }
+        bytes = sent.lazy.map(\.command).bytes
     }
 }

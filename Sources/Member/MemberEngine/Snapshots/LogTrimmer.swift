@@ -1,23 +1,18 @@
 import Raft
 
-/// Drops applied entries from memory without waiting for a snapshot. The log between two snapshots
-/// is as large as the store, so keeping it would double a member's memory.
+/// Drops applied entries from memory, which is only a cache of the end of the log.
 ///
-/// A leader keeps what any follower lacks. A follower that needs older entries, such as a new one,
-/// gets a snapshot that is made for it. The log on the disk stays whole.
+/// Every member keeps a few of them. A leader also keeps those that a follower lacks, within the
+/// same limit of bytes. A follower that needs older entries gets them from the disk.
 struct LogTrimmer {
-    private static let catchUpBytes = 32 << 20
-    /// The most that the log keeps for followers that are being sent a snapshot.
-    private static let offeredBytesMax = 256 << 20
-
-    /// See `Engine.offeredIndex`.
-    var offeredIndex: UInt64?
     private let intervalBytes: Int
     private let catchUpEntries: Int
+    private let cachedBytesMax: Int
     private var appliedBytes = 0
 
     init(_ configuration: EngineConfiguration) {
         (intervalBytes, catchUpEntries) = (configuration.trimLogBytes, configuration.catchUpEntries)
+        cachedBytesMax = configuration.flow.cachedBytes
     }
 
     var isDue: Bool { appliedBytes >= intervalBytes }
@@ -27,21 +22,13 @@ struct LogTrimmer {
     /// - Parameter isAlone: whether no other member could need entries.
     mutating func trim(_ raft: inout Raft, isAlone: Bool) {
         appliedBytes = 0
-        compact(&raft, behind: raft.lowestMatchIndex ?? .max, isAlone: isAlone)
-    }
-
-    /// Drops entries up to `limit`, except for those that followers may still need.
-    func compact(_ raft: inout Raft, behind limit: UInt64, isAlone: Bool) {
-        let newest = min(limit, raft.appliedIndex)
-        var index = raft.compactionIndex(
-            behind: newest, keepingEntries: isAlone ? 0 : catchUpEntries, bytes: Self.catchUpBytes)
-        if let offeredIndex, offeredIndex < index {
-            let least = raft.compactionIndex(
-                behind: newest, keepingEntries: .max, bytes: Self.offeredBytesMax)
-            index = max(offeredIndex, min(index, least))
-        }
-        guard index >= raft.firstIndex else { return }
-        assert(index <= raft.appliedIndex, "entries stay until they are applied")
-        raft.compact(through: index)
+        let applied = raft.appliedIndex
+        let unneeded = raft.compactionIndex(
+            behind: min(raft.lowestMatchIndex ?? .max, applied),
+            keepingEntries: isAlone ? 0 : catchUpEntries, bytes: .max)
+        let excess = raft.compactionIndex(
+            behind: applied, keepingEntries: .max, bytes: cachedBytesMax)
+        let index = max(unneeded, excess)
+        if index >= raft.firstIndex { raft.compact(through: index) }
     }
 }

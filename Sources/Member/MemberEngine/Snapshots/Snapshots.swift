@@ -31,6 +31,9 @@ struct Snapshots {
         policy.saved(stateBytes: stateBytes)
     }
 
+    /// The uncompressed size of the snapshot at `index`.
+    var stateBytes: Int { policy.lastStateBytes }
+
     // MARK: Saving
 
     mutating func applied(entryBytes: Int) { policy.applied(entryBytes: entryBytes) }

@@ -36,6 +36,7 @@ extension Host: MemberIO {
                 simulator.violation = Violation(
                     "a stalled member takes no entries", "\(id) takes entry \(first.index)")
             }
+            simulator.checking { () throws(Violation) in try checkRoom(for: entries, process) }
             let previousTerm = written.term(at: first.index - 1) ?? 0
             simulator.checking { () throws(Violation) in
                 try simulator.checker.writes(entries, previousTerm: previousTerm, by: id)
@@ -68,6 +69,7 @@ extension Host: MemberIO {
             let delay = simulator.diskRandom.around(Simulation.millisecond) * diskSlowFactor
             return simulator.schedule(.indexJob(slot, incarnation, work), after: delay)
         }
+        if kind == .readLog { return scheduleLogRead(work) }
         process.jobs.append((kind, work))
         if process.jobs.count == 1 { beginFileJob(kind) }
     }
@@ -76,7 +78,7 @@ extension Host: MemberIO {
         let delay =
             switch kind {
             case .saveSnapshot: simulator.diskRandom.around(20 * Simulation.millisecond)
-            case .writeNote, .noteAppliedIndex:
+            case .writeNote, .noteAppliedIndex, .readLog:
                 simulator.diskRandom.around(Simulation.millisecond)
             case .findSnapshot: 20_000 as Int64
             case .takeSnapshot: snapshotDelay
@@ -120,6 +122,7 @@ extension Host: MemberIO {
             simulator.checking { () throws(Violation) in
                 try simulator.checker.sends(message, durable: durable)
             }
+            noteSizes(in: message, process)
             simulator.send(message, from: slot)
         }
     }
@@ -185,6 +188,7 @@ extension Host: MemberIO {
             // The snapshot's record carries the number of the batch before it, whose sync does not
             // make the record durable. So it counts from its own batch on.
             submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
+            process.lastTurn = nil
             simulator.coverage.count(.snapshotInstalled)
             if simulator.crashes, simulator.diskRandom.chance(percent: 5) { crashWhileInstalling() }
         case .snapshotSaved(let saved):
@@ -196,6 +200,7 @@ extension Host: MemberIO {
             simulator.violation = Violation(
                 "snapshots read back as they were written", "\(id): \(error)")
         case .snapshotFailed: simulator.coverage.count(.snapshotFailed)
+        case .logRead(let error): noteLogRead(error)
         case .stateIsVoid:
             simulator.violation = Violation(
                 "equal stores", "\(id) finds that its store differs from the others'")
@@ -218,6 +223,7 @@ extension Host: MemberIO {
             if process.firstLogIndex > 0 { simulator.coverage.count(.logCompacted) }
             process.firstLogIndex = engine.firstLogIndex
         }
+        try checkLimits(process)
         let commit = engine.commitIndex
         let applied = engine.appliedIndex
         if commit > knownCommit {

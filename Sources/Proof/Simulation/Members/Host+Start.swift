@@ -134,6 +134,7 @@ extension Host {
         // With a short history, forget the keys of dropped events early, too.
         if options.store.historyEventsMax <= 100 { options.store.v2.historyKeysMax = 3 }
         options.catchUpEntries = simulator.conditions.catchUpEntries
+        options.flow = simulator.conditions.flow
         options.trimLogBytes = simulator.conditions.trimLogBytes
         options.refusesUnsafeReconfiguration = simulator.conditions.isStrictAboutMembers
         (options.serverLog, options.raftLog) = (Self.silent, Self.silent)

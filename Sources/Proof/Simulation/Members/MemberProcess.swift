@@ -32,6 +32,10 @@ final class MemberProcess {
     var isRetiring = false
     var refusesClients = false
     var firstLogIndex: UInt64 = 0
+    /// The sizes of the entries that it has sent as the leader.
+    var sentBytes: [UInt64: Int] = [:]
+    /// nil before the first turn, and after a leader's snapshot.
+    var lastTurn: (applied: UInt64, term: UInt64, isBacklogged: Bool)?
     /// The requests of the operator that wait for their answer.
     var memberChanges: [Ticket: MembershipRequest] = [:]
 

@@ -20,6 +20,9 @@ package struct Coverage: Sendable {
         case snapshotSaved, snapshotFailed, snapshotSent, snapshotInstalled, snapshotTransferCut
         case snapshotTransferResumed
         case segmentCut, segmentReleased, logTruncated, logCompacted
+        case logRead, logReadGone, logReadTooLong, logReadDamaged
+        // Limits.
+        case windowFull, leaderBacklogged, followerBacklogged, turnLimited
         // Raft.
         case followerAgain, preCandidate, candidate, leader, electionPutOff
         case voteGranted, voteRejected, voteIgnored, leaderChanged, quorumLost

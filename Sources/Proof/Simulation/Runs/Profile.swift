@@ -82,7 +82,7 @@ package struct Profile: Sendable {
         network: false, snapshots: true,
         requiredEvents: [
             .diskSlow, .diskFull, .diskBackAgain, .diskError, .memberStoppedByDisk, .segmentCut,
-            .diskStalled,
+            .diskStalled, .windowFull, .leaderBacklogged, .followerBacklogged, .turnLimited,
         ])
 
     static let membership = Profile(
@@ -110,6 +110,7 @@ package struct Profile: Sendable {
         requiredEvents: [
             .snapshotSaved, .snapshotSent, .snapshotInstalled, .snapshotNeeded, .segmentReleased,
             .logCompacted, .watchCleared, .snapshotTransferCut, .snapshotTransferResumed,
+            .logRead, .logReadGone, .logReadTooLong, .logReadDamaged,
         ])
 
     static let clocks = Profile(

@@ -1,3 +1,4 @@
+package import MemberEngine
 import Platform
 
 /// The properties of network, disks, members and clients during a whole run.
@@ -25,6 +26,9 @@ package struct RunConditions: Equatable, Sendable {
     package var snapshotFilesMax = 3
     package var catchUpEntries = 500
     package var trimLogBytes = 1 << 20
+    package var flow = FlowLimits()
+    /// The share of reads for followers that meet a rotten segment.
+    package var rottenReadPercent = 0
     package var verifyEntries: UInt64 = 100
     package var historyEventsMax = 10_000
     package var isStrictAboutMembers = false
@@ -70,6 +74,22 @@ package struct RunConditions: Equatable, Sendable {
         let hasRot = profile.faults.contains { $0.kind == .rot }
         speaksEtcd = random.chance(percent: 20) && !hasRot
         hasEqualWalls = random.coin()
+        if random.coin() { drawLimits(&random) }
+        if profile.snapshots {
+            flow.catchUpSlackBytes = random.pick([0, 0, 1 << 20])
+            rottenReadPercent = random.pick([0, 10, 50])
+        }
+    }
+
+    /// An entry has about 100 bytes.
+    private mutating func drawLimits(_ random: inout SplitMix64) {
+        flow.queuedBytes = random.pick([1000, 1 << 20])
+        flow.forwardedBytes = random.pick([300, 1 << 20])
+        flow.backlogBytes = random.pick([600, 2000])
+        flow.messageBytes = random.pick([500, 2000])
+        flow.inFlightBytes = random.pick([1000, 10_000])
+        flow.turnBytes = random.pick([100, 1000])
+        flow.cachedBytes = random.pick([0, 2000, 1 << 20])
     }
 
     private mutating func drawNetwork(_ random: inout SplitMix64) {
@@ -108,6 +128,8 @@ package struct RunConditions: Equatable, Sendable {
         add { $0.forgetsKvds = false }
         add { $0.etcdSnapshotPercent = 0 }
         add { $0.speaksEtcd = false }
+        add { $0.flow = FlowLimits() }
+        add { $0.rottenReadPercent = 0 }
         return all
     }
 }

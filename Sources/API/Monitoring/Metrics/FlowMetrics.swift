@@ -1,0 +1,22 @@
+import MemberEngine
+import Metrics
+
+extension Engine {
+    /// Writes how much of the log waits in memory, and what followers got from the disk.
+    func writeFlowMetrics(_ page: inout MetricsPage) {
+        page.gauge(
+            "kvd_engine_queue_bytes", "Bytes of writes that no leader has taken yet.",
+            UInt64(queuedBytes))
+        page.gauge("kvd_raft_log_memory_bytes", "Bytes of the log in memory.", UInt64(logBytes))
+        page.gauge(
+            "kvd_raft_unapplied_bytes", "Bytes of entries that are not applied yet.",
+            UInt64(unappliedBytes))
+        page.counter(
+            "kvd_catch_up_entries_total", "Entries that followers were sent from the log on disk.",
+            counters.entriesFromDisk)
+        page.counter("kvd_catch_up_bytes_total", "Bytes of them.", counters.bytesFromDisk)
+        page.counter(
+            "kvd_catch_up_failures_total", "Reads for followers that found the log damaged.",
+            counters.failedLogReads)
+    }
+}

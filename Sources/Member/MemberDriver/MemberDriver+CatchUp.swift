@@ -1,0 +1,69 @@
+import Logging
+import MemberEngine
+import Raft
+import RaftModel
+import Storage
+import StorageIO
+
+/// Entries for followers that have left memory are read from the log on disk, on another thread.
+extension MemberDriver {
+    private typealias LogRead = (entries: [Entry], previousTerm: UInt64, cursor: LogCursor<IO.Disk>)
+
+    func readLog(_ wanted: Raft.EntriesWanted) {
+        let files = files
+        let cursor =
+            feeds.cursor(of: wanted.member)
+            ?? LogCursor(files.directory.walPath, storage: files.directory.storage) {
+                files.isStopping
+            }
+        let request = request(for: wanted)
+        io.run(.readLog) { () -> Result<LogRead, LogCursorError> in
+            var cursor = cursor
+            do throws(LogCursorError) {
+                let (entries, previousTerm) = try cursor.read(request)
+                return .success((entries, previousTerm, cursor))
+            } catch {
+                return .failure(error)
+            }
+        } then: { [weak self] result in
+            guard let self, !files.isStopping else { return }
+            advance()
+            switch result {
+            case .success(let read): send(read, for: wanted)
+            case .failure(let error): fallBack(wanted, after: error)
+            }
+            needsTurn()
+        }
+    }
+
+    private func request(for wanted: Raft.EntriesWanted) -> LogCursor<IO.Disk>.Request {
+        var request = LogCursor<IO.Disk>.Request(
+            wanted.first...wanted.last.index, lastTerm: wanted.last.term, bytesMax: wanted.bytesMax)
+        if !feeds.continuesSnapshot(wanted.member, at: wanted.first) {
+            request.limit = (engine.snapshotIndex, engine.snapshotCostBytes)
+        }
+        return request
+    }
+
+    private func send(_ read: LogRead, for wanted: Raft.EntriesWanted) {
+        if feeds.read(with: read.cursor, for: wanted.member, now: io.clocks.monotonic) {
+            log.info(
+                """
+                member \(wanted.member) catches up from the log on disk, from entry \
+                \(wanted.first) on; the log in memory begins at \(wanted.last.index + 1)
+                """)
+        }
+        io.note(.logRead(nil))
+        engine.entriesRead(read.entries, previousTerm: read.previousTerm, for: wanted)
+    }
+
+    private func fallBack(_ wanted: Raft.EntriesWanted, after error: LogCursorError) {
+        feeds.end(wanted.member)
+        let isDamaged = if case .damaged = error { true } else { false }
+        log.log(
+            level: isDamaged ? .warning : .info,
+            "member \(wanted.member) needs a snapshot in place of entry \(wanted.first): \(error)")
+        io.note(.logRead(error))
+        engine.entriesUnavailable(wanted, isDamaged: isDamaged)
+    }
+}
