@@ -103,7 +103,10 @@ extension WAL {
     public func nextPreparation() -> SegmentPreparation<IO>? {
         guard wantsPreparation else { return nil }
         preparation = .underWay
-        return makePreparation(writesZeros: options.writesZerosAhead)
+        // The first segments are recycled again and again, so their zeros are a one-time cost.
+        let paysOff = segmentCount <= options.recycledSegmentsMax || batchSizes.areSmall
+        batchSizes = BatchSizes()
+        return makePreparation(writesZeros: options.writesZerosAhead && paysOff)
     }
 
     var wantsPreparation: Bool {

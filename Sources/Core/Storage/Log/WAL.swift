@@ -5,7 +5,8 @@ public struct WALOptions: Sendable {
     /// A segment has at most this size. On a disk with little free space it is smaller.
     public var segmentBytes = StorageDefaults.segmentBytes
     /// Whether new segments are filled with zeros before use. A sync of blocks that were written
-    /// before is up to 40 % faster than a sync of preallocated blocks.
+    /// before is up to 40 % faster than a sync of preallocated blocks. A log that grows
+    /// beyond its first segments in large batches gets no zeros.
     public var writesZerosAhead = true
     /// How many released segments are kept for reuse. Their blocks are allocated and written
     /// already.
@@ -58,6 +59,8 @@ public final class WAL<IO: FileStorage> {
     private var pendingState: HardState?
     var preparation = PreparationState<IO>.none
     var preparationCount = 0
+    /// The batches since the last preparation.
+    var batchSizes = BatchSizes()
 
     /// The earlier segments in the directory, oldest first.
     var closed: [WALSegmentName]
@@ -130,6 +133,7 @@ public final class WAL<IO: FileStorage> {
         let overheadBytes = Self.entryFieldBytesMax + WALFormat.overheadBytesMax
         try begin(roomFor: bytes + entries.count * overheadBytes)
         buffer.add(entries)
+        batchSizes.add(entryCount: entries.count)
         lastIndex = last
         if let hardState, !hardState.isEmpty { pendingState = hardState }
     }
@@ -165,6 +169,7 @@ public final class WAL<IO: FileStorage> {
             try file.write(buffer.paddedBytes(writtenAt: writtenBytes), at: writtenBytes)
         }
         writtenBytes += buffer.count
+        batchSizes.addBatch(bytes: buffer.count)
         markedBytes = durableBytes
         buffer.clear()
     }
