@@ -13,9 +13,36 @@ import Testing
         return (store, requests)
     }
 
+    @Test func aNewImageSharesOnlyEqualFilesWithAnEarlierTree() throws {
+        let (old, new) = (Store(), Store())
+        for (store, value) in [(old, "old"), (new, "new")] {
+            try store.set("/1/d/same", "v")
+            try store.set("/1/d/value", value)
+            try store.set("/1/d/time", "v", expiration: store === old ? 0 : StoreText.start)
+            try store.set("/1/kind", dir: store === old)
+            try store.set("/1/\(value)/same", "v")
+        }
+        let built = Store(restoring: try rebuilt(new.image, sharing: old.tree))
+        #expect(built.contentHash == new.contentHash && built.listing() == new.listing())
+        #expect(try built.node("/1/d/same").item === old.node("/1/d/same").item)
+    }
+
+    @Test func theSizeOfTheContentIsKeptThroughAllChanges() throws {
+        let image = populated().0.image
+        var (walk, bytes) = (image.walk(), 0)
+        while let step = walk.next() {
+            switch step {
+            case .file(let node), .open(let node):
+                bytes += node.item.nameCount + node.item.valueCount
+            case .close: break
+            }
+        }
+        #expect(image.tree.contentBytes == bytes && bytes > 10)
+    }
+
     /// Copies an image step by step, as writing and reading a snapshot does.
-    private func rebuilt(_ image: StoreImage) throws -> StoreImage {
-        var builder = StoreImageBuilder()
+    private func rebuilt(_ image: StoreImage, sharing earlier: Tree? = nil) throws -> StoreImage {
+        var builder = StoreImageBuilder(sharing: earlier)
         var walk = image.walk()
         while let step = walk.next() {
             switch step {

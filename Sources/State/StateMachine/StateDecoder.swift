@@ -21,7 +21,10 @@ package struct StateDecoder: ~Copyable {
     /// The offset of `leftover` in the stream.
     private var offset: UInt64 = 0
 
-    package init() { builder = StoreImageBuilder() }
+    /// - Parameter earlier: a state whose keys are used in place of equal new ones.
+    package init(sharing earlier: ReadView? = nil) {
+        builder = StoreImageBuilder(sharing: earlier?.v2Tree)
+    }
 
     /// Returns a decoder that keeps nothing, and throws if the stream differs from `image`. End it
     /// with `finishComparison`.
@@ -33,18 +36,32 @@ package struct StateDecoder: ~Copyable {
 
     /// Decodes the next bytes of the stream.
     package mutating func append(_ bytes: UnsafeRawBufferPointer) throws(StateError) {
-        guard leftover.isEmpty else {
-            leftover.append(contentsOf: bytes)
-            var whole: [UInt8] = []
-            swap(&whole, &leftover)
-            return try whole.withUnsafeBufferPointer { buffer throws(StateError) in
-                try take(UnsafeRawBufferPointer(buffer))
-            }
+        var start = 0
+        while !leftover.isEmpty, start < bytes.count {
+            start += try completeLeftover(with: UnsafeRawBufferPointer(rebasing: bytes[start...]))
         }
-        try take(bytes)
+        start += try decodeParts(UnsafeRawBufferPointer(rebasing: bytes[start...]))
+        leftover.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[start...]))
     }
 
-    private mutating func take(_ bytes: UnsafeRawBufferPointer) throws(StateError) {
+    /// Doubles the incomplete part and tries it again, so that most of `bytes` need no copy.
+    /// Returns how many of them it used.
+    private mutating func completeLeftover(
+        with bytes: UnsafeRawBufferPointer
+    ) throws(StateError) -> Int {
+        var joined = exchange(&leftover, with: [])
+        let (known, added) = (joined.count, min(bytes.count, max(joined.count, 256)))
+        joined.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[..<added]))
+        let used = try joined.withUnsafeBufferPointer { buffer throws(StateError) in
+            try decodeParts(UnsafeRawBufferPointer(buffer))
+        }
+        guard used == 0 else { return used - known }
+        leftover = joined
+        return added
+    }
+
+    /// Decodes all complete parts, and returns their size.
+    private mutating func decodeParts(_ bytes: UnsafeRawBufferPointer) throws(StateError) -> Int {
         var start = 0
         while start < bytes.count {
             var reader = PieceReader(bytes, from: start)
@@ -53,8 +70,8 @@ package struct StateDecoder: ~Copyable {
             if reader.isShort { break }
             start = reader.offset
         }
-        leftover.append(contentsOf: bytes[start...])
         offset += UInt64(start)
+        return start
     }
 
     private func error(_ code: StateError.Code, _ place: Int = 0) -> StateError {

@@ -1,3 +1,5 @@
+import V2Store
+
 /// The content of a snapshot: a stream of parts. Each begins with a byte for its kind.
 ///
 ///     "kvdstate" 1
@@ -51,4 +53,22 @@ enum StateFormat {
     /// The flags of a node that is written with its event.
     static let directoryFlag: UInt8 = 1
     static let hasValueFlag: UInt8 = 2
+}
+
+extension Tree {
+    /// The size of the tree's parts in a snapshot, roughly.
+    var encodedBytes: Int { contentBytes + 9 * nodeCount }
+}
+
+extension MemberState {
+    /// The size of the keys in a snapshot before compression, roughly. Takes constant time.
+    package var keyBytes: Int { v2Store.tree.encodedBytes }
+}
+
+extension StateImage {
+    /// See `MemberState.keyBytes`.
+    package var keyBytes: Int { store.tree.encodedBytes }
+
+    /// A generous estimate of the size of the encoded state.
+    package var encodedBytesEstimate: Int { keyBytes + store.history.bytesCount }
 }

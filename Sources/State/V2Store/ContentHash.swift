@@ -61,28 +61,32 @@ package enum ContentHash {
     }
 }
 
-/// The content of a directory: the sum of its nodes' hashes, and their number.
+/// The content of a directory: the sum of its nodes' hashes, their number, and the size of their
+/// names and values.
 struct ContentSum: Equatable {
     var hash: UInt64 = 0
     var count: UInt64 = 0
+    var bytes: UInt64 = 0
 
     static let none = ContentSum()
 
     /// Returns the sum of the node at `path` and everything below it.
     @inline(__always)
     static func of(_ item: Item, at path: UnsafeRawBufferPointer) -> ContentSum {
-        let own = ContentSum(hash: ContentHash.of(item, at: path), count: 1)
+        let own = ContentSum(
+            hash: ContentHash.of(item, at: path), count: 1,
+            bytes: UInt64(item.nameCount + item.valueCount))
         return item.isDirectory ? own + item.sum : own
     }
 
     @inline(__always)
     static func + (a: ContentSum, b: ContentSum) -> ContentSum {
-        ContentSum(hash: a.hash &+ b.hash, count: a.count &+ b.count)
+        ContentSum(hash: a.hash &+ b.hash, count: a.count &+ b.count, bytes: a.bytes &+ b.bytes)
     }
 
     @inline(__always)
     static func - (a: ContentSum, b: ContentSum) -> ContentSum {
-        ContentSum(hash: a.hash &- b.hash, count: a.count &- b.count)
+        ContentSum(hash: a.hash &- b.hash, count: a.count &- b.count, bytes: a.bytes &- b.bytes)
     }
 }
 
@@ -91,6 +95,8 @@ extension Tree {
     package var contentHash: UInt64 { root.sum.hash }
     /// The number of nodes without `/` itself.
     package var nodeCount: Int { Int(clamping: root.sum.count) }
+    /// The size of all names and values.
+    package var contentBytes: Int { Int(clamping: root.sum.bytes) }
 
     /// Adds the change of the node at `path` to the sums of all directories above it. `update` has
     /// just made these directories unique.

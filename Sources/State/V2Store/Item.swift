@@ -5,7 +5,7 @@
 ///     | 16     | 8        | 8       | 8        | 8          | 4     | count | ...  | ...   |
 ///     +--------+----------+---------+----------+------------+-------+-------+------+-------+
 ///
-/// A directory has the sum of its content (`ContentSum`, 16 bytes) instead of a value.
+/// A directory has the sum of its content (`ContentSum`, 24 bytes) instead of a value.
 ///
 /// The item of a file never changes. A write makes a new one, and the old one lives on while events
 /// or other versions refer to it. The store changes the item of a directory in place (`children`,
@@ -26,7 +26,7 @@ final class Item: ManagedBuffer<Item.Header, UInt8> {
     }
 
     static let directoryBit: UInt32 = 1 << 31
-    private static let sumBytes = 16
+    private static let sumBytes = 24
 
     @inline(__always)
     private static func allocate(
@@ -132,13 +132,15 @@ extension Item {
             let pointer = tail + nameCount
             return ContentSum(
                 hash: pointer.loadUnaligned(as: UInt64.self),
-                count: pointer.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
+                count: pointer.loadUnaligned(fromByteOffset: 8, as: UInt64.self),
+                bytes: pointer.loadUnaligned(fromByteOffset: 16, as: UInt64.self))
         }
         set {
             assert(isDirectory)
             let pointer = tail + nameCount
             pointer.storeBytes(of: newValue.hash, as: UInt64.self)
             pointer.storeBytes(of: newValue.count, toByteOffset: 8, as: UInt64.self)
+            pointer.storeBytes(of: newValue.bytes, toByteOffset: 16, as: UInt64.self)
         }
     }
 

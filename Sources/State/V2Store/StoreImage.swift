@@ -42,6 +42,7 @@ extension Store {
     package func restore(_ image: StoreImage, isContinuation: Bool = true) -> [WatcherID] {
         let seen = currentIndex
         removedContent = RemovedContent()
+        removedContent.add(tree.root)
         tree = image.tree
         counters = image.statistics
         history = EventHistory(

@@ -29,8 +29,13 @@ package struct StoreImageBuilder: ~Copyable {
     private var tree: Tree?
     /// The image to compare with; nil to build a new one.
     private let original: StoreImage?
+    private var shared: SharedFiles?
 
-    package init() { self.init(original: nil) }
+    /// - Parameter earlier: a tree whose files are used in place of equal new ones.
+    package init(sharing earlier: Tree? = nil) {
+        self.init(original: nil)
+        shared = earlier.map(SharedFiles.init)
+    }
 
     package static func comparing(with image: StoreImage) -> StoreImageBuilder {
         StoreImageBuilder(original: image)
@@ -57,6 +62,7 @@ package struct StoreImageBuilder: ~Copyable {
         path.append(StorePath.slash)
         path.append(contentsOf: name)
         sums.append(.none)
+        shared?.enter(name)
     }
 
     package mutating func addFile(
@@ -69,7 +75,8 @@ package struct StoreImageBuilder: ~Copyable {
         let count = path.count
         path.append(StorePath.slash)
         path.append(contentsOf: name)
-        try add(.file(name: name, value: value, stamp))
+        let known = shared?.file(name: name, value: value, stamp)
+        try add(known ?? .file(name: name, value: value, stamp))
         path.removeSubrange(count...)
     }
 
@@ -77,16 +84,16 @@ package struct StoreImageBuilder: ~Copyable {
         guard directories.count > 1 else { throw StoreImageError(.unbalanced, step: stepCount) }
         let directory = directories.removeLast().finish()
         directory.sum = sums.removeLast()
+        shared?.leave()
         try add(directory)
         while let last = path.popLast(), last != StorePath.slash {}
     }
 
     private mutating func check(_ name: UnsafeRawBufferPointer) throws(StoreImageError) {
         stepCount += 1
+        let isEmptyOrDots = name.count <= 2 && name.allSatisfy { $0 == StorePath.dot }
         let isName =
-            !name.isEmpty && !name.contains(StorePath.slash)
-            && !name.elementsEqual([StorePath.dot])
-            && !name.elementsEqual([StorePath.dot, StorePath.dot])
+            !isEmptyOrDots && Bytes.firstIndex(of: StorePath.slash, in: name, from: 0) == name.count
         if !isName { throw StoreImageError(.badName, step: stepCount) }
     }
 
