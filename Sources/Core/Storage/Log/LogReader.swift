@@ -55,11 +55,12 @@ public struct LogReader<IO: FileStorage> {
 
     static func readWithTail(
         _ directory: String, storage: IO, from snapshot: WALSnapshotRecord,
-        expecting expected: WALMetadata?,
+        expecting expected: WALMetadata?, keepsEntries: Bool = true,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (log: RecoveredLog, tail: Tail) {
         var reader = LogReader(
-            storage: storage, directory: directory, replay: LogReplay(from: snapshot))
+            storage: storage, directory: directory,
+            replay: LogReplay(from: snapshot, keepsEntries: keepsEntries))
         let segments = try reader.segmentsToRead()
         if let progress {
             reader.progress = LogProgress(
@@ -73,7 +74,12 @@ public struct LogReader<IO: FileStorage> {
         reader.progress?.finish()
         guard var tail else { throw WALError(.noLog, file: directory) }
         tail.closed = reader.closed
-        return (try reader.finish(expecting: expected), tail)
+        var log = try reader.finish(expecting: expected)
+        if !keepsEntries {
+            log.storedEntries = StoredEntries(
+                directory: directory, segments: Array(segments), positions: reader.replay.positions)
+        }
+        return (log, tail)
     }
 
     /// Returns the segments of a log, in order, and the names of other files.
@@ -176,7 +182,7 @@ public struct LogReader<IO: FileStorage> {
             throw WALError(.wrongIDs(expected: expected, found: metadata), file: directory)
         }
         let snapshot = replay.snapshot
-        let lastIndex = snapshot.index + UInt64(replay.entries.count)
+        let lastIndex = replay.lastEntryIndex
         var hardState = replay.hardState
         // etcd 2.0 writes the state before its entries. A commit index may also be saved without
         // its entries, since it needs no sync.

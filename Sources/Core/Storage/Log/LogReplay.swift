@@ -23,6 +23,7 @@ package struct LogReplay: RecordReplay {
     /// The log's term at the snapshot's index, if the log has it.
     private var snapshotTerm: UInt64?
     private var terms: EntryTerms
+    private(set) var positions = EntryPositions()
     private var metadataBytes: [UInt8] = []
     private let keepsEntries: Bool
 
@@ -36,6 +37,8 @@ package struct LogReplay: RecordReplay {
         if snapshot.index == 0 { snapshotTerm = 0 }
     }
 
+    /// The index of the last entry after the snapshot, or the snapshot's.
+    var lastEntryIndex: UInt64 { terms.lastIndex }
     var lastTerm: UInt64? { last?.term }
     var isDone: Bool { false }
     var silent: LogReplay { self }
@@ -129,6 +132,7 @@ package struct LogReplay: RecordReplay {
         _ data: UnsafeRawBufferPointer
     ) throws(WireError) -> WALError.Code? {
         let entry = try EntryView(data)
+        positions.count(bytes: data.count)
         let expected = min(max(last?.index ?? 0, snapshot.index), Self.indexMax) + 1
         guard entry.index > 0, entry.index <= expected else {
             return .indexGap(expected: expected, found: entry.index)
@@ -155,6 +159,7 @@ package struct LogReplay: RecordReplay {
 
     private mutating func keep(_ entry: EntryView) {
         terms.append(entry.term, at: entry.index)
+        positions.keepLast(as: entry.index)
         guard keepsEntries else { return }
         entries.removeLast(entries.count - Int(entry.index - snapshot.index - 1))
         entries.append(entry.entry)
@@ -162,6 +167,7 @@ package struct LogReplay: RecordReplay {
 
     private mutating func removeEntries() {
         entries.removeAll()
+        positions.keepNone()
         terms = EntryTerms(after: snapshot.index)
     }
 
@@ -224,10 +230,10 @@ private struct EntryTerms {
 
 /// An entry that is decoded without copying its data.
 struct EntryView {
-    private var kind = Entry.Kind.normal
+    private(set) var kind = Entry.Kind.normal
     private(set) var term: UInt64 = 0
     private(set) var index: UInt64 = 0
-    private var data = UnsafeRawBufferPointer(start: nil, count: 0)
+    private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
 
     /// Accepts exactly what `Entry.decode` accepts.
     init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {

@@ -13,6 +13,8 @@ public struct RecoveredLog: Sendable {
     public var lastIndex: UInt64
     public var lastTerm: UInt64
     public var report: RecoveryReport
+    /// Set in place of `entries` for a start, which reads them as a stream.
+    package var storedEntries: StoredEntries?
 }
 
 /// Findings of a recovery.

@@ -13,28 +13,36 @@ extension WAL {
         expecting expected: WALMetadata? = nil, options: WALOptions = .init(),
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
+        try recover(
+            try lock(directory, storage), in: directory, storage: storage, from: snapshot,
+            expecting: expected, keepsEntries: true, options: options, progress: progress)
+    }
+
+    private static func lock(
+        _ directory: String, _ storage: IO
+    ) throws(WALError) -> LockedSegment<IO> {
         let locked = try rethrowing(directory) { () throws(StorageError) in
             try LockedSegment.acquire(in: directory, storage: storage)
         }
         guard let locked else { throw WALError(.noLog, file: directory) }
-        return try recover(
-            locked, in: directory, storage: storage, from: snapshot, expecting: expected,
-            options: options, progress: progress)
+        return locked
     }
 
     /// Takes over the lock that `directory` holds.
+    ///
+    /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
     package static func recover(
         in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord = .none,
-        options: WALOptions, progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
+        keepsEntries: Bool = true, options: WALOptions,
+        progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
-        guard let locked = directory.logLock.segment else {
-            return try recover(
-                in: directory.walPath, storage: directory.storage, from: snapshot, options: options,
-                progress: progress)
-        }
+        let locked =
+            if let held = directory.logLock.segment { held } else {
+                try lock(directory.walPath, directory.storage)
+            }
         let recovered = try recover(
             locked, in: directory.walPath, storage: directory.storage, from: snapshot,
-            expecting: nil, options: options, progress: progress)
+            expecting: nil, keepsEntries: keepsEntries, options: options, progress: progress)
         directory.logLock.release()
         return recovered
     }
@@ -43,12 +51,13 @@ extension WAL {
     /// write.
     private static func recover(
         _ locked: LockedSegment<IO>, in directory: String, storage: IO,
-        from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, options: WALOptions,
+        from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, keepsEntries: Bool,
+        options: WALOptions,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)?
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
         let (log, tail) = try LogReader<IO>.readWithTail(
             directory, storage: storage, from: snapshot, expecting: expected,
-            progress: progress)
+            keepsEntries: keepsEntries, progress: progress)
         let path = "\(directory)/\(tail.position.segment)"
         let file = locked.file
         let (hasReserve, sizeBytes) = try rethrowing(path) { () throws(StorageError) in
