@@ -61,6 +61,40 @@ import Testing
         #expect(both != nil)
     }
 
+    @Test(
+        arguments: [(0.05, .gentle), (0.2, .steady), (0.3, .full)]
+            as [(Double, SnapshotUrgency.Speed)])
+    func theSpeedFollowsTheDebt(debt: Double, speed: SnapshotUrgency.Speed) {
+        let urgency = SnapshotUrgency()
+        urgency.report(debt: debt)
+        #expect(urgency.speed == speed)
+    }
+
+    /// With its pauses, or on the blocked idle thread, the snapshot would take hours.
+    @Test(.timeLimit(.minutes(1)), arguments: [false, true])
+    func anUrgentSnapshotNeitherPausesNorWaitsForIdleTime(isAwaited: Bool) throws {
+        let (idle, urgent) = (
+            SerialWorker(named: "idle", .idle), SerialWorker(named: "urgent", .usual)
+        )
+        let (gate, urgency) = (SleepingLock(false), SnapshotUrgency())
+        let save = try SnapshotSave(
+            image, SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0),
+            in: SnapshotDirectory("/snap", storage: storage), pace: .bytesPerSecond(1),
+            restRatio: 1_000_000, urgency: urgency)
+        idle.submit { gate.wait(upTo: .seconds(600), orElse: ()) { $0 ? () : nil } }
+        let asked = Atomic(0)
+        let outcome = try save.run(firstOn: idle, upTo: .seconds(600), urgentlyOn: urgent) {
+            if asked.add(1, ordering: .relaxed).newValue == 2 {
+                if isAwaited { urgency.hurry() } else { urgency.report(debt: 1) }
+            }
+            return true
+        }
+        #expect(outcome.pieceCount > 10 && urgency.progress == 1)
+        gate.withLockAndWake { $0 = true }
+        idle.stop()
+        urgent.stop()
+    }
+
     /// The idle thread may get no processor time at all.
     @Test func doesNotWaitForABusyIdleThread() throws {
         let idle = SerialWorker(named: "idle", .idle)

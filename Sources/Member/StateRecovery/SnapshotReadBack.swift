@@ -10,11 +10,15 @@ struct SnapshotReadBack<IO: FileStorage>: ~Copyable {
     private let reader: SnapshotReader<IO>
     /// nil at the end.
     private var decoder: StateDecoder?
+    private var readBytes = 0
 
     init(_ reader: SnapshotReader<IO>, _ image: StateImage) {
         self.reader = reader
         decoder = .comparing(with: image)
     }
+
+    /// The share of the state that was read, from 0 to 1.
+    var progress: Double { Double(readBytes) / Double(max(1, readBytes, reader.stateBytes)) }
 
     /// Reads the next piece. Returns false at the end.
     mutating func step() throws(SnapshotError) -> Bool {
@@ -27,6 +31,7 @@ struct SnapshotReadBack<IO: FileStorage>: ~Copyable {
         }
         do throws(StateError) { try decoder.append(piece) } catch { throw failure(error.finding) }
         self.decoder = consume decoder
+        readBytes += piece.count
         return true
     }
 

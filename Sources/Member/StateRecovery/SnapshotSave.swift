@@ -22,7 +22,9 @@ import Synchronization
 ///
 /// A thread of the idle class yields at once when another one wakes. With any higher class,
 /// requests would wait for the rest of its time slice. But on a busy machine an idle thread hardly
-/// runs, and the log grows meanwhile. So the caller's thread continues after the limit.
+/// runs, and the log grows meanwhile. So the caller's thread continues after the limit. While
+/// `SnapshotUrgency` asks for full speed, a third thread of the usual priority takes over, because
+/// a thread cannot raise its own priority.
 package final class SnapshotSave<IO: FileStorage>: Sendable {
     private struct Work: ~Copyable {
         let image: StateImage
@@ -31,6 +33,7 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
         /// nil until the whole file is written.
         var readBack: SnapshotReadBack<IO>?
         var pieceCount = 0
+        var encodedBytes = 0
         var marshallingNanoseconds: Int64 = 0
         var failure: SnapshotError?
 
@@ -38,6 +41,17 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
             self.image = image
             encoder = StateEncoder(image)
             self.writer = writer
+        }
+
+        /// A piece takes less than a millisecond, unless its thread had to wait for a processor.
+        /// That wait is no work to rest from.
+        private static var workingNanosecondsMax: Int64 { 2_000_000 }
+
+        /// Writing counts as one half, and reading back as the other.
+        mutating func measureProgress() -> Double {
+            if let read = readBack?.progress { return (1 + read) / 2 }
+            return Double(encodedBytes) / Double(max(1, encodedBytes, image.encodedBytesEstimate))
+                / 2
         }
 
         mutating func step(restRatio: Int64) -> Bool {
@@ -55,21 +69,23 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
             }
             let working = MachineClock.monotonicNanoseconds - started - waiting
             if readBack == nil { marshallingNanoseconds += working }
-            MachineClock.sleep(nanoseconds: working * restRatio)
+            MachineClock.sleep(nanoseconds: min(working, Self.workingNanosecondsMax) * restRatio)
             return isMore
         }
 
         /// Returns true, because the file is read back after the last piece, and how long the disk
         /// took.
         private mutating func write() throws(SnapshotError) -> (Bool, Int64) {
-            var writing: Int64 = 0
+            var (writing, pieceBytes): (Int64, Int) = (0, 0)
             let writer = writer
             let isMore = try encoder.next { piece throws(SnapshotError) in
                 let begun = MachineClock.monotonicNanoseconds
                 try writer.append(piece)
+                pieceBytes = piece.count
                 writing += MachineClock.monotonicNanoseconds - begun
             }
             pieceCount += isMore ? 1 : 0
+            encodedBytes += pieceBytes
             if !isMore {
                 let begun = MachineClock.monotonicNanoseconds
                 try writer.seal()
@@ -101,13 +117,14 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
     private let turn = SleepingLock(Turn.notBegun)
     /// The pause after each piece, as a multiple of the time for the piece.
     private let restRatio: Int64
+    private let urgency: SnapshotUrgency
 
     package init(
         _ image: StateImage, _ header: SnapshotHeader, in directory: SnapshotDirectory<IO>,
-        pace: WritePace, restRatio: Int64 = 0
+        pace: WritePace, restRatio: Int64 = 0, urgency: SnapshotUrgency = SnapshotUrgency()
     ) throws(SnapshotError) {
         work = Mutex(Work(image, try directory.create(header, pace: pace)))
-        (name, self.restRatio) = (header.name, restRatio)
+        (name, self.restRatio, self.urgency) = (header.name, restRatio, urgency)
     }
 
     /// Writes the file, reads it back, and makes it durable under its name. To be called once.
@@ -115,15 +132,24 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
     /// - Parameters:
     ///   - idle: a worker of the idle class that begins, or nil.
     ///   - limit: how long it may take.
+    ///   - urgent: a worker of the usual priority for full speed, or nil.
     ///   - isWanted: is called between pieces. If it returns false, the file is removed, and this
     ///     throws.
     package func run(
         firstOn idle: SerialWorker? = nil, upTo limit: Duration = .zero,
+        urgentlyOn urgent: SerialWorker? = nil,
         while isWanted: @escaping @Sendable () -> Bool = { true }
     ) throws(SnapshotError) -> Outcome {
-        if let idle { leave(to: idle, upTo: limit, while: isWanted) }
+        if let idle, !isUrgent { leave(to: idle, upTo: limit, while: isWanted) }
         let idlePieceCount = work.withLock { $0?.pieceCount } ?? 0
-        while isWanted(), step() {}
+        var isMore = true
+        while isMore, isWanted() {
+            if let urgent, isUrgent {
+                isMore = catchUp(on: urgent, while: isWanted)
+            } else {
+                isMore = step()
+            }
+        }
         // Takes the image out of the lock, so that this thread frees it.
         guard let done = work.withLock({ $0.take() }) else {
             preconditionFailure("a snapshot is written once")
@@ -144,6 +170,21 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
         }
     }
 
+    private var isUrgent: Bool { urgency.speed == .full }
+
+    /// Lets `urgent` work until the snapshot is ahead of its debt. Returns whether work is left.
+    private func catchUp(
+        on urgent: SerialWorker, while isWanted: @escaping @Sendable () -> Bool
+    ) -> Bool {
+        let result = SleepingLock<Bool?>(nil)
+        urgent.submit { [self] in
+            var isMore = step()
+            while isMore, urgency.speed != .gentle, isWanted() { isMore = step() }
+            result.withLockAndWake { $0 = isMore }
+        }
+        return result.wait(upTo: nil, orElse: false) { $0 }
+    }
+
     private func leave(
         to idle: SerialWorker, upTo limit: Duration, while isWanted: @escaping @Sendable () -> Bool
     ) {
@@ -154,13 +195,13 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
                 return true
             }
             guard mayBegin else { return }
-            while turn.withLock({ $0 == .underWay }), isWanted(), step() {}
+            while turn.withLock({ $0 == .underWay }), isWanted(), !isUrgent, step() {}
             turn.withLockAndWake { $0 = .ended }
         }
         // Asks at intervals, too, because the idle thread may get no time to ask.
-        let interval = Duration.milliseconds(100)
+        let interval = Duration.milliseconds(20)
         var (left, isEnded) = (limit, false)
-        while !isEnded, left > .zero, isWanted() {
+        while !isEnded, left > .zero, isWanted(), !isUrgent {
             isEnded = turn.wait(upTo: min(left, interval), orElse: false) {
                 $0 == .ended ? true : nil
             }
@@ -177,7 +218,11 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
     private func step() -> Bool {
         work.withLock { work in
             guard work?.failure == nil else { return false }
-            return work?.step(restRatio: restRatio) ?? false
+            let isGentle = urgency.speed == .gentle
+            work?.writer.isHurried = !isGentle
+            let isMore = work?.step(restRatio: isGentle ? restRatio : 0) ?? false
+            urgency.progress = work?.measureProgress() ?? 1
+            return isMore
         }
     }
 }

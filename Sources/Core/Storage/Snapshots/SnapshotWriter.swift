@@ -23,7 +23,11 @@ public final class SnapshotWriter<IO: FileStorage> {
     private let temporaryPath: String
     private var buffer: [UInt8] = []
     private var writtenBytes = 0
-    private let startedAt = MachineClock.monotonicNanoseconds
+    private var syncedBytes = 0
+    /// The time and the size from which the pace counts.
+    private var paceBase = (at: MachineClock.monotonicNanoseconds, bytes: 0)
+    /// Suspends the pace: the writer does not pause, and syncs less often.
+    package var isHurried = false
     private var isOver = false
 
     init(
@@ -97,7 +101,10 @@ public final class SnapshotWriter<IO: FileStorage> {
 
     private func appendEncoded(_ bytes: UnsafeRawBufferPointer) throws(SnapshotError) {
         buffer.append(contentsOf: bytes)
-        if buffer.count >= SnapshotFormat.pieceBytes { try flush(mustSync: pace != .unlimited) }
+        guard buffer.count >= SnapshotFormat.pieceBytes else { return }
+        // Even in a hurry, one sync of the whole file would stall the log's syncs.
+        let isSyncDue = !isHurried || writtenBytes - syncedBytes >= 8 * SnapshotFormat.pieceBytes
+        try flush(mustSync: pace != .unlimited && isSyncDue)
     }
 
     private func flush(mustSync: Bool) throws(SnapshotError) {
@@ -107,8 +114,10 @@ public final class SnapshotWriter<IO: FileStorage> {
         }
         writtenBytes += buffer.count
         buffer.removeAll(keepingCapacity: true)
-        let elapsed = MachineClock.monotonicNanoseconds - startedAt
-        let pause = pace.pause(after: writtenBytes, elapsed: elapsed)
+        if mustSync { syncedBytes = writtenBytes }
+        let now = MachineClock.monotonicNanoseconds
+        if isHurried { paceBase = (now, writtenBytes) }
+        let pause = pace.pause(after: writtenBytes - paceBase.bytes, elapsed: now - paceBase.at)
         if pause > 0 { MachineClock.sleep(nanoseconds: pause) }
     }
 }
