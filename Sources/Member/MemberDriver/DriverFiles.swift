@@ -14,6 +14,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     package let snapshots: SnapshotDirectory<Disk>
     package let incoming: IncomingSnapshots<Disk>
     package let identity: WALMetadata
+    /// Sets the speed of the snapshot that `save` writes.
+    let urgency = SnapshotUrgency()
     /// 0 keeps all.
     private let snapshotsMax: Int
     private let pacing: SnapshotPacing
@@ -37,14 +39,13 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     // MARK: To the disk
 
-    /// Writes `image`, reads it back, and then removes old snapshots. On a full disk it writes at
-    /// full speed, because all other writes wait, and it replaces all older snapshots.
+    /// Writes `image`, reads it back, and then removes old snapshots. On a full disk it replaces
+    /// all older snapshots.
     func save(
         _ image: StateImage, createdAt: Int64, isDiskFull: Bool
     ) throws(SnapshotError) -> SavedSnapshot {
         let started = MachineClock.monotonicNanoseconds
-        let outcome = try write(
-            image, createdAt: createdAt, isDiskFull ? SnapshotPacing() : pacing)
+        let outcome = try write(image, createdAt: createdAt, urgency)
         var saved = SavedSnapshot(
             metadata: image.metadata, nodeCount: image.nodeCount,
             fileBytes: outcome.file.fileBytes, stateBytes: Int(outcome.file.stateBytes),
@@ -64,13 +65,15 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     }
 
     private func write(
-        _ image: StateImage, createdAt: Int64, _ pacing: SnapshotPacing
+        _ image: StateImage, createdAt: Int64, _ urgency: SnapshotUrgency
     ) throws(SnapshotError) -> SnapshotSave<Disk>.Outcome {
         let header = SnapshotHeader(
             image, member: identity.memberID, cluster: identity.clusterID, createdAt: createdAt)
         return try SnapshotSave(
-            image, header, in: snapshots, pace: pacing.pace, restRatio: pacing.restRatio
-        ).run(firstOn: pacing.idle, upTo: pacing.idleLimit) { [stopFlag] in
+            image, header, in: snapshots, pace: pacing.pace, restRatio: pacing.restRatio,
+            urgency: urgency
+        ).run(firstOn: pacing.idle, upTo: pacing.idleLimit, urgentlyOn: pacing.urgent) {
+            [stopFlag] in
             !stopFlag.withLock { $0 }
         }
     }
@@ -104,13 +107,15 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
             try EtcdSnapshot.decodeStore(data, snapshot.metadata)
         }
         image.clusterTime = clusterTime
-        let file = try write(image, createdAt: createdAt, SnapshotPacing()).file
+        let urgency = SnapshotUrgency()
+        urgency.hurry()
+        let file = try write(image, createdAt: createdAt, urgency).file
         return ReceivedSnapshot(
             metadata: snapshot.metadata, image: image, stateBytes: Int(file.stateBytes))
     }
 }
 
-/// How much of the machine's time saving a snapshot can use.
+/// How much of the machine's time saving a snapshot can use, while it is not urgent.
 package struct SnapshotPacing: Sendable {
     var pace = WritePace.unlimited
     /// Pauses this many times as long as it works, piece by piece.
@@ -118,13 +123,18 @@ package struct SnapshotPacing: Sendable {
     /// A thread of the idle class, which does the work first, for up to `idleLimit`.
     var idle: SerialWorker?
     var idleLimit = Duration.zero
+    /// A thread of the usual priority, for a snapshot that is urgent.
+    var urgent: SerialWorker?
 
     /// At full speed.
     package init() {}
 
-    package init(_ pace: WritePace, restRatio: Int64, idle: SerialWorker, upTo limit: Duration) {
+    package init(
+        _ pace: WritePace, restRatio: Int64, idle: SerialWorker, upTo limit: Duration,
+        urgent: SerialWorker
+    ) {
         (self.pace, self.restRatio) = (pace, restRatio)
-        (self.idle, idleLimit) = (idle, limit)
+        (self.idle, idleLimit, self.urgent) = (idle, limit, urgent)
     }
 }
 

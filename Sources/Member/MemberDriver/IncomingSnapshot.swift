@@ -49,7 +49,7 @@ package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
     package func finish() throws {
         var image: StateImage?
         let file = try receiver.finish(expecting: metadata) { reader in
-            image = try StateImage.read(reader)
+            image = try StateImage.read(reader, sharing: owner?.sharedKeys)
         }
         guard let image else { preconditionFailure("finish has read it") }
         owner?.arrived(

@@ -1,5 +1,6 @@
 import MemberEngine
 package import RaftModel
+import StateMachine
 package import Storage
 package import StorageIO
 import Synchronization
@@ -17,6 +18,14 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         var isRecovering = true
         /// Durable, and waiting for the leader's message.
         var arrived: [ReceivedSnapshot] = []
+        /// This member's own keys, while a file is being written.
+        var ownKeys: ReadView?
+
+        /// Returns the keys, so that the caller frees them outside the lock.
+        mutating func end(_ name: SnapshotName) -> ReadView? {
+            active[name] = nil
+            return ownKeys.take()
+        }
     }
 
     let directory: SnapshotDirectory<Disk>
@@ -55,6 +64,16 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
             return suspended.receivedBytes
         }
     }
+
+    var isArriving: Bool { state.withLock { !$0.active.isEmpty } }
+
+    /// Offers this member's keys to the snapshot that is arriving, which then takes memory only for
+    /// the keys that differ.
+    func share(_ keys: ReadView) {
+        _ = state.withLock { $0.active.isEmpty ? nil : exchange(&$0.ownKeys, with: keys) }
+    }
+
+    var sharedKeys: ReadView? { state.withLock { $0.ownKeys } }
 
     /// Recovers and verifies what the last run received in part.
     func recover() -> IncomingSnapshot<Disk>? {
@@ -113,20 +132,18 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
     }
 
     func suspend(_ snapshot: IncomingSnapshot<Disk>) {
-        let old = state.withLock { state in
-            state.active[snapshot.name] = nil
-            defer { state.suspended = snapshot }
-            return state.suspended
+        let (old, _) = state.withLock { state in
+            (exchange(&state.suspended, with: snapshot), state.end(snapshot.name))
         }
         old?.removeFile()
     }
 
-    func settled(_ name: SnapshotName) { state.withLock { $0.active[name] = nil } }
+    func settled(_ name: SnapshotName) { _ = state.withLock { $0.end(name) } }
 
     func arrived(_ snapshot: ReceivedSnapshot, as name: SnapshotName) {
-        state.withLock { state in
-            state.active[name] = nil
+        _ = state.withLock { state in
             state.arrived.append(snapshot)
+            return state.end(name)
         }
     }
 

@@ -15,6 +15,7 @@ extension MemberDriver {
     func save(_ image: StateImage) {
         let (files, createdAt, index) = (files, io.clocks.wall, image.index)
         let isDiskFull = engine.isDiskFull
+        files.urgency.reset()
         // Only the job holds the image. Freeing the old versions of many keys takes 50 ms and more.
         io.run(.saveSnapshot) { () -> Result<SavedSnapshot, SnapshotError> in
             do throws(SnapshotError) {
@@ -25,6 +26,17 @@ extension MemberDriver {
         } then: { [weak self] result in
             self?.saved(result, index: index)
         }
+    }
+
+    /// Tells the saving thread how urgent the snapshot is, and the engine how far it is.
+    func paceSnapshot() {
+        guard let debt = engine.snapshotDebt else { return }
+        files.urgency.report(debt: debt)
+        // This member's own snapshot keeps the old state alive while a leader's replaces it.
+        if engine.isDiskFull || !waitingForSnapshot.isEmpty || files.incoming.isArriving {
+            files.urgency.hurry()
+        }
+        engine.snapshotProgressed(to: files.urgency.progress)
     }
 
     private func saved(_ result: Result<SavedSnapshot, SnapshotError>, index: UInt64) {
@@ -90,6 +102,8 @@ extension MemberDriver {
                 continue
             }
             let files = files
+            // The job waits for a snapshot that is being saved.
+            files.urgency.hurry()
             io.run(.findSnapshot) {
                 files.outgoing(indexMin: wanted.indexMin, asFile: takesFiles)
             } then: { [weak self] found in
@@ -176,6 +190,7 @@ extension MemberDriver {
         guard engine.snapshotSender != message.from else { return }
         engine.snapshotSender = message.from
         importCount += 1
+        files.urgency.hurry()
         var bare = message
         bare.snapshot?.data = []
         let (files, createdAt, number, told) = (files, io.clocks.wall, importCount, bare)

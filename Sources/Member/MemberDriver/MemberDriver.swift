@@ -3,6 +3,7 @@ package import MemberEngine
 import Logging
 import Raft
 package import RaftModel
+import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
@@ -83,7 +84,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// Starts the member. The first turn applies the entries that are known to be committed.
     package func begin() {
         restoreKnownKvds()
-        // Only the snapshot's members are known yet. Others follow as the log is applied.
+        // Further members may follow as the end of the log is applied.
         peersChanged()
         recoverPartialSnapshot()
         needsTurn()
@@ -97,6 +98,7 @@ package final class MemberDriver<IO: MemberIO> {
         if !offers.isEmpty { withdrawOffers() }
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         engine.tick()
+        if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
         needsTurn()
     }
@@ -155,6 +157,7 @@ package final class MemberDriver<IO: MemberIO> {
     package func turn() {
         isTurnScheduled = false
         advance()
+        paceSnapshot()
         engine.pump(into: &effects)
         // The log is first, because a sync takes longest.
         for batch in effects.persist { persist(batch) }

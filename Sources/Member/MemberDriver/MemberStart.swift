@@ -3,7 +3,7 @@ package import MemberEngine
 import Logging
 import Raft
 package import RaftModel
-import StateMachine
+package import StateMachine
 package import StateRecovery
 package import Storage
 package import StorageIO
@@ -19,7 +19,9 @@ package struct MemberStart<Disk: FileStorage> {
     /// For the log's writer, which alone uses both from now on.
     package let wal: WAL<Disk>
     package let vote: VoteRecord<Disk>
+    /// Its entries are those after `replayed.end`.
     package let log: RecoveredLog
+    package let replayed: ReplayedLog
     /// The snapshot that the state was loaded from. Index 0 if there was none.
     package let snapshot: SnapshotMetadata
     private let state: MemberState
@@ -144,7 +146,7 @@ package struct MemberStart<Disk: FileStorage> {
             of: recovery.log.metadata, options.logger)
         (self.directory, wal, log) = (directory, recovery.wal, recovery.log)
         (vote, state, snapshot) = (recovery.vote, recovery.state, recovery.snapshot)
-        snapshotStateBytes = recovery.snapshotStateBytes
+        (snapshotStateBytes, replayed) = (recovery.snapshotStateBytes, recovery.replayed)
         (self.isRestart, isRejoining) = (isRestart, recovery.isRejoining)
         isFounding = recovery.isFounding
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds
@@ -159,10 +161,10 @@ package struct MemberStart<Disk: FileStorage> {
         Engine(
             configuration: configuration,
             restored: Raft.RestoredState(
-                hardState: log.hardState, snapshot: snapshot, entries: log.entries,
+                hardState: log.hardState, snapshot: replayed.end, entries: log.entries,
                 isRejoining: isRejoining, needsStateTransfer: needsStateTransfer),
-            state: state, snapshotStateBytes: snapshotStateBytes, monotonic: clocks.monotonic,
-            wall: clocks.wall)
+            state: state, snapshotStateBytes: snapshotStateBytes, replayed: replayed,
+            monotonic: clocks.monotonic, wall: clocks.wall)
     }
 }
 

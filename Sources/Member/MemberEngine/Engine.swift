@@ -52,10 +52,12 @@ package final class Engine {
     /// - Parameters:
     ///   - state: loaded from the snapshot in `restored`, which had `snapshotStateBytes`; nil if
     ///     there is none.
+    ///   - replayed: the entries that were applied to it since. `restored` then begins after them.
     ///   - monotonic, wall: the current time of both clocks, in nanoseconds.
     package init(
         configuration: EngineConfiguration, restored: Raft.RestoredState,
-        state: MemberState? = nil, snapshotStateBytes: Int = 0, monotonic: Int64, wall: Int64
+        state: MemberState? = nil, snapshotStateBytes: Int = 0, replayed: ReplayedLog? = nil,
+        monotonic: Int64, wall: Int64
     ) {
         self.configuration = configuration
         self.state = state ?? MemberState(options: configuration.store)
@@ -70,13 +72,19 @@ package final class Engine {
         leaderClock = LeaderClock(timeouts, now: monotonic)
         followerClock = FollowerClock(timeouts, now: monotonic)
         snapshots = Snapshots(
-            configuration, index: restored.snapshot.index, stateBytes: snapshotStateBytes)
+            configuration, index: replayed?.snapshotIndex ?? restored.snapshot.index,
+            stateBytes: snapshotStateBytes, replayed: replayed)
         trimmer = LogTrimmer(configuration)
         confChanges = ConfChanges(configuration)
         versions = VersionMonitor(configuration)
         leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
         disk = DiskHealth(configuration)
         updateMembership()
+        switch replayed?.stop {
+        case .removed?: stopServing(.removedFromCluster)
+        case .versionTooHigh(let text)?: stopServing(.clusterVersionTooHigh(text))
+        case nil: break
+        }
     }
 
     private var log: Logger { configuration.serverLog }
@@ -125,7 +133,9 @@ extension Engine {
             stampMessages()
             reads.answer(
                 applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
-            if !needsStateTransfer, snapshots.begin(applied: appliedIndex, now: now) {
+            if !needsStateTransfer,
+                snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
+            {
                 effects.snapshot = state.image(confState: raft.confState)
             }
             if trimmer.isDue { trimmer.trim(&raft, isAlone: membership.listed.count < 2) }
@@ -326,7 +336,7 @@ extension Engine {
         guard !leaders.mayBeDeposed(now: now), !isDiskStalled else { return }
         confChanges.propose(to: &raft, applied: appliedIndex, now: now)
         proposals.requeueLost(appliedTerm: state.appliedTerm, now: now)
-        guard queuedCount > 0, leaders.isReachable(leader) else { return }
+        guard queuedCount > 0, leaders.isReachable(leader), !snapshots.holdsWrites else { return }
         let isOrdered = isLeader || leaders.ordersProposals(leader)
         proposals.propose(to: &raft, isOrdered: isOrdered, clusterTime: knownTime, now: now)
     }
@@ -502,6 +512,15 @@ extension Engine {
         snapshots.want(applied: appliedIndex, always: always)
     }
 
+    /// See `SnapshotPolicy.debt`. nil unless a snapshot is being saved.
+    package var snapshotDebt: Double? { snapshots.debt }
+
+    /// Whether new writes wait, because the snapshot does not keep up with the log.
+    package var waitsForSnapshot: Bool { snapshots.holdsWrites }
+
+    /// This share of the image in the last `effects.snapshot` is saved.
+    package func snapshotProgressed(to share: Double) { snapshots.progress = share }
+
     /// The image in the last `effects.snapshot` is durable.
     package func snapshotSaved(index: UInt64, stateBytes: Int) {
         guard snapshots.saved(index: index, stateBytes: stateBytes) else { return }
@@ -586,7 +605,7 @@ extension Engine {
             case .unknown(let problem):
                 return stopServing(.unknownCommand(index: entry.index, problem: problem))
             }
-            let entryBytes = entry.data.count + 64
+            let entryBytes = entry.data.count + SnapshotPolicy.entryOverheadBytes
             snapshots.applied(entryBytes: entryBytes)
             trimmer.applied(entryBytes: entryBytes)
             reportHashIfDue(at: entry.index)

@@ -20,6 +20,8 @@ package struct EngineConfiguration: Sendable {
     /// The most requests that can wait at once. More are refused.
     package let pendingMax = 65_536
     package var store = StateOptions()
+    /// The log after the last snapshot exceeds the state's size by at most this.
+    package var snapshotSlackBytes = 256 << 20
     /// `--snapshot-count` and `--snapshot-bytes`: see `SnapshotPolicy`.
     package var snapshotEntryCount: UInt64 = 10_000
     package var snapshotLogBytes = 64 << 20

@@ -102,13 +102,29 @@ extension SnapshotDirectory {
 
 extension StateImage {
     /// Reads a whole snapshot of kvd, and compares it with its header.
+    ///
+    /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package static func read(
-        _ reader: SnapshotReader<some FileStorage>, progress: (Int) -> Void = { _ in }
+        _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
+        progress: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> StateImage {
-        var decoder = StateDecoder()
-        while let piece = try next(of: reader) {
-            do throws(StateError) { try decoder.append(piece) } catch {
-                throw .damaged("\(reader.path): \(error).")
+        var decoder = StateDecoder(sharing: earlier)
+        let path = reader.path
+        try ReadAhead.run(inputBytes: reader.stateBytes, blank: [UInt8]()) {
+            deliver throws(SnapshotLoadError) in
+            var piece: [UInt8] = []
+            while let bytes = try next(of: reader) {
+                piece.removeAll(keepingCapacity: true)
+                piece.append(contentsOf: bytes)
+                guard deliver(&piece) else { return }
+            }
+        } consume: { piece throws(SnapshotLoadError) in
+            do throws(StateError) {
+                try piece.withUnsafeBufferPointer { bytes throws(StateError) in
+                    try decoder.append(UnsafeRawBufferPointer(bytes))
+                }
+            } catch {
+                throw .damaged("\(path): \(error).")
             }
             progress(piece.count)
         }

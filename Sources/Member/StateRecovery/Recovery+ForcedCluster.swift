@@ -10,8 +10,9 @@ extension Recovery {
     mutating func forceNewCluster(
         in directory: DataDirectory<IO>, _ logger: Logger
     ) throws(RecoveryError) {
+        let base = replayed.end
         let kept = Array(ForcedCluster.kept(log.entries, commit: log.hardState.commit))
-        let (commit, metadata) = (kept.last?.index ?? snapshot.index, log.metadata)
+        let (commit, metadata) = (kept.last?.index ?? base.index, log.metadata)
         logger.notice(
             """
             forcing restart of member \(metadata.memberID) in cluster \(metadata.clusterID) at \
@@ -19,9 +20,9 @@ extension Recovery {
             """)
         var hardState = log.hardState
         // A crash can tear a batch between its entries and its hard state.
-        let lastTerm = kept.last?.term ?? snapshot.term
+        let lastTerm = kept.last?.term ?? base.term
         if hardState.term < lastTerm { (hardState.term, hardState.vote) = (lastTerm, .none) }
-        let members = ForcedCluster.members(snapshot.confState.members, after: kept)
+        let members = ForcedCluster.members(base.confState.members, after: kept)
         let added = ForcedCluster.entries(
             own: metadata.memberID, members: members,
             learners: ForcedCluster.learners(
@@ -39,7 +40,7 @@ extension Recovery {
             throw RecoveryError("etcdmain", "\(error)", storage: error.storage)
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
-        log.lastTerm = log.entries.last?.term ?? snapshot.term
+        log.lastTerm = log.entries.last?.term ?? base.term
         try stopWaitingForPeers(in: directory, logger)
     }
 
@@ -72,10 +73,11 @@ extension Recovery {
     func describeEtcd(_ logger: Logger) {
         let version = state.clusterVersion.map { " of cluster version \($0.majorMinor)" }
         let family = log.report.writer == .etcd3 ? "etcd 3" : "etcd 2"
+        let entryCount = log.lastIndex - self.snapshot.index
         let snapshot = snapshot.index > 0 ? "snapshot at index \(snapshot.index)" : "no snapshot"
         logger.notice(
             """
-            \(family) data dir\(version ?? ""): \(snapshot), \(log.entries.count) entries up to \
+            \(family) data dir\(version ?? ""): \(snapshot), \(entryCount) entries up to \
             index \(log.lastIndex). Its files stay until kvd's first own snapshot is safe
             """)
     }

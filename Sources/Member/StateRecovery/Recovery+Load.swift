@@ -29,7 +29,8 @@ extension Recovery {
         }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in
             try WAL.recover(
-                in: directory, options: options.wal, progress: reportProgress(options))
+                in: directory, keepsEntries: false, options: options.wal,
+                progress: reportProgress(options))
         }
         return try Recovery(nil, wal, log, directory, options)
     }
@@ -48,6 +49,7 @@ extension Recovery {
             lastIndex: log.lastIndex, isEtcds: log.report.writer != .kvd,
             writtenAt: options.logWrittenAt)
         snapshot = loaded?.image.metadata ?? SnapshotMetadata()
+        replayed = ReplayedLog(after: snapshot, state, member: log.metadata.memberID)
         snapshotStateBytes = loaded?.stateBytes ?? 0
         hasOwnSnapshot = loaded?.header != nil
         (self.wal, self.log) = (wal, log)
@@ -70,7 +72,7 @@ extension Recovery {
         do throws(WALError) {
             let (wal, log) = try WAL.recover(
                 in: directory, from: WALSnapshotRecord(index: name.index, term: name.term),
-                options: options.wal, progress: reportProgress(options))
+                keepsEntries: false, options: options.wal, progress: reportProgress(options))
             return (wal, log)
         } catch {
             guard error.concernsOnlyTheSnapshot else { throw RecoveryError(error) }

@@ -10,6 +10,7 @@ package import StorageIO
 ///
 ///     newest snapshot that the log contains ─▶ the log after it ─▶ are applied entries missing?
 ///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
+///       ─▶ StreamedReplay: the committed entries
 ///       ─▶ the first entries of a new cluster ─▶ --force-new-cluster ─▶ the vote record
 package struct Recovery<IO: FileStorage> {
     package let state: MemberState
@@ -17,6 +18,9 @@ package struct Recovery<IO: FileStorage> {
     package let snapshot: SnapshotMetadata
     package let snapshotStateBytes: Int
     package let wal: WAL<IO>
+    /// The entries that were applied to the snapshot's state.
+    package internal(set) var replayed: ReplayedLog
+    /// Its entries are those after `replayed.end`.
     package internal(set) var log: RecoveredLog
     package let vote: VoteRecord<IO>
     /// Whether the log lost entries that the member has not got back yet.
@@ -42,6 +46,7 @@ package struct Recovery<IO: FileStorage> {
         package var walLog = Logger(label: "wal")
         /// The last change of the log's files before this start, in Unix nanoseconds.
         package var logWrittenAt: Int64?
+        package var keptTail = KeptTail()
         /// `--rejoin`
         package var rejoins = false
         /// `--force-new-cluster`
@@ -83,10 +88,10 @@ package struct Recovery<IO: FileStorage> {
         let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
         let problem: RecoveryError
         // Holds the lock of a log that is then salvaged.
-        var refused: Recovery?
+        var refused: WAL<IO>?
         do throws(RecoveryError) {
             let found = try load(directory, options)
-            refused = found
+            refused = found.wal
             if !found.isRejoining, !found.isFounding, !isCopy {
                 try found.log.checkNothingIsMissing(in: directory)
                 if options.rejoins {
@@ -116,12 +121,26 @@ package struct Recovery<IO: FileStorage> {
     ) throws(RecoveryError) {
         for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
         if log.report.writer != .kvd { describeEtcd(options.logger) }
+        try replay(directory.storage, options)
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
         }
         if options.forcesNewCluster { try forceNewCluster(in: directory, options.logger) }
         recallVote()
+    }
+
+    private mutating func replay(_ storage: IO, _ options: Options) throws(RecoveryError) {
+        let replay = StreamedReplay(
+            replayed, state, monotonic: options.monotonic,
+            wall: options.unixSeconds &* 1_000_000_000, options.logger)
+        try RecoveryError.log { [log] () throws(WALError) in
+            try replay.run(log, keeping: options.keptTail, storage: storage)
+        }
+        (replayed, log.entries, log.storedEntries) = (replay.replayed, replay.kept, nil)
+        guard replayed.entryCount > 0 else { return }
+        options.logger.info(
+            "applied \(replayed.entryCount) entries of the log, up to index \(replayed.end.index)")
     }
 
     /// Writes the entries that every first member's log begins with.

@@ -1,6 +1,7 @@
 /// A member's state in files: connects `StateMachine` with `Storage`.
 ///
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
+///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
 ///     snapshot file ─▶ LoadedSnapshot           kvd's or etcd's, completely checked
 ///     StateImage ─▶ SnapshotSave ─▶ file        a member's own snapshot, in the background

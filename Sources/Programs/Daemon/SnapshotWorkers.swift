@@ -9,12 +9,14 @@ final class SnapshotWorkers: Sendable {
     /// Reads the log for followers. A quorum can wait for it, so it has the usual priority.
     let logReader = SerialWorker(named: "kvd-catch-up", .usual)
     private let idle = SerialWorker(named: "kvd-idle", .idle)
+    private let urgent = SerialWorker(named: "kvd-urgent", .usual)
 
     /// Slow enough not to delay the log's syncs. It rests seven times as long as it works, because
     /// on two busy processors a snapshot without pauses slows writes down. A million keys take some
-    /// seconds.
+    /// seconds. See `SnapshotUrgency` for when it is faster.
     var pacing: SnapshotPacing {
-        SnapshotPacing(.bytesPerSecond(64 << 20), restRatio: 7, idle: idle, upTo: .seconds(15))
+        SnapshotPacing(
+            .bytesPerSecond(64 << 20), restRatio: 7, idle: idle, upTo: .seconds(15), urgent: urgent)
     }
 
     /// Returns when the current job has ended. Drops the jobs that wait.
@@ -22,5 +24,6 @@ final class SnapshotWorkers: Sendable {
         logReader.stop()
         files.stop()
         idle.stop()
+        urgent.stop()
     }
 }

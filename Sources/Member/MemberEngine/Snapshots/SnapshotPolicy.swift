@@ -1,50 +1,94 @@
-/// Decides when a snapshot is due.
+import StateMachine
+
+/// Decides when a snapshot is due, and how far the log may grow until it is saved.
 ///
 /// etcd makes a snapshot every 10,000 entries, whatever the size of its store. Here, the log since
-/// the last snapshot must also have grown to the size of that snapshot's state, before compression.
-/// So all snapshots together write at most about as much as the log itself. And a start never
-/// replays more log than the size of the snapshot it loads, or `logBytesMax`.
+/// the last snapshot must also have grown to the size of the state, before compression. So all
+/// snapshots together write at most about as much as the log itself. A state that only grows would
+/// stay ahead of its log, so twice the last snapshot's size is enough.
 ///
-///     due:  log bytes ≥ the last snapshot's state
-///           and (entries ≥ entriesMin or log bytes ≥ logBytesMax)
+///     due:    log bytes ≥ min(the state, 2 × the last snapshot)
+///             and (entries ≥ entriesMin or log bytes ≥ logBytesMax)
+///     limit:  log after the last saved snapshot ≤ the state + slackBytes
+///
+///     last snapshot            next one begins                       limit
+///     │◀──────── due ────────▶│◀─────────────── room ───────────────▶│
+///                             │◀─── logBytes ───▶│    debt = logBytes / room
 struct SnapshotPolicy: Equatable, Sendable {
+    /// The counts at the beginning of a snapshot.
+    struct Begun: Equatable, Sendable {
+        var entries: UInt64
+        var logBytes: Int
+        var keyBytes: Int
+    }
+
+    /// The bytes that an entry takes in the log beside its data, with its share of a batch's.
+    static let entryOverheadBytes = 64
+
     /// `--snapshot-count`.
     var entriesMin: UInt64 = 10_000
     /// `--snapshot-bytes`.
     var logBytesMax = 64 << 20
+    var slackBytes = 256 << 20
+    /// The current `MemberState.keyBytes`.
+    var keyBytes = 0
 
     /// Entries since the last snapshot, or since the one that this member started from.
     private(set) var entries: UInt64 = 0
     private(set) var logBytes = 0
     /// The uncompressed size of the last snapshot, or 0.
     private(set) var lastStateBytes = 0
+    private var lastKeyBytes = 0
 
     mutating func applied(entryBytes: Int) {
         entries += 1
         logBytes += entryBytes
     }
 
+    mutating func applied(_ replayed: ReplayedLog) {
+        entries += replayed.entryCount
+        logBytes += replayed.dataBytes + Int(replayed.entryCount) * Self.entryOverheadBytes
+    }
+
+    /// The size that a snapshot would have now, if the history for watches is as large as in the
+    /// last one.
+    private var stateBytes: Int { max(0, lastStateBytes + keyBytes - lastKeyBytes) }
+
     var isDue: Bool {
-        logBytes >= lastStateBytes && (entries >= entriesMin || logBytes >= logBytesMax)
+        (entries >= entriesMin || logBytes >= logBytesMax)
+            && logBytes >= min(stateBytes, 2 * lastStateBytes)
     }
 
-    /// A snapshot was begun, and later entries count for the next one. Returns the counts, for
-    /// `failed` if the snapshot fails.
-    mutating func begin() -> (entries: UInt64, logBytes: Int) {
+    /// A snapshot was begun, and later entries count for the next one.
+    mutating func begin() -> Begun {
         defer { (entries, logBytes) = (0, 0) }
-        return (entries, logBytes)
+        return Begun(entries: entries, logBytes: logBytes, keyBytes: keyBytes)
     }
 
-    mutating func failed(_ begun: (entries: UInt64, logBytes: Int)) {
+    /// Returns the share of its room that the log has used up since `begun`.
+    ///
+    /// A snapshot can begin late: after a failure, after a large deletion, or because of the flags.
+    /// It still gets some room, so that writes do not stop for all of its time.
+    func debt(since begun: Begun) -> Double {
+        let room = max(stateBytes + slackBytes - begun.logBytes, slackBytes / 2, 1)
+        return Double(logBytes) / Double(room)
+    }
+
+    mutating func failed(_ begun: Begun) {
         entries += begun.entries
         logBytes += begun.logBytes
     }
 
     /// The state was loaded from, or saved in, a snapshot of this uncompressed size.
-    mutating func saved(stateBytes: Int) { lastStateBytes = stateBytes }
+    ///
+    /// - Parameter keyBytes: the `MemberState.keyBytes` of the snapshot's state.
+    mutating func saved(stateBytes: Int, keyBytes: Int = 0) {
+        (lastStateBytes, lastKeyBytes) = (stateBytes, keyBytes)
+    }
 
     /// The state was replaced by a leader's snapshot.
-    mutating func restarted(stateBytes: Int) {
-        (entries, logBytes, lastStateBytes) = (0, 0, stateBytes)
+    mutating func restarted(stateBytes: Int, keyBytes: Int) {
+        (entries, logBytes, self.keyBytes) = (0, 0, keyBytes)
+        saved(stateBytes: stateBytes, keyBytes: keyBytes)
     }
 }

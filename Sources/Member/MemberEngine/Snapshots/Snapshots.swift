@@ -1,4 +1,5 @@
 import RaftModel
+import StateMachine
 
 /// This member's snapshots: the one that is being saved, and a leader's that waits to be installed.
 ///
@@ -15,7 +16,9 @@ struct Snapshots {
     /// The index of the newest durable snapshot, or 0.
     private(set) var index: UInt64
     private var policy = SnapshotPolicy()
-    private var saving: (index: UInt64, begun: (entries: UInt64, logBytes: Int))?
+    private var saving: (index: UInt64, begun: SnapshotPolicy.Begun)?
+    /// The share of the snapshot that is saved, from 0 to 1.
+    var progress = 0.0
     private var isWanted = false
     /// Monotonic nanoseconds.
     private var retryAt: Int64 = 0
@@ -23,12 +26,19 @@ struct Snapshots {
     private var hasFailedReadBack = false
     private var accepted: (snapshot: ReceivedSnapshot, repairsState: Bool)?
 
-    /// - Parameter stateBytes: the uncompressed size of the snapshot at `index`.
-    init(_ configuration: EngineConfiguration, index: UInt64, stateBytes: Int) {
+    /// - Parameters:
+    ///   - stateBytes: the uncompressed size of the snapshot at `index`.
+    ///   - replayed: the entries after it that the start has applied.
+    init(
+        _ configuration: EngineConfiguration, index: UInt64, stateBytes: Int,
+        replayed: ReplayedLog? = nil
+    ) {
         self.index = index
+        policy.slackBytes = configuration.snapshotSlackBytes
         policy.entriesMin = configuration.snapshotEntryCount
         policy.logBytesMax = configuration.snapshotLogBytes
-        policy.saved(stateBytes: stateBytes)
+        if let replayed { policy.applied(replayed) }
+        policy.saved(stateBytes: stateBytes, keyBytes: replayed?.snapshotKeyBytes ?? 0)
     }
 
     /// The uncompressed size of the snapshot at `index`.
@@ -46,20 +56,30 @@ struct Snapshots {
     }
 
     /// Returns whether to save the state now. If so, `saved` or `failed` must follow.
-    mutating func begin(applied: UInt64, now: Int64) -> Bool {
+    mutating func begin(applied: UInt64, keyBytes: Int = 0, now: Int64) -> Bool {
+        policy.keyBytes = keyBytes
         guard saving == nil, applied > 0,
             isWanted || (applied > index && policy.isDue && now >= retryAt)
         else { return false }
-        (saving, isWanted) = ((applied, policy.begin()), false)
+        (saving, isWanted, progress) = ((applied, policy.begin()), false, 0)
         return true
     }
 
+    /// See `SnapshotPolicy.debt`. nil unless a snapshot is being saved.
+    var debt: Double? { saving.map { policy.debt(since: $0.begun) } }
+
+    /// Whether writes must wait for the snapshot. They get half of the room at once, and the rest
+    /// in step with its progress, so that they slow down and never stop for long.
+    var holdsWrites: Bool { debt.map { $0 > (1 + progress) / 2 } ?? false }
+
     /// Returns false if that snapshot was not begun.
     mutating func saved(index: UInt64, stateBytes: Int) -> Bool {
-        guard saving?.index == index else { return false }
+        guard let (begunIndex, begun) = saving, begunIndex == index else { return false }
         (saving, hasFailedReadBack) = (nil, false)
-        self.index = max(self.index, index)
-        policy.saved(stateBytes: stateBytes)
+        // A leader's snapshot may have overtaken this one.
+        guard index >= self.index else { return true }
+        self.index = index
+        policy.saved(stateBytes: stateBytes, keyBytes: begun.keyBytes)
         return true
     }
 
@@ -90,7 +110,8 @@ struct Snapshots {
             preconditionFailure("Raft gets snapshots by `receive(_:with:)` only, one at a time")
         }
         index = metadata.index
-        policy.restarted(stateBytes: accepted.snapshot.stateBytes)
+        policy.restarted(
+            stateBytes: accepted.snapshot.stateBytes, keyBytes: accepted.snapshot.image.keyBytes)
         return accepted
     }
 }

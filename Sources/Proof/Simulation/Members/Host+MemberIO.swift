@@ -212,6 +212,7 @@ extension Host: MemberIO {
     private func check(_ process: MemberProcess) throws(Violation) {
         let engine = process.engine
         let term = engine.term
+        if engine.waitsForSnapshot { simulator.coverage.count(.snapshotHeldWrites) }
         if engine.leader != .none { leaderSeenAt = simulator.now }
         if engine.isLeader, lastTermLed < term {
             lastTermLed = term

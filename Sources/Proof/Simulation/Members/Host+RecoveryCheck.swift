@@ -1,6 +1,7 @@
 import Cluster
 import MemberDriver
 import RaftModel
+import StateMachine
 import Storage
 import StorageIO
 
@@ -12,7 +13,7 @@ extension Host {
     func checkRecovery(_ start: MemberStart<SimulatedStorage>) {
         let log = start.log
         let found = ObservedLog(
-            base: start.snapshot, entries: log.entries, hardState: log.hardState)
+            base: start.replayed.end, entries: log.entries, hardState: log.hardState)
         if hasBitRot, !start.isRejoining {
             hasBitRot = false
             simulator.coverage.count(.rotHarmless)

@@ -78,6 +78,7 @@ extension Host {
             store: engineConfiguration.store, wal: walOptions, monotonic: monotonic,
             unixSeconds: wall / Simulation.second, logger: Self.silent)
         (options.walLog, options.rejoins) = (Self.silent, rejoining)
+        options.keptTail.entryCount = simulator.conditions.keptTailEntries
         var origin = SimulatedOrigin(host: self)
         let start = try MemberStart.run(directory, options, &origin)
         checkRecovery(start)
@@ -95,13 +96,14 @@ extension Host {
         let engine = start.makeEngine(engineConfiguration, clocks)
         let driver = MemberDriver(start, engine: engine, files: files, io: self)
         durable = ObservedLog(
-            base: start.snapshot, entries: start.log.entries, hardState: start.log.hardState)
+            base: start.replayed.end, entries: start.log.entries, hardState: start.log.hardState)
         (written, submitted) = (durable, [])
         engine.onRaftEvent = { [unowned simulator] in simulator.count($0) }
         engine.isReachable = { [unowned self] in simulator.isReachable($0, from: slot) }
         group.wal.noteOutOfSpace = { [unowned self] _ in ranOutOfSpace() }
         group.wal.waitForSpace = { [unowned self] in waitForSpace() }
         if start.isRestart { simulator.coverage.count(.restarted) }
+        if start.replayed.entryCount > 0 { simulator.coverage.count(.logStreamed) }
         if start.log.report.cut != nil { simulator.coverage.count(.tornTailCut) }
         simulator.trace.note(simulator.now) {
             let log = start.log
@@ -129,6 +131,7 @@ extension Host {
             heartbeatInterval: .milliseconds(100),
             seed: simulator.scenario.seed &* 31 &+ UInt64(slot) << 32 &+ UInt64(incarnation))
         options.snapshotEntryCount = simulator.conditions.snapshotEntries
+        options.snapshotSlackBytes = simulator.conditions.snapshotSlackBytes
         options.verifyEntryCount = simulator.conditions.verifyEntries
         options.store.historyEventsMax = simulator.conditions.historyEventsMax
         // With a short history, forget the keys of dropped events early, too.

@@ -18,7 +18,7 @@ package struct Coverage: Sendable {
         case leadershipTransferred, memberInvited
         // Snapshots and the log's segments.
         case snapshotSaved, snapshotFailed, snapshotSent, snapshotInstalled, snapshotTransferCut
-        case snapshotTransferResumed
+        case snapshotTransferResumed, snapshotHeldWrites, logStreamed
         case segmentCut, segmentReleased, logTruncated, logCompacted
         case logRead, logReadGone, logReadTooLong, logReadDamaged
         // Limits.

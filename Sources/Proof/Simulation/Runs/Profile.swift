@@ -70,7 +70,7 @@ package struct Profile: Sendable {
         network: false, snapshots: true,
         requiredEvents: [
             .processKilled, .powerLost, .powerLostInCall, .killedBeforeReport, .leaderLost,
-            .restarted, .tornTailCut, .watchRestarted,
+            .restarted, .tornTailCut, .watchRestarted, .logStreamed,
         ])
 
     static let disks = Profile(

@@ -51,6 +51,11 @@ package struct RunConditions: Equatable, Sendable {
     package var ttlPercent = 3
     package var timeoutMilliseconds = 3000
 
+    /// The committed entries that a start leaves to the engine.
+    var keptTailEntries: UInt64 { electionTicks == 5 ? 20 : 0 }
+    /// So little that writes wait for snapshots, in some of the runs with frequent ones.
+    var snapshotSlackBytes: Int { snapshotEntries == 50 ? 2000 : 256 << 20 }
+
     package init() {}
 
     init(_ profile: Profile, _ random: inout SplitMix64) {

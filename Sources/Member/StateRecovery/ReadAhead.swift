@@ -1,0 +1,91 @@
+import Platform
+
+/// Reads on one thread while the caller's thread builds the state from what was read.
+///
+///     kvd-read   produce: read, verify, decompress ── filled ──▶ consume   the caller's thread
+///                                                  ◀── empty ───
+///
+/// A few pieces go round, so the reader is never far ahead.
+final class ReadAhead<Piece: Sendable>: Sendable {
+    /// Passes a filled piece on, and replaces it by a used one. Returns false if the consumer wants
+    /// no more.
+    typealias Deliver = (inout Piece) -> Bool
+
+    /// A smaller input is read before a thread would pay off.
+    private static var threadBytesMin: Int { 4 << 20 }
+    private static var prefaultBytesMin: Int { 32 << 20 }
+    private static var pieceCount: Int { 4 }
+
+    private struct Queue {
+        var pieces: [Piece] = []
+        var isClosed = false
+    }
+
+    private let filled = SleepingLock(Queue())
+    private let empty = SleepingLock(Queue())
+
+    /// Returns when `produce` has returned. If both fail, throws the error of `consume`, whose
+    /// input came first.
+    static func run<Failure: Error>(
+        inputBytes: Int, blank: Piece,
+        produce: @escaping (@escaping Deliver) throws(Failure) -> Void,
+        consume: (Piece) throws(Failure) -> Void
+    ) throws(Failure) {
+        var failure: Failure?
+        let prefaulter = inputBytes >= prefaultBytesMin ? HeapPrefaulter() : nil
+        let produceFailure = withoutActuallyEscaping(consume) { consume in
+            run(isThreaded: inputBytes >= threadBytesMin, blank: blank) { deliver -> Failure? in
+                do throws(Failure) { try produce(deliver) } catch { return error }
+                return nil
+            } take: { piece in
+                prefaulter?.advance()
+                do throws(Failure) { try consume(piece) } catch { failure = error }
+                return failure == nil
+            }
+        }
+        if let error = failure ?? produceFailure { throw error }
+    }
+
+    private static func run<Failure: Error>(
+        isThreaded: Bool, blank: Piece, give: @escaping (@escaping Deliver) -> Failure?,
+        take: @escaping (Piece) -> Bool
+    ) -> Failure? {
+        guard isThreaded else { return give { take($0) } }
+        // The caller does not use what `give` holds until the thread has ended.
+        nonisolated(unsafe) let give = give
+        let (queues, failure) = (ReadAhead(), SleepingLock<Failure?>(nil))
+        let thread = WorkerThread(named: "kvd-read") {
+            let error = give(queues.deliver)
+            failure.withLock { $0 = error }
+            queues.filled.withLockAndWake { $0.isClosed = true }
+        }
+        queues.drain(blank: blank, into: take)
+        thread.join()
+        return failure.withLock { $0 }
+    }
+
+    private func deliver(_ piece: inout Piece) -> Bool {
+        guard let used = Self.next(empty) else { return false }
+        filled.withLockAndWake { $0.pieces.append(exchange(&piece, with: used)) }
+        return true
+    }
+
+    private func drain(blank: Piece, into take: (Piece) -> Bool) {
+        empty.withLockAndWake { $0.pieces = Array(repeating: blank, count: Self.pieceCount) }
+        var piece = Self.next(filled)
+        while piece.map(take) == true {
+            // The reader could not reuse the memory of a piece that this thread still holds.
+            empty.withLockAndWake { if let used = piece.take() { $0.pieces.append(used) } }
+            piece = Self.next(filled)
+        }
+        empty.withLockAndWake { $0 = Queue(isClosed: true) }
+    }
+
+    /// Waits for a piece. Returns nil if the queue is empty and closed.
+    private static func next(_ queue: SleepingLock<Queue>) -> Piece? {
+        queue.wait(upTo: nil, orElse: nil) { queue -> Piece?? in
+            if !queue.pieces.isEmpty { return queue.pieces.removeFirst() }
+            return queue.isClosed ? .some(nil) : nil
+        }
+    }
+}

@@ -1,0 +1,73 @@
+import Cluster
+package import RaftModel
+
+/// The committed entries that a start has applied to the snapshot's state before the engine runs.
+package struct ReplayedLog: Sendable {
+    /// An applied entry after which the member must not serve.
+    package enum Stop: Equatable, Sendable {
+        case removed
+        case versionTooHigh(String)
+    }
+
+    /// The index of the snapshot, and its `MemberState.keyBytes`.
+    package let snapshotIndex: UInt64
+    package let snapshotKeyBytes: Int
+    /// The last applied entry and the voters after it. Raft's log begins there.
+    package private(set) var end: SnapshotMetadata
+    /// The size of the applied entries' data.
+    package private(set) var dataBytes = 0
+    package private(set) var stop: Stop?
+    private let member: MemberID
+    private var isOver = false
+
+    /// - Parameter state: the state of `snapshot`.
+    package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID) {
+        (snapshotIndex, snapshotKeyBytes) = (snapshot.index, state.keyBytes)
+        (end, self.member) = (snapshot, member)
+    }
+
+    package var entryCount: UInt64 { end.index - snapshotIndex }
+
+    /// Applies the next entry. Returns false if it is left to the engine, as all later ones are.
+    package mutating func apply(
+        _ entry: Entry, to state: MemberState, monotonic: Int64, wall: Int64
+    ) -> Bool {
+        guard !isOver else { return false }
+        switch state.apply(entry, monotonic: monotonic, wall: wall) {
+        case .nothing, .confChange(_, .failure): break
+        case .command(let outcome):
+            if let note = outcome.note { clusterChanged(note) }
+        case .confChange(let change, .success(let effect)):
+            if let change { changeVoters(change) }
+            if case .removed(member) = effect { halt(with: .removed) }
+        default:
+            // The entry is not applied, such as an unknown one. The engine meets it again.
+            isOver = true
+            return false
+        }
+        (end.index, end.term) = (entry.index, entry.term)
+        dataBytes += entry.data.count
+        return true
+    }
+
+    private mutating func clusterChanged(_ note: Applied.ClusterNote) {
+        switch note {
+        case .learner(member, .success(.removed)): halt(with: .removed)
+        case .versionTooHigh(let text, _): halt(with: .versionTooHigh(text))
+        default: break
+        }
+    }
+
+    /// Changes the voters as `Raft.applyConfChange` does.
+    private mutating func changeVoters(_ change: ConfChange) {
+        var voters = Set(end.confState.members)
+        switch change.kind {
+        case .add where !change.isLearner && change.member != .none: voters.insert(change.member)
+        case .remove: voters.remove(change.member)
+        case .add, .update: break
+        }
+        end.confState = ConfState(members: voters.sorted())
+    }
+
+    private mutating func halt(with reason: Stop) { (stop, isOver) = (reason, true) }
+}
