@@ -88,6 +88,9 @@ struct DroppedLevel: Sendable {
     private var last = Entry()
     private var lastOfOlder = Entry()
     private(set) var floor = Entry()
+    /// The last key that was found in `recent`, with an entry that supersedes the one there. Most
+    /// events share their directories with the one before, and then need no lookup.
+    private var current: (key: UInt64, entry: Entry)?
 
     init(keysMax: Int) { self.keysMax = keysMax }
 
@@ -119,15 +122,24 @@ struct DroppedLevel: Sendable {
     var keyCount: Int { older.count + recent.keys.count { older[$0] == nil } }
 
     /// All entries, by the hashes of their keys.
-    var entries: [UInt64: Entry] { older.merging(recent) { _, new in new } }
+    var entries: [UInt64: Entry] {
+        var entries = older.merging(recent) { _, new in new }
+        if let current { entries[current.key] = current.entry }
+        return entries
+    }
 
     /// Records an event. Indices come in ascending order.
     mutating func add(_ key: UInt64, _ index: UInt64, isExact: Bool, isRemoval: Bool) {
         let new = Entry(
             exact: isExact ? index : 0, below: index, removal: isRemoval ? index : 0)
         last = last.joined(new)
-        if let position = recent.index(forKey: key) {
-            recent.values[position] = recent.values[position].joined(new)
+        if let known = current, known.key == key {
+            current = (key, known.entry.joined(new))
+            return
+        }
+        if let known = current.take() { recent[known.key] = known.entry }
+        if let entry = recent[key] {
+            current = (key, entry.joined(new))
             return
         }
         if recent.count == keysMax {
@@ -139,7 +151,10 @@ struct DroppedLevel: Sendable {
         recent[key] = (older[key] ?? floor).joined(new)
     }
 
-    func entry(_ key: UInt64) -> Entry { recent[key] ?? older[key] ?? floor }
+    func entry(_ key: UInt64) -> Entry {
+        if let current, current.key == key { return current.entry }
+        return recent[key] ?? older[key] ?? floor
+    }
 }
 
 extension DroppedLevel.Entry {

@@ -1,3 +1,5 @@
+import CKvd
+
 /// The operation that a write performed on its node.
 package enum Action: UInt8, Sendable, CaseIterable {
     case set = 1
@@ -144,6 +146,12 @@ extension Event {
     var key: UnsafeRawBufferPointer {
         let tail = storage.withUnsafeMutablePointerToElements { $0 }
         return UnsafeRawBufferPointer(start: tail, count: Int(storage.fields.pointee.keyCount))
+    }
+
+    @inline(__always)
+    func prefetchNodes() {
+        // `previous` follows `node`. Reading them as references would touch the nodes.
+        withUnsafeMutablePointer(to: &storage.fields.pointee.node) { kvd_prefetch_each($0, 2) }
     }
 
     /// Whether a directory was deleted or expired.

@@ -1,3 +1,5 @@
+import CKvd
+
 /// The last events of the store, one for each index. Their number and their memory are bounded.
 ///
 /// The events are in chunks of 1024. Each chunk also has two hashes of every event's key
@@ -83,6 +85,7 @@ package struct EventHistory: Sendable {
         guard let event = chunks[0].events[start] else {
             preconditionFailure("events from `start` on are kept")
         }
+        if start.isMultiple(of: Chunk.prefetchCount) { chunks[0].prefetch(after: start) }
         dropped.add(event)
         bytesCount -= event.footprintBytes
         chunks[0].events[start] = nil
@@ -170,6 +173,19 @@ extension EventHistory {
 }
 
 extension EventHistory.Chunk {
+    fileprivate static let prefetchCount = 8
+
+    /// The oldest events have left the processor's cache. This fetches the events of the group
+    /// after the next, and the nodes of the next group.
+    fileprivate func prefetch(after start: Int) {
+        let (next, count) = (start + Self.prefetchCount, Self.prefetchCount)
+        events.withUnsafeBufferPointer { events in
+            guard let base = events.baseAddress, next + count <= events.count else { return }
+            for slot in next..<next + count { events[slot]?.prefetchNodes() }
+            if next + 2 * count <= events.count { kvd_prefetch_each(base + next + count, count) }
+        }
+    }
+
     fileprivate func first(_ query: EventHistory.Query, from start: Int) -> Event? {
         exact.withUnsafeBufferPointer { exact in
             ancestry.withUnsafeBufferPointer { ancestry in
