@@ -27,7 +27,7 @@ import Testing
                 saving = (applied, keyBytes, 0)
             }
             let excess = Int(applied - snapshots.index) * step - keyBytes
-            guard excess <= configuration.snapshotSlackBytes + step else {
+            guard excess <= configuration.snapshotSlackBytes else {
                 Issue.record("the log exceeds the state by \(excess) bytes")
                 return
             }

@@ -8,7 +8,7 @@ import Synchronization
 ///
 ///     debt − progress / 2     up to 0.1     gentle
 ///                             up to 0.25    steady
-///                             above         full; above 0.5 the engine holds writes back, too
+///                             above         full; further above, the engine holds writes back
 package final class SnapshotUrgency: Sendable {
     package enum Speed: Sendable {
         /// With pauses, on a thread that gives way to all others.

@@ -69,8 +69,9 @@ struct Snapshots {
     var debt: Double? { saving.map { policy.debt(since: $0.begun) } }
 
     /// Whether writes must wait for the snapshot. They get half of the room at once, and the rest
-    /// in step with its progress, so that they slow down and never stop for long.
-    var holdsWrites: Bool { debt.map { $0 > (1 + progress) / 2 } ?? false }
+    /// in step with its progress, so that they slow down and never stop for long. A tenth is left
+    /// for entries that are proposed but not applied yet.
+    var holdsWrites: Bool { debt.map { $0 > 0.5 + 0.4 * progress } ?? false }
 
     /// Returns false if that snapshot was not begun.
     mutating func saved(index: UInt64, stateBytes: Int) -> Bool {
