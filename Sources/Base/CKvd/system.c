@@ -24,7 +24,8 @@ int kvd_preallocate(int fd, int64_t size) {
         if (fallocate(fd, 0, 0, size) == 0) return 0;
         int code = errno;
         if (code == EINTR) continue;
-        if (code == EOPNOTSUPP || code == ENOSYS) {
+        // The arguments are valid, so EINVAL also means that the file system lacks the call.
+        if (code == EOPNOTSUPP || code == ENOSYS || code == EINVAL) {
             if (before.st_size >= size) return 0;
             return ftruncate(fd, size) == 0 ? 0 : errno;
         }
@@ -34,22 +35,44 @@ int kvd_preallocate(int fd, int64_t size) {
     }
 }
 
-int kvd_lock_exclusive(int fd) {
-    while (flock(fd, LOCK_EX | LOCK_NB) != 0)
-        if (errno != EINTR) return errno;
+// Both kinds of lock return 0, EWOULDBLOCK or another errno. NFS refuses an exclusive lock of either
+// kind on a file that is open for reading, so such a file gets a shared one.
+static int lock_with_flock(int fd) {
+    int kind = LOCK_EX;
+    while (flock(fd, kind | LOCK_NB) != 0) {
+        if (errno == EBADF && kind == LOCK_EX) kind = LOCK_SH;
+        else if (errno != EINTR) return errno == EACCES ? EWOULDBLOCK : errno;
+    }
+    return 0;
+}
+
+static int lock_description(int fd) {
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     while (fcntl(fd, F_OFD_SETLK, &whole) != 0) {
-        int code = errno;
-        if (code == EINTR) continue;
-        if (code == EBADF && whole.l_type == F_WRLCK) {
-            whole.l_type = F_RDLCK;
-            continue;
-        }
-        // Where this kind is missing etcd 3.x takes the other one, too.
-        if (code == EINVAL || code == ENOSYS || code == EOPNOTSUPP || code == ENOLCK) return 0;
-        flock(fd, LOCK_UN);
-        return code == EACCES || code == EAGAIN ? EWOULDBLOCK : code;
+        if (errno == EBADF && whole.l_type == F_WRLCK) whole.l_type = F_RDLCK;
+        else if (errno != EINTR) return errno == EACCES ? EWOULDBLOCK : errno;
     }
+    return 0;
+}
+
+static int is_lock_missing(int code) {
+    return code == EINVAL || code == ENOSYS || code == EOPNOTSUPP || code == ENOLCK;
+}
+
+int kvd_lock_exclusive(int fd) {
+    int first = lock_with_flock(fd);
+    if (first != 0 && !is_lock_missing(first)) return first;
+    int second = lock_description(fd);
+    if (second == 0) return 0;
+    // Where the second kind is missing, etcd 3.x takes the first one, too.
+    if (is_lock_missing(second)) return first;
+    if (first != 0) return second;
+    flock(fd, LOCK_UN);
+    // A network file system may make one kind of the two, so that the conflict was with the flock
+    // above. Then the second kind is free now, and keeps both kinds out.
+    if (second != EWOULDBLOCK || lock_description(fd) != 0) return second;
+    // On other file systems, the holder has just ended.
+    (void)lock_with_flock(fd);
     return 0;
 }
 

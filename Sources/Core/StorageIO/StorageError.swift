@@ -66,6 +66,8 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
         switch code {
         case _ where isLocked:
             "Stop that process, or give this one a data dir of its own."
+        case ENOLCK where operation == .lock, _ where operation == .lock && isUnsupported:
+            "Mount the file system with locks (NFS 3 needs rpc.statd), or use a local disk."
         case ENOSPC, EDQUOT:
             "Free space on that file system, or move the data dir to a bigger one."
         case EACCES, EPERM:

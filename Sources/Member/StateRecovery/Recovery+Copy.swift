@@ -71,32 +71,26 @@ extension Recovery {
         return (snapshot, loaded?.header?.cluster)
     }
 
-    /// The new log is complete before it gets its name, so no start can find a part of it.
     private static func replaceLog(
         by copy: CopiedLog, after snapshot: WALSnapshotRecord, _ directory: DataDirectory<IO>,
         _ options: Options
     ) throws(RecoveryError) {
         let storage = directory.storage
         let path = withoutTrailingSlashes(directory.walPath)
-        let (new, old) = ("\(path).new", "\(path).copied-\(options.unixSeconds)")
-        try RecoveryError.disk { () throws(StorageError) in
-            try storage.createDirectories(new)
-            // An interrupted start may have left segments.
-            for name in try storage.list(new) { try storage.remove("\(new)/\(name)") }
-        }
+        let tag = "copied-\(options.unixSeconds)"
+        let replacement = LogReplacement(in: path, tag: tag, storage: storage)
+        try RecoveryError.disk { () throws(StorageError) in try replacement.prepare() }
         try RecoveryError.log { () throws(WALError) in
             let wal = try WAL.create(
-                in: new, storage: storage, metadata: copy.metadata, options: options.wal)
+                in: replacement.newLogPath, storage: storage, metadata: copy.metadata,
+                options: options.wal)
             if snapshot.index > 0 { try wal.append(snapshot) }
             try wal.append(hardState: copy.hardState, entries: copy.entries)
             try wal.close()
         }
-        try RecoveryError.disk { () throws(StorageError) in
-            try storage.rename(path, to: old)
-            directory.releaseLog()
-            try storage.rename(new, to: path)
-            try storage.syncDirectory(parentPath(of: path))
-        }
+        try RecoveryError.disk { () throws(StorageError) in try replacement.commit() }
+        directory.releaseLog()
+        let old = replacement.moveOldSegments(to: "\(path).\(tag)")
         options.logger.notice(
             "--force-new-cluster: the copied log is kept in \(old). Remove it when all is well")
     }

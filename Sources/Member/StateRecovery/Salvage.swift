@@ -61,25 +61,26 @@ struct Salvage<IO: FileStorage> {
         var hardState = HardState(term: promise.term, vote: promise.vote, commit: snapshot.index)
         hardState.commit = max(
             snapshot.index, min(commit, entries.last?.index ?? snapshot.index))
-        let old = "\(directory.memberPath)/wal.damaged-\(options.unixSeconds)"
         let (directory, storage) = (directory, directory.storage)
+        let tag = "damaged-\(options.unixSeconds)"
+        let replacement = LogReplacement(in: directory.walPath, tag: tag, storage: storage)
         try RecoveryError.disk { () throws(StorageError) in
             // If the member stops after this, the next start continues even without the flag.
             try directory.leave(.rejoining)
-            try storage.rename(directory.walPath, to: old)
-            directory.releaseLog()
-            try storage.createDirectory(directory.walPath)
-            try storage.syncDirectory(directory.memberPath)
+            try replacement.prepare()
         }
         try RecoveryError.log { () throws(WALError) in
             let wal = try WAL.create(
-                in: directory.walPath, storage: storage, metadata: metadata,
+                in: replacement.newLogPath, storage: storage, metadata: metadata,
                 options: options.wal)
             if snapshot.index > 0 { try wal.append(snapshot) }
             try wal.append(hardState: hardState, entries: entries)
             try wal.sync()
             try wal.close()
         }
+        try RecoveryError.disk { () throws(StorageError) in try replacement.commit() }
+        directory.releaseLog()
+        let old = replacement.moveOldSegments(to: "\(directory.memberPath)/wal.\(tag)")
         let rest =
             "; the rest comes from the leader, and until it is here this member does not vote"
         options.logger.notice(

@@ -76,7 +76,7 @@ package struct EtcdExport {
         do throws(StorageError) {
             if try storage.kind(of: target) == nil {
                 try storage.createDirectory(target)
-            } else if try !storage.list(target).isEmpty {
+            } else if try !storage.list(target).allSatisfy(FileSystemNames.contains) {
                 throw StorageError(.createDirectory, target, code: 39)  // ENOTEMPTY
             }
             for name in ["member", "member/snap", "member/wal"] {

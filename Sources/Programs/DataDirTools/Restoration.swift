@@ -79,7 +79,7 @@ package struct Restoration {
     private func checkTarget(_ storage: some FileStorage) throws(DumpError) {
         let names = try DumpError.catching { () throws(StorageError) in
             try storage.kind(of: target) == nil ? [] : try storage.list(target)
-        }
+        }.filter { !FileSystemNames.contains($0) }
         guard names.isEmpty else {
             throw DumpError(
                 "\(target) is not empty (\(names.prefix(3).joined(separator: ", "))). Give --to a "

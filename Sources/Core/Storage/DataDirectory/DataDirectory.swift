@@ -41,7 +41,8 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
         return directory
     }
 
-    /// Whether the log's directory has any file other than prepared segments.
+    /// Whether the log's directory has any file other than prepared segments and the file system's
+    /// own.
     public func hasWAL() throws(DataDirectoryError) -> Bool {
         do throws(StorageError) {
             return try Self.hasWAL(walPath, storage)
@@ -51,7 +52,9 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
     }
 
     private static func hasWAL(_ walPath: String, _ storage: IO) throws(StorageError) -> Bool {
-        try storage.list(walPath).contains { !$0.hasTemporarySuffix }
+        try storage.list(walPath).contains {
+            !$0.hasTemporarySuffix && !FileSystemNames.contains($0)
+        }
     }
 
     /// Releases the log's lock, so that its files can be moved.
@@ -68,7 +71,9 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
     /// of `--auto-tls`.
     public func unknownNames() throws(DataDirectoryError) -> [String] {
         do throws(StorageError) {
-            return try storage.list(path).filter { !["member", "proxy", "fixtures"].contains($0) }
+            return try storage.list(path).filter {
+                !["member", "proxy", "fixtures"].contains($0) && !FileSystemNames.contains($0)
+            }
         } catch {
             throw DataDirectoryError(.storage(error), path: path)
         }

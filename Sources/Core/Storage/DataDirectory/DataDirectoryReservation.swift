@@ -59,6 +59,10 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
             }
             // The lock comes before the first write, even that of a probe.
             let lock = try lockFile()
+            if let replacement = try LogReplacement.interrupted(in: walPath, storage: storage) {
+                try replacement.finish()
+                logLock.release()
+            }
             // Another server may have created a log since the reservation.
             if logLock.segment == nil { logLock.hold(try Self.lockLog(walPath, storage)) }
             for directory in [path, "\(path)/member", walPath] {

@@ -54,7 +54,7 @@ public struct RecoveryReport: Equatable, Sendable {
     /// Returns the findings as log lines for the operator.
     public func notes(lastIndex: UInt64) -> [String] {
         // Prepared segments are kvd's own, and get removed.
-        var notes = ignoredNames.filter { !$0.hasTemporarySuffix }
+        var notes = ignoredNames.filter { !$0.hasTemporarySuffix && !FileSystemNames.contains($0) }
             .map { "ignored file \($0) in wal" }
         if let cut {
             notes.append(
