@@ -25,6 +25,24 @@ import Testing
         #expect(try EndpointURL(url.description) == url)
     }
 
+    @Test(arguments: [
+        ("unix://clients:0", "clients:0"), ("unix://localhost:2100112345", "localhost:2100112345"),
+        ("unix://run/kvd.sock", "run/kvd.sock"), ("unixs:///run/my%20kvd.sock", "/run/my kvd.sock"),
+    ])
+    func namesAUnixSocket(_ text: String, _ path: String) throws {
+        let url = try EndpointURL(text)
+        #expect(url.socketPath == path && url.description == text && url.hostAndPort == "localhost")
+        #expect((url.scheme == .https) == text.hasPrefix("unixs"))
+    }
+
+    @Test(arguments: [
+        "unix://", "unix:name", "unix:///a%00b", "unix://user@name",
+        "unix:///" + String(repeating: "a", count: 107),
+    ])
+    func refusesAUnixSocketWithoutAUsableName(_ text: String) {
+        #expect(throws: EndpointURLError(code: .socketPath, url: text)) { try EndpointURL(text) }
+    }
+
     static let schemeText = "URL scheme must be http or https: "
     static let formText = "URL address does not have the form \"host:port\": "
     static let pathText = "URL must not contain a path: "
@@ -32,7 +50,6 @@ import Testing
         ("", schemeText), ("   ", schemeText), ("/", schemeText + "/"), ("a", schemeText + "a"),
         ("*", schemeText + "*"), ("//h:1", schemeText + "//h:1"),
         ("ftp://h:1", schemeText + "ftp://h:1"), ("localhost:2379", schemeText + "localhost:2379"),
-        ("unix://x:1", schemeText + "unix://x:1"),
         ("127.0.0.1:1", "parse \"127.0.0.1:1\": first path segment in URL cannot contain colon"),
         (":1", "parse \":1\": missing protocol scheme"),
         ("http", schemeText + "http"), ("http:", formText + "http:"),

@@ -14,7 +14,8 @@ struct OwnEndpoints {
 
     func contains(_ url: EndpointURL) -> Bool {
         listening.contains { own in
-            own.port == url.port
+            if own.isUnixSocket || url.isUnixSocket { return own.socketPath == url.socketPath }
+            return own.port == url.port
                 && (own.host == url.host
                     || own.isUnspecifiedHost && isOfThisMachine(url)
                     || url.isUnspecifiedHost && isOfThisMachine(own)

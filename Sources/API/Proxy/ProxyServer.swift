@@ -201,7 +201,10 @@ package final class ProxyServer {
 
     /// Replaces the endpoints by the client URLs from the cluster.
     func updateEndpoints(_ urls: [EndpointURL]) {
+        // A member's unix socket is on its own machine. Here that name may be another program's.
+        let isBesideMembers = configuration.seeds.contains(where: \.isUnixSocket)
         let others = urls.filter { url in
+            if url.isUnixSocket, !isBesideMembers { return false }
             guard own.contains(url) else { return true }
             log.notice("ignored endpoint \(url): it is this proxy")
             return false

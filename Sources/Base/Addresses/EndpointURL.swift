@@ -1,21 +1,27 @@
 import TextFormats
 
-/// An `http` or `https` URL of a member: scheme, host and port, no path.
+/// The URL of a port: scheme, host and port, or a unix socket.
+///
+///     http://10.0.0.1:2379   https://[fd00::1]:2379   unix://clients:0   unixs:///run/kvd.sock
 ///
 /// Accepts what etcd accepts (`reference/cli.md` §3) and prints it identically, because member ids
 /// are hashes of the printed form. An empty host is valid here. Two URLs are equal if their printed
 /// forms are.
 package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The protocol on the connection. `unix` stands for `http`, and `unixs` for `https`.
     package enum Scheme: String, Sendable {
         case http
         case https
     }
 
     package let scheme: Scheme
-    /// A name or address without brackets, or empty if the URL has none (`http://:2379`).
+    /// A name or address without brackets, or empty if the URL has none (`http://:2379`). The
+    /// host of a unix socket is `localhost`.
     package let host: String
     /// The port's digits as written, possibly none (`http://host:`).
     package let portText: String
+    /// The file of a unix socket, possibly relative to the working directory. nil for TCP.
+    package let socketPath: String?
     /// The canonical form.
     package let description: String
 
@@ -25,10 +31,17 @@ package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConverti
         UInt16(portText) ?? (scheme == .http ? 80 : 443)
     }
 
-    /// `host:port`, with brackets around an IPv6 address.
+    /// `host:port`, with brackets around an IPv6 address. A unix socket has only the host.
     package var hostAndPort: String {
-        host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(portText)" : "\(host):\(portText)"
+        if isUnixSocket { return host }
+        return host.utf8.contains(UInt8(ascii: ":"))
+            ? "[\(host)]:\(portText)" : "\(host):\(portText)"
     }
+
+    package var isUnixSocket: Bool { socketPath != nil }
+
+    /// The socket's file, or `host:port`. URLs with the same address need the same socket.
+    package var address: String { socketPath ?? hostAndPort }
 
     /// Whether the host is a wildcard address, which others cannot connect to.
     package var isUnspecifiedHost: Bool { host.isEmpty || host == "0.0.0.0" || host == "::" }
@@ -41,6 +54,10 @@ package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConverti
     package init(_ text: String) throws(EndpointURLError) {
         let trimmed = text.trimmingSpaces()
         let parts = try URLSyntax(parsing: trimmed)
+        guard parts.scheme != "unix", parts.scheme != "unixs" else {
+            try self.init(socket: parts, trimmed)
+            return
+        }
         guard let scheme = Scheme(rawValue: parts.scheme) else {
             throw EndpointURLError(code: .scheme, url: trimmed)
         }
@@ -51,10 +68,28 @@ package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConverti
         guard port.isEmpty || UInt16(port) != nil else {
             throw EndpointURLError(code: .port, url: trimmed)
         }
-        self.scheme = scheme
-        self.host = host
-        portText = port
-        description = parts.description
+        self.init(scheme, host, port, socketPath: nil, parts.description)
+    }
+
+    /// The size of `sun_path` without its closing zero.
+    static let socketPathBytesMax = 107
+
+    /// As in etcd, the file's name is everything after `//`, a port included.
+    private init(socket parts: URLSyntax, _ text: String) throws(EndpointURLError) {
+        let bytes = try Array(parts.authority.utf8) + parts.decodedPath()
+        guard (1...Self.socketPathBytesMax).contains(bytes.count), !bytes.contains(0),
+            parts.userInfo == nil, let path = String(validating: bytes, as: UTF8.self)
+        else { throw EndpointURLError(code: .socketPath, url: text) }
+        let scheme: Scheme = parts.scheme == "unix" ? .http : .https
+        self.init(scheme, "localhost", "", socketPath: path, parts.description)
+    }
+
+    private init(
+        _ scheme: Scheme, _ host: String, _ portText: String, socketPath: String?,
+        _ description: String
+    ) {
+        (self.scheme, self.host, self.portText) = (scheme, host, portText)
+        (self.socketPath, self.description) = (socketPath, description)
     }
 
     /// Creates a URL from valid parts, such as a listener's bound address.
@@ -63,6 +98,7 @@ package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConverti
         self.scheme = scheme
         self.host = host
         portText = String(port)
+        socketPath = nil
         let hostText = isAddressV6 ? "[\(host)]" : host
         description = "\(scheme.rawValue)://\(hostText):\(port)"
     }
@@ -106,10 +142,13 @@ package struct EndpointURLError: Error, Equatable, CustomStringConvertible {
         case path
         case port
         case noURLs
+        case socketPath
     }
 
     package let code: Code
     package let url: String
+
+    package init(code: Code, url: String) { (self.code, self.url) = (code, url) }
 
     package var description: String {
         switch code {
@@ -119,6 +158,8 @@ package struct EndpointURLError: Error, Equatable, CustomStringConvertible {
         case .path: "URL must not contain a path: \(url)"
         case .port: "URL port must be a number from 0 to 65535: \(url)"
         case .noURLs: "no valid URLs given"
+        case .socketPath:
+            "URL must name a socket file with 1 to \(EndpointURL.socketPathBytesMax) bytes: \(url)"
         }
     }
 
@@ -126,6 +167,7 @@ package struct EndpointURLError: Error, Equatable, CustomStringConvertible {
         switch code {
         case .scheme where url.isEmpty: "Give at least one URL, such as http://10.0.0.1:2379."
         case .scheme: "Write http:// or https:// before the host: http://\(url)"
+        case .socketPath: "Write it like unix:///run/kvd/clients.sock."
         case .path: "Remove everything after the port, a closing slash too."
         case .malformed, .noHostAndPort, .port, .noURLs:
             "Write it like http://10.0.0.1:2379 or http://[fd00::1]:2379."

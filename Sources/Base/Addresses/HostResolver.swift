@@ -17,6 +17,7 @@ package enum HostResolver {
     }
 
     private static func resolved(_ url: EndpointURL, _ resolve: Resolve) -> EndpointURL {
+        guard !url.isUnixSocket else { return url }
         let address = resolve(url.host) ?? url.host
         return EndpointURL(scheme: url.scheme, host: address, port: url.port)
     }

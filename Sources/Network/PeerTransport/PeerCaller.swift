@@ -25,6 +25,8 @@ struct PeerCaller: Equatable {
         urls = (headers.first(name: PeerHeader.urls) ?? "").split(separator: ",").compactMap {
             try? EndpointURL(String($0))
         }
+        // A header must not direct this member to the sockets of other programs on its machine.
+        .filter { !$0.isUnixSocket }
     }
 }
 

@@ -2,7 +2,7 @@ package import Addresses
 package import NIOCore
 internal import NIOPosix
 
-/// Opens TCP connections to servers, all on one event loop.
+/// Opens connections to servers, all on one event loop.
 package struct Dialer: Sendable {
     package let eventLoop: any EventLoop
     private let security: TransportSecurity
@@ -25,24 +25,7 @@ package struct Dialer: Sendable {
         if url.scheme == .https, security.prepareClient == nil {
             return eventLoop.makeFailedFuture(DialError.noTLS(url))
         }
-        let silenceMax = silenceMax
-        let bootstrap = ClientBootstrap(group: eventLoop)
-            .connectTimeout(timeout)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try SocketOptions.apply(to: channel, silenceMax: silenceMax)
-                }
-            }
-        let server = proxy?.endpoint ?? url
-        // As in Go, an empty host as in `http://:2380` is this machine.
-        let host = server.host.isEmpty ? "127.0.0.1" : server.host
-        // Skips the resolver for an address, which saves two changes of threads.
-        let connection =
-            if let address = try? SocketAddress(ipAddress: host, port: Int(server.port)) {
-                bootstrap.connect(to: address)
-            } else {
-                bootstrap.connect(host: host, port: Int(server.port))
-            }
+        let connection = open(proxy?.endpoint ?? url, timeout: timeout)
         let reached = proxy.map { naming($0, connection) } ?? connection
         guard url.scheme == .https, let prepare = security.prepareClient else { return reached }
         guard let proxy else {
@@ -54,6 +37,23 @@ package struct Dialer: Sendable {
             }
         }
         return naming(proxy, tunnel).flatMap { Self.then($0) { try prepare($0, url) } }
+    }
+
+    private func open(_ server: EndpointURL, timeout: TimeAmount) -> EventLoopFuture<any Channel> {
+        let plain = ClientBootstrap(group: eventLoop).connectTimeout(timeout)
+        if let path = server.socketPath { return plain.connect(unixDomainSocketPath: path) }
+        let bootstrap = plain.channelInitializer { [silenceMax] channel in
+            channel.eventLoop.makeCompletedFuture {
+                try SocketOptions.apply(to: channel, silenceMax: silenceMax)
+            }
+        }
+        // As in Go, an empty host as in `http://:2380` is this machine.
+        let host = server.host.isEmpty ? "127.0.0.1" : server.host
+        // Skips the resolver for an address, which saves two changes of threads.
+        if let address = try? SocketAddress(ipAddress: host, port: Int(server.port)) {
+            return bootstrap.connect(to: address)
+        }
+        return bootstrap.connect(host: host, port: Int(server.port))
     }
 
     /// Turns failures into errors that name the proxy.

@@ -8,7 +8,7 @@ internal import NIOPosix
     internal import Musl
 #endif
 
-/// A TCP port that accepts connections, for peers or for clients.
+/// A TCP port or unix socket that accepts connections, for peers or for clients.
 ///
 /// To stop, the owner closes the listener first and then its connections.
 package struct Listener: Sendable {
@@ -39,7 +39,7 @@ package struct Listener: Sendable {
         }
     }
 
-    /// Stops accepting. Accepted connections stay open.
+    /// Stops accepting. Accepted connections stay open. Removes the file of a unix socket.
     package func close() -> EventLoopFuture<Void> {
         guard channel.isActive else { return channel.eventLoop.makeSucceededVoidFuture() }
         return channel.close()
@@ -54,11 +54,12 @@ package struct Listener: Sendable {
     ///
     /// - Parameters:
     ///   - isAccepting: if false, connections wait in the system's queue until `startAccepting`.
+    ///   - reusesPort: lets other processes bind the port, too (`SO_REUSEPORT`).
     ///   - secure: adds TLS; required for an `https` URL.
     ///   - setup: adds the handlers above it.
     package static func bind(
         _ url: EndpointURL, on group: any EventLoopGroup, isAccepting: Bool = true,
-        secure: Setup? = nil, setup: @escaping Setup
+        reusesPort: Bool = false, secure: Setup? = nil, setup: @escaping Setup
     ) -> EventLoopFuture<Listener> {
         let loop = group.next()
         if url.scheme == .https, secure == nil {
@@ -72,7 +73,8 @@ package struct Listener: Sendable {
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .serverChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        try SocketOptions.prepareListener(channel, at: address)
+                        try SocketOptions.prepareListener(
+                            channel, at: address, reusesPort: reusesPort)
                     }
                 }
                 // One buffer a turn, so that a connection cannot hold up the others: four buffers
@@ -127,6 +129,11 @@ package struct Listener: Sendable {
     private static func addresses(
         of url: EndpointURL, on loop: any EventLoop
     ) -> EventLoopFuture<[SocketAddress]> {
+        if let path = url.socketPath {
+            return NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+                [try SocketFile.prepare(path, of: url)]
+            }
+        }
         let texts = url.isUnspecifiedHost ? ["::", "0.0.0.0"] : [url.host]
         let known = texts.compactMap { try? SocketAddress(ipAddress: $0, port: Int(url.port)) }
         guard known.isEmpty else { return loop.makeSucceededFuture(known) }

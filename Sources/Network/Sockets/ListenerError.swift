@@ -19,6 +19,8 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
         case bind(errno: Int32)
         /// The URL is https, and there is no certificate.
         case noTLS
+        /// Another kind of file has the name of the unix socket.
+        case notASocket
         case other(String)
     }
 
@@ -36,17 +38,19 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
                 return "\(host):\(url.port)"
             }
         }
-        self.address = tried ?? url.hostAndPort
+        self.address = tried ?? url.address
     }
 
     package var description: String {
-        switch code {
+        let start = "listen \(url.isUnixSocket ? "unix" : "tcp") \(address)"
+        return switch code {
         case .noSuchHost: "listen tcp: lookup \(url.host): no such host"
         case .lookup(let status):
             "listen tcp: lookup \(url.host): \(Self.smallFirst(gai_strerror(status)))"
-        case .bind(let number): "listen tcp \(address): bind: \(Self.text(of: number))"
-        case .noTLS: "listen tcp \(address): https without a certificate"
-        case .other(let problem): "listen tcp \(address): \(problem)"
+        case .bind(let number): "\(start): bind: \(Self.text(of: number))"
+        case .noTLS: "\(start): https without a certificate"
+        case .notASocket: "\(start): a file that is no socket has this name"
+        case .other(let problem): "\(start): \(problem)"
         }
     }
 
@@ -54,6 +58,11 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
         switch code {
         case .noSuchHost, .lookup:
             "Use an address of this machine in \(url), or add \(url.host) to /etc/hosts or DNS."
+        case .notASocket: "Move that file away, or choose another name."
+        case .bind(EADDRINUSE) where url.isUnixSocket:
+            "Stop the program that has the socket (ss -lxp shows it), or choose another name."
+        case .bind where url.isUnixSocket:
+            "Name a file in an existing directory that this user may write."
         case .bind(EADDRINUSE):
             "Stop the program that has the port (ss -ltnp shows it), or choose another port."
         case .bind(EADDRNOTAVAIL):

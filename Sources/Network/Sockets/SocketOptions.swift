@@ -12,9 +12,12 @@ package enum SocketOptions {
     /// watch, and detect a client that has lost power.
     static let keepAliveSeconds = 30
 
-    /// Sets the options of a port. Accepted connections inherit all but the first.
-    static func prepareListener(_ channel: any Channel, at address: SocketAddress) throws {
-        guard let options = channel.syncOptions else { return }
+    /// Sets the options of a port. Accepted connections inherit the keep-alives.
+    static func prepareListener(_ channel: any Channel, at address: SocketAddress, reusesPort: Bool)
+        throws
+    {
+        guard let options = channel.syncOptions, address.protocol != .unix else { return }
+        if reusesPort { try options.setOption(.socketOption(.reusePort), value: 1) }
         if address.protocol == .inet6 {
             // Makes `[::]` accept IPv4, too, whatever the system's default is.
             let option = ChannelOptions.Types.SocketOption(level: .ipv6, name: .ipv6_v6only)
@@ -28,7 +31,9 @@ package enum SocketOptions {
     /// Sets the options of a connection between members: no delay before sending, keep-alives, and
     /// an end after `silenceMax` if the peer's machine does not respond.
     package static func apply(to channel: any Channel, silenceMax: TimeAmount) throws {
-        guard let options = channel.syncOptions else { return }
+        guard let options = channel.syncOptions, channel.localAddress?.protocol != .unix else {
+            return
+        }
         try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
         try options.setOption(.socketOption(.so_keepalive), value: 1)
         let seconds = max(1, silenceMax.nanoseconds / 1_000_000_000)
@@ -43,6 +48,7 @@ package enum SocketOptions {
 }
 
 extension NIOBSDSocket.Option {
+    static let reusePort = NIOBSDSocket.Option(rawValue: SO_REUSEPORT)
     static let keepIdle = NIOBSDSocket.Option(rawValue: TCP_KEEPIDLE)
     static let keepInterval = NIOBSDSocket.Option(rawValue: TCP_KEEPINTVL)
     static let keepCount = NIOBSDSocket.Option(rawValue: TCP_KEEPCNT)

@@ -1,7 +1,7 @@
-/// Opens TCP ports and connections, for members, proxies and discovery.
+/// Opens TCP ports, unix sockets and connections, for members, proxies and discovery.
 ///
 /// `Listener` accepts connections and `Dialer` opens them, directly or through an HTTP proxy's
 /// `ConnectTunnel`. Both set `SocketOptions`, and take TLS as closures (`TransportSecurity`), so
 /// this module does not depend on a TLS library. `HTTPCaller` sends one `HTTPCall` on a connection
-/// of its own.
+/// of its own. `SchemeSelector` lets one port serve HTTP and HTTPS.
 package enum Sockets {}

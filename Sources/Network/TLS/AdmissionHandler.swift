@@ -61,7 +61,10 @@ final class AdmissionHandler: ChannelDuplexHandler {
         if let objection = credentials.files.objection(toNamesOf: peer) {
             return refuse(.badCertificate(peer.description, [objection]), context)
         }
-        guard credentials.files.checksCallerAddress else { return admit(context) }
+        // A caller on a unix socket has no address.
+        guard credentials.files.checksCallerAddress, context.localAddress?.protocol != .unix else {
+            return admit(context)
+        }
         guard let caller = CallerAddress(of: context.channel) else {
             return refuse(.other("its address is unknown"), context)
         }

@@ -57,6 +57,7 @@ extension ServerConfiguration {
     }
 
     private func problem(_ url: EndpointURL) -> Problem? {
+        if url.isUnixSocket { return nil }
         if url.host.isEmpty { return .noHost }
         guard initialCluster.members.count > 1, !areAllOnThisMachine else { return nil }
         if url.isUnspecifiedHost { return .everyAddress }

@@ -75,9 +75,17 @@ extension ClientServer {
         do throws(JSONError) { texts = try MemberJSON.peerURLs(fromRequest: bytes) } catch {
             throw .json(error)
         }
-        do throws(EndpointURLError) { return try EndpointURL.list(texts) } catch {
+        let urls: [EndpointURL]
+        do throws(EndpointURLError) { urls = try EndpointURL.list(texts) } catch {
             throw .url(error)
         }
+        // An etcd 2.3 or an older kvd cannot use such a URL. A cluster that has one has neither.
+        if let socket = urls.first(where: \.isUnixSocket),
+            !engine.membership.listed.flatMap(\.peerURLs).contains(where: { $0.hasPrefix("unix") })
+        {
+            throw .url(EndpointURLError(code: .scheme, url: socket.description))
+        }
+        return urls
     }
 
     // MARK: - Answers
