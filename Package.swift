@@ -145,8 +145,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/Monitoring",
         [
-            "ClientPort", "Cluster", "MemberEngine", "Metrics", "Platform", "Raft", "RaftModel",
-            "StateMachine", "TextFormats", "V2Store", log,
+            "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform", "Raft",
+            "RaftModel", "StateMachine", "TextFormats", "V2Store", log, nioCore, nioHTTP,
         ]),
     module(
         "Sources/API/Proxy",
@@ -380,8 +380,8 @@ let swiftTargets: [Target] = [
         [
             "BlockingHTTP", "ClientPort", "Cluster", "FixtureSupport", "GoldenSupport",
             "HTTPServer", "Linearizability", "LogOutput", "MemberEngine", "Metrics", "Monitoring",
-            "ProcessSupport", "Raft", "RaftModel", "StateMachine", "TextFormats", "V2API",
-            "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
+            "Platform", "ProcessSupport", "Raft", "RaftModel", "StateMachine", "TextFormats",
+            "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
         ]),
     tests("V2AuthTests", ["RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),

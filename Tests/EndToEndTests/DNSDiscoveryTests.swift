@@ -28,6 +28,22 @@ struct DNSDiscoveryTests {
         }
     }
 
+    @Test func theRecordsOfANamedServiceAlsoServeAMemberThatJoins() throws {
+        let cluster = try prepare()
+        let records = cluster.peerPorts[..<2].map {
+            "_etcd-server-blue._tcp.kvd.test,localhost,\($0)"
+        }
+        let (before, after) = (try Dnsmasq([records[0]]), try Dnsmasq(records))
+        try cluster.start(0, adding: before.flags + ["--discovery-srv-name=blue"])
+        try cluster.members[0]?.waitReady()
+        let body = #"{"peerURLs":["http://localhost:\#(cluster.peerPorts[1])"]}"#
+        #expect(try cluster.client(0).json("POST", "/v2/members", body).status == 201)
+        try cluster.start(
+            1,
+            adding: after.flags + ["--discovery-srv-name=blue", "--initial-cluster-state=existing"])
+        try cluster.members[1]?.waitReady()
+    }
+
     /// An answer with too many records for a datagram is truncated, and requested again by TCP.
     @Test func aLongAnswerComesByTCP() throws {
         let cluster = try prepare()

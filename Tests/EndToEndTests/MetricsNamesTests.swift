@@ -37,6 +37,7 @@ import Testing
         ] as [(String, String, String?)] {
             _ = try client.request(method, "/v2/keys/\(target)", form: form)
         }
+        _ = try client.request("GET", "/livez")
     }
 
     /// Each family as `NAME TYPE LABEL,LABEL`.

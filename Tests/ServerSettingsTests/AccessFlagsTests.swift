@@ -23,12 +23,12 @@ import Testing
         "cors": "http://a",
         "proxy": "readonly",
         "max-request-bytes": "2000",
+        "listen-client-http-urls": "http://127.0.0.1:2381",
     ]
 
     private static let refused = [
         "enable-v2": "false",
         "v2-deprecation": "write-only",
-        "listen-client-http-urls": "http://127.0.0.1:2381",
         "experimental-enable-v2v3": "/v2",
     ]
 

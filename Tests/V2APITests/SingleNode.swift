@@ -157,7 +157,7 @@ final class SingleNodeLoop {
         self.port = ClientPort(
             engine: engine, eventLoop: eventLoop, clientLoops: clientLoops,
             limits: configuration.connections, wake: { wake() })
-        monitor = MemberMonitor(engine, self.port.connections, version: "")
+        monitor = MemberMonitor(self.port, version: "")
         self.port.add(V2Protocol(for: self.port, monitor: monitor, configuration: configuration))
         wake = { [unowned self] in self.wake() }
     }

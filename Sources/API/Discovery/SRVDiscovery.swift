@@ -11,6 +11,9 @@ internal import TextFormats
 ///     _etcd-server-ssl._tcp.DOMAIN   peers by https
 ///     _etcd-server._tcp.DOMAIN       peers by http
 ///
+/// With `--discovery-srv-name NAME`, the services are `_etcd-server-ssl-NAME` and
+/// `_etcd-server-NAME`.
+///
 /// The record with one of this member's peer URLs gets this member's name. The others are numbered
 /// in the order of the records. So names differ between members, but ids do not, because they are
 /// hashes of URLs. Source: `reference/discovery.md` §4.
@@ -38,10 +41,12 @@ package struct SRVDiscovery: Sendable {
 
     /// - Parameters:
     ///   - name: this member's name, or nil for a proxy, which needs no record.
+    ///   - suffix: `--discovery-srv-name`, or empty.
     ///   - resolve: returns a host's first address, or nil.
     ///   - look: returns the domain's records of a service.
     package static func cluster(
-        name: String?, advertised: [EndpointURL], resolve: HostResolver.Resolve, look: Look
+        name: String?, advertised: [EndpointURL], suffix: String = "",
+        resolve: HostResolver.Resolve, look: Look
     ) throws(SRVError) -> Found {
         let own = name == nil ? [] : try ownAddresses(advertised, resolve)
         var notes: [DiscoveryNote] = []
@@ -49,7 +54,8 @@ package struct SRVDiscovery: Sendable {
         var failuresCount = 0
         var number = 0
         var hasFoundSelf = false
-        for (service, scheme) in services {
+        for (stem, scheme) in services {
+            let service = suffix.isEmpty ? stem : "\(stem)-\(suffix)"
             let targets: [Target]
             do throws(DNSError) { targets = try look("_\(service)._tcp") } catch {
                 notes.append(
@@ -140,7 +146,8 @@ package struct SRVError: Error, CustomStringConvertible {
         switch code {
         case .noAnswer:
             "Check the domain of --discovery-srv, and that its DNS server is the one of "
-                + "/etc/resolv.conf or of --dns-server: dig SRV _etcd-server._tcp.DOMAIN"
+                + "/etc/resolv.conf or of --dns-server: dig SRV _etcd-server._tcp.DOMAIN, or "
+                + "_etcd-server-NAME._tcp.DOMAIN with --discovery-srv-name"
         case .selfMissing(_, let advertised, let records):
             "--initial-advertise-peer-urls is "
                 + "\(advertised.map(\.description).joined(separator: ",")), the records say "
@@ -159,7 +166,8 @@ extension SRVDiscovery {
     /// - Parameter server: the DNS server, or nil for the system's. If given, it also resolves host
     ///   names, before the system does.
     package static func run(
-        domain: String, name: String?, advertised: [EndpointURL], server: ResolverSettings?,
+        domain: String, suffix: String = "", name: String?, advertised: [EndpointURL],
+        server: ResolverSettings?,
         eventLoop: any EventLoop
     ) throws(SRVError) -> InitialCluster {
         let log = Logger(label: Discovery.logLabel)
@@ -167,7 +175,9 @@ extension SRVDiscovery {
         let resolver = DNSResolver(server?.searching(as: system) ?? system, eventLoop: eventLoop)
         let resolve = Self.resolve(server, eventLoop: eventLoop)
         do throws(SRVError) {
-            let found = try cluster(name: name, advertised: advertised, resolve: resolve) {
+            let found = try cluster(
+                name: name, advertised: advertised, suffix: suffix, resolve: resolve
+            ) {
                 service throws(DNSError) in
                 try resolver.targets(of: "\(service).\(domain)")
             }

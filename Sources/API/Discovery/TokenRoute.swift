@@ -8,7 +8,7 @@ internal import TextFormats
 ///     /TOKEN/_config/size      GET
 ///     /TOKEN/MEMBER            GET, PUT, DELETE
 ///     /v2/keys/_etcd/registry/TOKEN…   the same, under the path that any etcd uses
-///     /health /version /metrics /v2/members   GET: served by the member
+///     /health /livez /readyz /version /metrics /v2/members   GET: served by the member
 ///     /robots.txt
 ///
 /// All other paths are refused, so that users of the service cannot list or remove the tokens of
@@ -31,7 +31,7 @@ enum TokenRoute: Equatable {
         case "/", "": self = .usage(token: Self.value(of: "token", in: query))
         case "/new", "/new/": self = .new
         case "/robots.txt": self = .robots
-        case "/health", "/version", "/metrics", "/v2/members":
+        case "/health", "/livez", "/readyz", "/version", "/metrics", "/v2/members":
             self = method == "GET" ? .member : .methodNotAllowed(allowed: "GET")
         case _ where path.hasPrefix(long + "/"):
             self = Self.token(method, path.dropFirst(long.utf8.count + 1))

@@ -1,12 +1,14 @@
 package import ClientPort
-internal import Cluster
+package import Cluster
 internal import Logging
-package import MemberEngine
+internal import MemberEngine
+package import NIOCore
 internal import Platform
 
 package enum MonitoringEndpoint: Equatable, Sendable {
     case statsSelf, statsStore, statsLeader
-    case health, status, memberStatuses
+    case probe(Probe)
+    case status, memberStatuses
     case metrics, debugVariables
     case backup
 }
@@ -14,6 +16,8 @@ package enum MonitoringEndpoint: Equatable, Sendable {
 package enum MonitoringReply: Sendable {
     case document(Document)
     case backup(Backup)
+    /// The future belongs to the engine's event loop, and never fails.
+    case later(EventLoopFuture<Document>)
 }
 
 /// Watches the member, and makes the reports on it. Used on the engine's event loop.
@@ -23,8 +27,13 @@ package final class MemberMonitor {
     /// Without one, the reports describe the requests, the store and the engine only.
     package weak var reporter: (any MemberReporter)?
 
+    package let compatibility: Compatibility
+
     private let engine: Engine
     private let connections: ConnectionCounts
+    /// The port's protocols refer to this monitor.
+    private weak var port: ClientPort?
+    private var probes: ProbeResponder
     private let version: String
     /// In Unix nanoseconds.
     private let startedAt = WallClock.unixNanoseconds
@@ -36,8 +45,10 @@ package final class MemberMonitor {
     private let log = Logger(label: "etcdserver")
 
     /// - Parameter version: kvd's own, for `/v2/status`.
-    package init(_ engine: Engine, _ connections: ConnectionCounts, version: String) {
-        (self.engine, self.connections, self.version) = (engine, connections, version)
+    package init(_ port: ClientPort, version: String, compatibility: Compatibility = .etcd2) {
+        (engine, connections, self.port) = (port.engine, port.connections, port)
+        (self.version, self.compatibility) = (version, compatibility)
+        probes = ProbeResponder(compatibility)
     }
 
     /// Must be called at each heartbeat interval.
@@ -55,7 +66,7 @@ package final class MemberMonitor {
     {
         let stats = StatsReport(engine: engine)
         return switch endpoint {
-        case .health: .document(stats.health())
+        case .probe(let probe): reply(to: probe)
         case .statsSelf: .document(stats.member(startedAt: startedAt))
         case .statsStore: .document(stats.store())
         case .statsLeader: .document(stats.leader(reporter?.peerLatencies() ?? []))
@@ -71,6 +82,17 @@ package final class MemberMonitor {
     /// Returns the body of `/v2/status`.
     package func status() -> [UInt8] { statusReport().ownStatus() }
 
+    private func reply(to probe: Probe) -> MonitoringReply {
+        let condition = MemberCondition(engine)
+        guard probes.needsRead(for: probe, condition), let port else {
+            return .document(probes.respond(to: probe, condition))
+        }
+        let document = port.checkQuorum().assumeIsolated().map { [self] refusal in
+            probes.respond(to: probe, MemberCondition(engine, readRefusal: refusal))
+        }
+        return .later(document.nonisolated())
+    }
+
     private func statusReport() -> StatusReport {
         checkForProblems()
         return StatusReport(
@@ -79,8 +101,10 @@ package final class MemberMonitor {
 
     private func metrics(_ requests: RequestCounts) -> Document {
         checkForProblems()
-        return MemberMetrics(engine: engine, meter: requests, connections: connections).document(
-            problems, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
+        return MemberMetrics(
+            engine: engine, meter: requests, connections: connections, compatibility: compatibility
+        ).document(
+            problems, probes, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
     }
 
     private func checkForProblems() {

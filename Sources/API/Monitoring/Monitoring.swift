@@ -3,12 +3,14 @@
 ///     an API ── MonitoringEndpoint ──▶ MemberMonitor ──▶ Document, or a Backup
 ///                                          ├─ MemberMetrics    /metrics
 ///                                          ├─ StatusReport     /v2/status, from a ProblemBoard
-///                                          ├─ StatsReport      /health, /v2/stats/…
+///                                          ├─ ProbeResponder   /health, /livez, /readyz
+///                                          ├─ StatsReport      /v2/stats/…
 ///                                          ├─ DebugVariables   /debug/vars
 ///                                          └─ Backups          /v2/admin/backup
 ///
 /// Reports read the whole engine, so they are made on its event loop. A `MemberReporter` adds the
 /// figures of disk and peers. Each event loop counts its requests in a `RequestMeter`.
 ///
-/// This module has no routes and checks no rights. The API that serves an endpoint does both.
+/// On the client port, the API that serves an endpoint has its route and checks the rights.
+/// `MetricsPort` serves the metrics and the probes on ports of their own.
 package enum Monitoring {}

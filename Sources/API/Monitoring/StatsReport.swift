@@ -6,25 +6,9 @@ internal import StateMachine
 internal import TextFormats
 internal import V2Store
 
-/// Health and statistics of this member. Source: `reference/client-api.md` §9 and §10.
+/// Statistics of this member. Source: `reference/client-api.md` §9 and §10.
 struct StatsReport {
     let engine: Engine
-
-    /// A member is healthy if it knows a leader and serves reads and writes.
-    func health() -> Document {
-        var body = JSONText()
-        if engine.isHealthy, engine.isReadable, !engine.isDiskFull {
-            body.raw("{\"health\": \"true\"}")
-            return Document(.ok, .text, body.bytes)
-        }
-        body.raw("{\"health\": \"false\"")
-        if engine.isDiskStalled {
-            body.raw(", \"reason\": ")
-            body.string(Refusal.diskStalled.description)
-        }
-        body.raw("}\n")
-        return Document(.unavailable, .errorText, body.bytes)
-    }
 
     func member(startedAt: Int64) -> Document {
         var body = JSONText()

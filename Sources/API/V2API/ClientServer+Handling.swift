@@ -74,9 +74,9 @@ extension ClientServer {
         case .endpoint(.webPage(let route), let target):
             current.kind = .page
             return webPage(route, request, target, ticket: ticket)
-        case .endpoint(let endpoint, _):
+        case .endpoint(let endpoint, let target):
             current.kind = RequestKind(endpoint)
-            return answer(endpoint, request)
+            return answer(endpoint, request, target)
         case .redirection(let target):
             return .answer(redirection(target, method))
         case .notFound: return .answer(notFound())
@@ -84,13 +84,16 @@ extension ClientServer {
         }
     }
 
-    private func answer(_ endpoint: Endpoint, _ request: ClientRequest) -> Handling {
+    private func answer(_ endpoint: Endpoint, _ request: ClientRequest, _ target: RequestTarget)
+        -> Handling
+    {
         switch endpoint {
         case .keys, .members, .auth, .webPage:
             preconditionFailure("these have functions of their own")
         case .machines: .answer(machines())
         case .invalidAuthPath: .answer(invalidAuthPath())
         case .version: .answer(version())
+        case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
         case .logLevel: .answer(setLogLevel(request))
         case .monitoring(let endpoint): .report(endpoint)
         }

@@ -37,6 +37,14 @@ extension ClientServer {
     }
 }
 
+extension Probe {
+    init?(_ target: RequestTarget) {
+        self.init(
+            path: String(decoding: target.path, as: UTF8.self),
+            query: String(decoding: target.query, as: UTF8.self))
+    }
+}
+
 extension Answer {
     init(_ document: Document) {
         let status: Status =

@@ -41,7 +41,7 @@ extension RequestKind {
         case .version: self = .version
         case .monitoring(.statsSelf), .monitoring(.statsStore), .monitoring(.statsLeader):
             self = .stats
-        case .monitoring(.health): self = .health
+        case .probe, .monitoring(.probe): self = .health
         case .monitoring(.status), .monitoring(.memberStatuses): self = .status
         case .monitoring(.backup): self = .backup
         case .monitoring(.metrics): self = .metrics

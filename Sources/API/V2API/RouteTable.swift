@@ -34,7 +34,7 @@ enum Endpoint: Equatable, Sendable {
     case keys
     case members, machines
     case auth(ClientServer.AuthPage), invalidAuthPath
-    case version, logLevel
+    case version, logLevel, probe
     case monitoring(MonitoringEndpoint)
     case webPage(ClientServer.WebPageRoute)
 }
@@ -136,7 +136,11 @@ enum RouteTable {
         Route("/v2/auth/users/", .below, .all, "", .invalidAuthPath),
         Route("/v2/auth/enable", .exact, authMethods, authAllow, .auth(.enabled)),
         Route("/version", .exact, .get, "GET", .version),
-        Route("/health", .exact, .get, "GET", .monitoring(.health)),
+        Route("/health", .exact, .get, "GET", .probe),
+        Route("/livez", .exact, .get, "GET", .probe),
+        Route("/livez/", .child, .get, "GET", .probe),
+        Route("/readyz", .exact, .get, "GET", .probe),
+        Route("/readyz/", .child, .get, "GET", .probe),
         Route("/v2/status", .exact, .get, "GET", .monitoring(.status)),
         Route("/v2/status/members", .exact, .get, "GET", .monitoring(.memberStatuses)),
         Route("/v2/admin/backup", .exact, .get, "GET", .monitoring(.backup)),

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Monitoring
 internal import NIOCore
 internal import Synchronization
@@ -6,6 +7,7 @@ internal import V2Auth
 /// The state of the v2 API that all event loops share.
 final class SharedState: Sendable {
     let monitor: NIOLoopBound<MemberMonitor>
+    let compatibility: Compatibility
     let reads = RemoteReads()
     /// Any loop may be asked for the next page of a listing.
     let keptVersions = Mutex(KeptVersions())
@@ -16,7 +18,7 @@ final class SharedState: Sendable {
     private let servers = Mutex<[NIOLoopBoundBox<ClientServer>]>([])
 
     init(_ configuration: ClientServerConfiguration, _ monitor: NIOLoopBound<MemberMonitor>) {
-        self.monitor = monitor
+        (self.monitor, compatibility) = (monitor, monitor.value.compatibility)
         passwords = PasswordWorker(waitingMax: configuration.passwordsWaitingMax)
     }
 

@@ -1,7 +1,7 @@
 package import ClientPort
 internal import MemberEngine
 package import Monitoring
-internal import NIOCore
+package import NIOCore
 internal import Synchronization
 
 /// The v2 API over HTTP/1, as a protocol of a `ClientPort`.
@@ -38,6 +38,11 @@ package final class V2Protocol: ClientProtocol {
     package func tick(now: Int64) {
         shared.reads.report(to: engine.value)
         shared.keptVersions.withLock { $0.dropUnused(now: now) }
+    }
+
+    /// Returns the sum of the requests that all event loops have counted.
+    package func requestCounts() -> EventLoopFuture<RequestCounts> {
+        shared.requestCounts(on: engine.eventLoop)
     }
 
     package func finish() { shared.removeServers() }

@@ -51,6 +51,9 @@ package final class ClientPort {
     private var threads: ClientThreads?
     private var loops: [NIOLoopBoundBox<ClientLoop>] = []
     private var protocols: [any ClientProtocol] = []
+    private let wake: () -> Void
+    private var quorumChecks = QuorumChecks()
+    private var isFinished = false
     /// The time of the last tick, in monotonic nanoseconds.
     private(set) var tickedAt: Int64 = 0
 
@@ -62,7 +65,7 @@ package final class ClientPort {
         limits: ConnectionLimits, wake: @escaping () -> Void
     ) {
         precondition(clientLoops.count <= Ticket.threadsMax, "a ticket names its thread")
-        (self.engine, self.eventLoop) = (engine, eventLoop)
+        (self.engine, self.eventLoop, self.wake) = (engine, eventLoop, wake)
         connections = ConnectionCounts(limit: limits.connectionsMax)
         if clientLoops.isEmpty {
             let access = EngineAccess(.local(engine), wake: wake)
@@ -107,6 +110,18 @@ package final class ClientPort {
         eventLoop.assertInEventLoop()
         localLoop?.deliver(answers: answers, changes: changes)
         threads?.deliver(answers: answers, changes: changes)
+        guard !quorumChecks.isEmpty else { return }
+        for (promise, refusal) in quorumChecks.remove(endedBy: answers) { promise.succeed(refusal) }
+    }
+
+    /// Makes a linearizable read that needs no connection. Succeeds with the reason if the read
+    /// fails, and with nil if it works.
+    package func checkQuorum() -> EventLoopFuture<Refusal?> {
+        guard !isFinished else { return eventLoop.makeSucceededFuture(.stopped) }
+        let promise = eventLoop.makePromise(of: Refusal?.self)
+        engine.readLinearizably(ticket: quorumChecks.add(promise))
+        wake()
+        return promise.futureResult
     }
 
     // MARK: - Stop
@@ -134,6 +149,8 @@ package final class ClientPort {
     /// Refuses late requests. Succeeds when the clients have their answers, or after `stopTimeout`.
     /// Call it after the engine has stopped and its last answers were delivered.
     package func finish() -> EventLoopFuture<Void> {
+        isFinished = true
+        for promise in quorumChecks.removeAll() { promise.succeed(.stopped) }
         for clientProtocol in protocols { clientProtocol.finish() }
         return localLoop?.drain() ?? threads?.finish() ?? eventLoop.makeSucceededVoidFuture()
     }

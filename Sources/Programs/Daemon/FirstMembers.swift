@@ -24,13 +24,12 @@ enum FirstMembers {
     static func find(
         _ configuration: ServerConfiguration, _ directory: DataDirectory<PosixStorage>
     ) throws(StartError) -> Found {
-        // A member that joins a running cluster gets its members by flags and must not discover
-        // others.
-        guard configuration.discovered == nil, configuration.initialClusterState == .new else {
-            return .member(configuration)
-        }
+        guard configuration.discovered == nil else { return .member(configuration) }
         switch configuration.bootstrap {
         case .cluster: return .member(configuration)
+        // A member that joins a running cluster must not register for a new one.
+        case .discovery where configuration.initialClusterState == .existing:
+            return .member(configuration)
         case .discovery: return try discover(configuration, directory)
         case .dns(let domain):
             var found = configuration
@@ -82,7 +81,8 @@ enum FirstMembers {
             let server = try dnsServer(configuration)
             do throws(SRVError) {
                 return try SRVDiscovery.run(
-                    domain: domain, name: isProxy ? nil : configuration.name,
+                    domain: domain, suffix: configuration.dnsServiceSuffix,
+                    name: isProxy ? nil : configuration.name,
                     advertised: configuration.advertisedPeerURLs, server: server, eventLoop: loop)
             } catch {
                 throw StartError(notes: [

@@ -89,9 +89,13 @@ final class LiveMetrics: MemberReporter {
         page.histogram(
             "etcd_disk_wal_fsync_duration_seconds",
             "The same under etcd 3's name.", log.syncDurations)
+        let diskBytes = DiskUsage.bytes(of: storagePaths)
         page.gauge(
             "etcd_mvcc_db_total_size_in_bytes", "What log and snapshots take up on the disk.",
-            DiskUsage.bytes(of: storagePaths))
+            diskBytes)
+        page.gauge(
+            "etcd_debugging_mvcc_db_total_size_in_bytes", "The same under its name up to etcd 3.4.",
+            diskBytes)
         page.gauge(
             "etcd_wal_last_index_saved", "Last entry handed to the log.", engine.lastLogIndex)
         page.counter(
@@ -127,6 +131,12 @@ final class LiveMetrics: MemberReporter {
         page.histogram(
             "etcd_snapshot_save_marshalling_durations_seconds",
             "The part of it that turns the state into bytes, in seconds.", snapshots.marshallings)
+        page.histogram(
+            "etcd_debugging_snap_save_total_duration_seconds",
+            "Time of saving a snapshot, under etcd 3's name.", snapshots.saves)
+        page.histogram(
+            "etcd_debugging_snap_save_marshalling_duration_seconds",
+            "Time of turning the state into bytes, under etcd 3's name.", snapshots.marshallings)
         page.counter(
             "kvd_snapshot_failures_total", "Snapshots that could not be saved.",
             snapshots.failureCount)

@@ -75,11 +75,10 @@ final class ProxyHost: Sendable {
         var bound: [EndpointURL] = []
         for port in ports {
             let listener = port.listener
-            try port.serve(
-                listener.connectionSetup(secure: secure) { channel in
-                    try running.value.server.initialize(channel)
-                })
-            log.info("proxy: listening for client requests on \(listener.url)")
+            try port.serve(secure: secure) { channel, _ in
+                try running.value.server.initialize(channel)
+            }
+            for url in port.urls { log.info("proxy: listening for client requests on \(url)") }
             bound.append(listener.url)
             try loop.submit { running.value.listeners.append(listener) }.wait()
         }

@@ -113,7 +113,7 @@ extension ServerConfiguration {
         settings.dialTimeout = proxy.dialTimeout
         settings.writeTimeout = proxy.writeTimeout
         settings.readTimeout = proxy.readTimeout
-        settings.requestBytesMax = requestBytesMax
+        settings.requestBytesMax = formBytesMax
         // Each client needs a connection to a member.
         settings.port = clientPort(descriptorsEach: 2).connections
         if listenClientURLs.allSatisfy({ $0.scheme == .https }) { settings.port.hostNames = [] }

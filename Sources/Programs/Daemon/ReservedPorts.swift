@@ -1,6 +1,7 @@
 import Addresses
 import Glibc
 import Logging
+import Monitoring
 import NIOCore
 import ServerSettings
 import Sockets
@@ -16,6 +17,9 @@ import StorageIO
 struct ReservedPorts: Sendable {
     let peers: [ReservedPort]
     let clients: [ReservedPort]
+    let metrics: [ReservedPort]
+    /// The ports that etcd keeps for gRPC. See `PortSettings.grpcURLs`.
+    let grpc: [ReservedPort]
 
     /// - Parameters:
     ///   - clients: serves the connections of clients; nil for `loop`.
@@ -25,24 +29,26 @@ struct ReservedPorts: Sendable {
         clients: (any EventLoopGroup)?, patience: Duration
     ) throws(StartError) {
         let deadline = ContinuousClock.now + patience
+        let settings = configuration.ports
         func bind(
-            _ urls: [EndpointURL], _ group: any EventLoopGroup, holdsClients: Bool
+            _ ports: [[EndpointURL]], _ group: any EventLoopGroup, holdsClients: Bool = true
         ) throws(StartError) -> [ReservedPort] {
-            var ports: [ReservedPort] = []
-            for url in urls {
-                ports.append(
-                    try ReservedPort(url, group, holdsClients: holdsClients, until: deadline))
+            try ports.map { urls throws(StartError) in
+                try ReservedPort(
+                    urls, group, holdsClients: holdsClients, reusesPort: settings.reusesPort,
+                    until: deadline)
             }
-            return ports
         }
-        peers = isProxy ? [] : try bind(configuration.listenPeerURLs, loop, holdsClients: false)
-        self.clients = try bind(
-            configuration.listenClientURLs, clients ?? loop, holdsClients: true)
+        let peerURLs = configuration.listenPeerURLs.map { [$0] }
+        peers = isProxy ? [] : try bind(peerURLs, loop, holdsClients: false)
+        self.clients = try bind(configuration.listenClientURLs.byAddress, clients ?? loop)
+        metrics = isProxy ? [] : try bind(settings.metricsURLs.byAddress, loop)
+        grpc = isProxy ? [] : try bind(settings.grpcURLs.byAddress, loop)
     }
 
-    /// Returns when other processes can bind the peer ports.
-    func releasePeers() {
-        for port in peers { try? port.listener.close().wait() }
+    /// Returns when other processes can bind the ports that a proxy does not have.
+    func releaseMemberPorts() {
+        for port in peers + metrics + grpc { try? port.listener.close().wait() }
     }
 
     func releaseClients() {
@@ -53,13 +59,18 @@ struct ReservedPorts: Sendable {
 /// A bound port. Its connections are not served before `serve`.
 struct ReservedPort: Sendable {
     let listener: Listener
+    /// The port serves both HTTP and HTTPS. The listener has the `https` URL.
+    private let isShared: Bool
     /// Connections are closed while it is empty.
     private let setup = ClosureSlot<Listener.Setup>()
 
+    /// - Parameter urls: at least one, all with the same address.
     fileprivate init(
-        _ url: EndpointURL, _ group: any EventLoopGroup, holdsClients: Bool,
+        _ urls: [EndpointURL], _ group: any EventLoopGroup, holdsClients: Bool, reusesPort: Bool,
         until deadline: ContinuousClock.Instant
     ) throws(StartError) {
+        let url = urls.first { $0.scheme == .https } ?? urls[0]
+        isShared = urls.contains { $0.scheme != url.scheme }
         let take: Listener.Setup = { [setup] channel in
             guard let setup = setup.closure else { return channel.close(promise: nil) }
             try setup(channel)
@@ -68,7 +79,8 @@ struct ReservedPort: Sendable {
             do {
                 // The setup of `serve` adds TLS.
                 listener = try Listener.bind(
-                    url, on: group, isAccepting: !holdsClients, secure: { _ in }, setup: take
+                    url, on: group, isAccepting: !holdsClients, reusesPort: reusesPort,
+                    secure: { _ in }, setup: take
                 ).wait()
                 return
             } catch let error as ListenerError {
@@ -86,6 +98,44 @@ struct ReservedPort: Sendable {
     func serve(_ setup: @escaping Listener.Setup) throws {
         self.setup.set(setup)
         try listener.startAccepting().wait()
+    }
+
+    /// As `serve`, with TLS where the URLs have it.
+    ///
+    /// - Parameter setup: is told whether the connection has TLS.
+    func serve(
+        secure: Listener.Setup?, _ setup: @escaping @Sendable (any Channel, Bool) throws -> Void
+    ) throws {
+        let isSecure = listener.url.scheme == .https
+        let own = try listener.connectionSetup(secure: secure) { try setup($0, isSecure) }
+        guard isShared else { return try serve(own) }
+        let selector = SchemeSelector(plain: { try setup($0, false) }, secure: own)
+        try serve { try selector.accept($0) }
+    }
+
+    /// The URLs with the port that was bound, for the log.
+    var urls: [String] {
+        let url = listener.url.description
+        return (isShared ? [url.replacing("s://", with: "://", maxReplacements: 1)] : []) + [url]
+    }
+}
+
+extension [EndpointURL] {
+    /// Groups the URLs that need the same socket. Each URL with port 0 gets a port of its own.
+    fileprivate var byAddress: [[EndpointURL]] {
+        reduce(into: []) { groups, url in
+            let index = groups.firstIndex { url.port != 0 && $0.first?.address == url.address }
+            if let index { groups[index].append(url) } else { groups.append([url]) }
+        }
+    }
+}
+
+extension ServerConfiguration {
+    /// The descriptors of connections that do not count as those of clients.
+    var uncountedConnectionsMax: Int {
+        let shared = (listenClientURLs + ports.metricsURLs).byAddress.count { $0.count > 1 }
+        return shared * SchemeSelector.undecidedMax
+            + (ports.metricsURLs.isEmpty ? 0 : MetricsPort.connectionsMax)
     }
 }
 

@@ -47,10 +47,11 @@ final class Server: Sendable {
     private final class Running {
         let node: RunningMember
         let parts: ServerIO.Parts
+        let metricsPort: MetricsPort
         var listeners: [Listener] = []
 
-        init(_ node: RunningMember, _ parts: ServerIO.Parts) {
-            (self.node, self.parts) = (node, parts)
+        init(_ node: RunningMember, _ parts: ServerIO.Parts, _ metricsPort: MetricsPort) {
+            (self.node, self.parts, self.metricsPort) = (node, parts, metricsPort)
         }
     }
 
@@ -135,7 +136,9 @@ final class Server: Sendable {
         let peers = PeerTransport(
             transportConfiguration(configuration, start.identity, seed.security),
             eventLoop: loop, delegate: node)
-        let (clients, monitor) = makeClientPort(seed, engine, loop) { node.driver.needsTurn() }
+        let (clients, monitor, metricsPort) = makeClientPort(seed, engine, loop) {
+            node.driver.needsTurn()
+        }
         let backups = LiveBackups(engine)
         monitor.backupProvider = backups
         let metrics = LiveMetrics(
@@ -149,20 +152,22 @@ final class Server: Sendable {
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
             metrics: metrics)
         node.begin(parts, hosts: seed.hosts)
-        return NIOLoopBound(Running(node, parts), eventLoop: loop)
+        return NIOLoopBound(Running(node, parts, metricsPort), eventLoop: loop)
     }
 
     private static func makeClientPort(
         _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
-    ) -> (ClientPort, MemberMonitor) {
+    ) -> (ClientPort, MemberMonitor, MetricsPort) {
         let settings = seed.configuration.clientPort()
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: wake)
-        let monitor = MemberMonitor(engine, port.connections, version: ProductVersion.own)
+        let monitor = MemberMonitor(
+            port, version: ProductVersion.own, compatibility: seed.configuration.compatibility)
         let router = seed.configuration.makeRouter()
-        port.add(V2Protocol(for: port, monitor: monitor, configuration: settings, router: router))
-        return (port, monitor)
+        let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
+        port.add(v2)
+        return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
     }
 
     private static func makeWriter(
@@ -241,15 +246,29 @@ final class Server: Sendable {
             log.info("listening for peers on \(listener.url)")
         }
         let accept = try loop.submit { running.value.parts.clients.connectionSetup() }.wait()
-        for port in ports.clients {
-            let listener = port.listener
-            let setup = try listener.connectionSetup(secure: security.acceptClient) { channel in
-                try accept(channel, listener.url.scheme == .https)
+        let listeners = (ports.clients + ports.metrics + ports.grpc).map(\.listener)
+        try loop.submit { running.value.listeners = listeners }.wait()
+        for port in ports.metrics {
+            try port.serve(secure: security.acceptClient) { channel, _ in
+                try running.value.metricsPort.accept(channel)
             }
-            try loop.submit { running.value.listeners.append(listener) }.wait()
-            try port.serve(setup)
-            log.info("listening for client requests on \(listener.url)")
+            for url in port.urls { log.info("listening for metrics on \(url)") }
         }
+        for port in ports.grpc { try port.serve { refuseGRPC($0, on: port.listener.url) } }
+        for port in ports.clients {
+            try port.serve(secure: security.acceptClient, accept)
+            for url in port.urls { log.info("listening for client requests on \(url)") }
+        }
+    }
+
+    /// etcd closes the connections of HTTP clients there, too.
+    private static func refuseGRPC(_ channel: any Channel, on url: EndpointURL) {
+        Logger(label: "etcdmain").warning(
+            """
+            closed a connection to \(url): with --listen-client-http-urls that URL is for gRPC, \
+            which kvd does not serve
+            """)
+        channel.close(promise: nil)
     }
 
     private static func startScrubbing(

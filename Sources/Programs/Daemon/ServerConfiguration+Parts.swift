@@ -36,21 +36,22 @@ extension ServerConfiguration {
         var port = ClientServerConfiguration()
         port.connections.allowedOrigins = allowedOrigins.origins
         port.connections.hostNames = hostNames
-        port.formBytesMax = requestBytesMax
+        port.formBytesMax = formBytesMax
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
         if etcd3Sign != nil, clientTLS.isCertificateDemandedByFlag {
             port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
-        let room = (DescriptorLimit.raise() - DescriptorLimit.kept) / descriptorsEach
+        let kept = DescriptorLimit.kept + uncountedConnectionsMax
+        let room = (DescriptorLimit.raise() - kept) / descriptorsEach
         port.connections.connectionsMax = min(connectionsMax ?? .max, max(1, room))
         if let wanted = connectionsMax, wanted > room {
             Logger(label: "etcdmain").warning(
                 """
                 --max-connections=\(wanted) is more than the limit of open files allows; taking \
                 \(port.connections.connectionsMax). Raise the limit (ulimit -n, or LimitNOFILE= of \
-                the unit) to \(wanted * descriptorsEach + DescriptorLimit.kept)
+                the unit) to \(wanted * descriptorsEach + kept)
                 """)
         }
         return port

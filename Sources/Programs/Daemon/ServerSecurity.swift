@@ -38,7 +38,7 @@ struct ServerSecurity: Sendable {
         _ findings: inout ConfigurationProblems
     ) -> ServerSecurity {
         var security = ServerSecurity(configuration)
-        let listening = configuration.listenClientURLs
+        let listening = configuration.urlsWithClientTLS
         let isLending =
             configuration.mayBeProxy && !configuration.peerTLS.isUsed
             && configuration.clientTLS.hasFiles

@@ -56,11 +56,11 @@ struct StartupReservation {
             group: group, clientGroup: clientGroup, directory: directory, ports: ports)
     }
 
-    /// Releases the peer ports, and binds the client ports for a proxy, which has one thread.
+    /// Releases a member's ports, and binds the client ports for a proxy, which has one thread.
     func becomingProxy(
         _ configuration: ServerConfiguration
     ) throws(StartError) -> StartupReservation {
-        ports.releasePeers()
+        ports.releaseMemberPorts()
         guard clientGroup != nil else { return self }
         ports.releaseClients()
         let ports = try ReservedPorts(

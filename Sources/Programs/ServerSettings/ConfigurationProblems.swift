@@ -39,6 +39,8 @@ extension ServerConfiguration {
         }
         findings.add(addressFindings(isFirstStart: isFirstStart, doubtful: doubtful))
         findings.add(tlsFindings)
+        findings.add(portFindings)
+        findings.warnings += formLimitNotes
         if !isFirstStart { findings.warnings += ignoredFlagsNotes }
         return findings
     }

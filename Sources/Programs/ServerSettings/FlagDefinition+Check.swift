@@ -40,6 +40,7 @@ extension FlagDefinition {
             }
             return text
         case .urls:
+            if text.isEmpty, defaultValue.isEmpty { return text }
             do throws(EndpointURLError) { _ = try EndpointURL.list(text) } catch {
                 throw ValueError(error.description, advice: error.advice)
             }

@@ -63,14 +63,13 @@ extension FlagTable {
             discovery-keepalive-time discovery-keepalive-timeout
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
+        + without("it adds figures of gRPC, which kvd does not have", "metrics")
         + without(
-            "kvd serves /metrics and /health on all client URLs", "metrics listen-metrics-urls")
+            "kvd always sets SO_REUSEADDR, so a restart need not wait for its ports", "",
+            booleans: "socket-reuse-address")
         + without(
             "kvd has its own way of doing this", "",
-            booleans: """
-                pre-vote socket-reuse-address socket-reuse-port
-                unsafe-no-fsync
-                """)
+            booleans: "pre-vote unsafe-no-fsync")
 
     private static func without(
         _ why: String, _ names: String, booleans: String = "", since: String = "3.0"
@@ -88,13 +87,6 @@ extension FlagTable {
     /// Ignoring these would weaken access control, or show clients an empty store.
     private static let refused: [FlagDefinition] =
         refuse(
-            "listen-client-http-urls", "kvd serves HTTP on all client URLs",
-            advice: "Name these URLs in -listen-client-urls.")
-        + refuse(
-            "discovery-srv-name",
-            "kvd looks for the services etcd-server and etcd-server-ssl only",
-            advice: "Name the records so, or name the members with -initial-cluster.")
-        + refuse(
             "discovery-endpoints", "kvd has no discovery by the v3 API",
             advice: "Use -discovery, or name the members with -initial-cluster.")
         + refuse(

@@ -15,7 +15,7 @@ enum FlagTable {
 
     static let all =
         member + clustering + proxy + security + other + ownFlags + discoveryService
-        + oldAddresses + withdrawn + ignored + ofEtcd3
+        + oldAddresses + withdrawn + ignored + ofEtcd3 + ports
 
     private static let member: [FlagDefinition] = [
         .init(
@@ -202,8 +202,10 @@ enum FlagTable {
             "history-events", .unsigned(1...UInt64(UInt32.max)), default: "100000", .own,
             since: "kvd 0.1", "Events kept for watchers that come back late (etcd keeps 1000)."),
         .init(
-            "max-request-bytes", .unsigned(1024...1 << 27), default: "10485760", .own,
-            since: "kvd 0.1", "The most bytes of a request's form."),
+            "max-request-bytes", anyNumber, default: "10485760", .own,
+            since: "kvd 0.1",
+            "The most bytes of a request's form, from 1 KiB to 128 MiB. In the place of an etcd 3, "
+                + "at least the default."),
         .init(
             "max-key-bytes", .unsigned(1...1 << 16), default: "32768", .own, since: "kvd 0.1",
             "The most bytes of a key that is written or watched."),

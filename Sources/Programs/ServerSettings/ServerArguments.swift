@@ -20,6 +20,11 @@ struct ServerArguments: ParsableArguments {
     @Option var maxSnapshots: UInt64
     @Option var maxWals: UInt64
     @Option var cors = AllowedOrigins.none
+    @Option var listenMetricsUrls: URLList?
+    @Option var listenClientHttpUrls: URLList?
+    @Option var socketReusePort: Bool
+    @Option var discoverySrvName: String = ""
+    @Option var compatibility: String
 
     @Option var initialAdvertisePeerUrls: URLList
     @Option var initialCluster: String = ""

@@ -16,6 +16,9 @@ extension ServerConfiguration {
         var configuration = ServerConfiguration(
             arguments, bootstrap: bootstrap, role: values.role, setFlags: values.setNames,
             notes: values.notes)
+        configuration.readPorts(arguments)
+        configuration.givenCompatibility = Compatibility(rawValue: arguments.compatibility)
+        configuration.dnsServiceSuffix = arguments.discoverySrvName
         configuration.settingVariables = values.variables
         configuration.filePlaces = values.filePlaces
         configuration.notes += configuration.log.notes

@@ -20,7 +20,16 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// The election timeout in heartbeats, rounded down, at least 5.
     package var electionTicks: Int
     package var listenPeerURLs: [EndpointURL]
+    /// The URLs that serve the HTTP API.
     package var listenClientURLs: [EndpointURL]
+    package var ports = PortSettings()
+    /// `--compatibility`, or nil for `auto`.
+    var givenCompatibility: Compatibility?
+    package var compatibility: Compatibility {
+        givenCompatibility ?? (configurationFile == nil ? .etcd2 : .etcd3)
+    }
+    /// `--discovery-srv-name`, or empty.
+    package var dnsServiceSuffix = ""
     /// The number of snapshot files to keep, or 0 for all.
     package var snapshotFilesMax: Int
     /// The number of log segments to keep, or 0 for all.
@@ -30,7 +39,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var hostNames: Set<String>
     /// The number of events kept for late watchers.
     package var historyEventsCount: Int
-    /// `--max-request-bytes`
+    /// `--max-request-bytes` as given. The limit is `formBytesMax`.
     package var requestBytesMax: Int
     package var keyBytesMax: Int
     /// nil for as many as the limit of open files allows.

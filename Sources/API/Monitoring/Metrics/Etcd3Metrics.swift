@@ -9,6 +9,7 @@ struct Etcd3Metrics {
     let engine: Engine
     let lateHeartbeats: UInt64
     let refusedProposals: UInt64
+    let versions: MemberVersions
 
     func write(_ page: inout MetricsPage) {
         page.gauge(
@@ -17,6 +18,9 @@ struct Etcd3Metrics {
         page.gauge(
             "etcd_server_is_leader", "1 on the leader.",
             UInt64(engine.leadership.role == .leader ? 1 : 0))
+        page.gauge(
+            "etcd_server_is_learner", "1 while this member does not vote.",
+            UInt64(engine.isLearner ? 1 : 0))
         page.counter(
             "etcd_server_leader_changes_seen_total", "How often this member learnt of a leader.",
             engine.counters.leaderChanges)
@@ -37,9 +41,9 @@ struct Etcd3Metrics {
         page.family("etcd_server_id", .gauge, "The id of this member.")
         page.sample([("server_id", "\(engine.configuration.member)")], UInt64(1))
         page.family("etcd_server_version", .gauge, "The version whose API this member serves.")
-        page.sample([("server_version", "\(SemanticVersion.served)")], UInt64(1))
+        page.sample([("server_version", "\(versions.server)")], UInt64(1))
         page.family("etcd_cluster_version", .gauge, "The version that all members can serve.")
-        if let version = engine.clusterVersion {
+        if let version = versions.cluster {
             page.sample([("cluster_version", version.majorMinor)], UInt64(1))
         }
     }

@@ -1,4 +1,5 @@
 internal import ClientPort
+internal import Cluster
 internal import MemberEngine
 internal import Metrics
 internal import Raft
@@ -12,21 +13,27 @@ struct MemberMetrics {
     let engine: Engine
     let meter: RequestCounts
     let connections: ConnectionCounts
+    let compatibility: Compatibility
 
     /// - Parameter startedAt: in Unix nanoseconds.
     func document(
-        _ problems: ProblemBoard, _ reporter: (any MemberReporter)?, lateHeartbeats: UInt64,
+        _ problems: ProblemBoard, _ probes: ProbeResponder, _ reporter: (any MemberReporter)?,
+        lateHeartbeats: UInt64,
         startedAt: Int64
     ) -> Document {
         var page = MetricsPage()
         writeRequests(&page)
         writeStore(&page)
+        writeRenamed(&page)
         writeWatches(&page)
         writeEngine(&page)
         StoragePreviewMetrics.write(&page)
         Etcd3Metrics(
-            engine: engine, lateHeartbeats: lateHeartbeats, refusedProposals: meter.refusedProposals
+            engine: engine, lateHeartbeats: lateHeartbeats,
+            refusedProposals: meter.refusedProposals,
+            versions: compatibility.versions(cluster: engine.clusterVersion)
         ).write(&page)
+        probes.write(into: &page)
         page.family("kvd_problem", .gauge, "1 for each problem that /v2/status tells of.")
         for entry in problems.entries { page.sample([("name", entry.problem.name)], UInt64(1)) }
         reporter?.write(into: &page)
@@ -47,12 +54,7 @@ struct MemberMetrics {
                 page.sample([("method", method), ("code", "\(status)")], count)
             }
         }
-        page.family(
-            "etcd_http_successful_duration_second", .histogram,
-            "Time of successful requests of /v2/keys, in seconds.")
-        for (kind, method) in RequestKind.ofKeys {
-            page.sample([("method", method)], of: meter.durations(of: kind))
-        }
+        writeDurations(&page, as: "etcd_http_successful_duration_second")
         page.family(
             "kvd_http_duration_seconds", .histogram,
             "Time of successful requests by route, in seconds.")
@@ -69,20 +71,23 @@ struct MemberMetrics {
             "kvd_client_connections", "Open client connections.", UInt64(connections.open))
     }
 
+    private func writeDurations(_ page: inout MetricsPage, as name: StaticString) {
+        page.family(name, .histogram, "Time of successful requests of /v2/keys, in seconds.")
+        for (kind, method) in RequestKind.ofKeys {
+            page.sample([("method", method)], of: meter.durations(of: kind))
+        }
+    }
+
+    /// Writes the figures that etcd 3 has under other names than etcd 2.3.
+    private func writeRenamed(_ page: inout MetricsPage) {
+        writeDurations(&page, as: "etcd_http_successful_duration_seconds")
+        StoreMetrics(counts: engine.state.v2Store.statistics, meter: meter)
+            .write(&page, as: .etcd3)
+    }
+
     private func writeStore(_ page: inout MetricsPage) {
         let store = engine.state.v2Store
-        let counts = store.statistics
-        page.family("etcd_store_reads_total", .counter, "Reads that found their key.")
-        let recursive = min(meter.recursiveReads, counts.getsSuccess)
-        page.sample([("action", "get")], counts.getsSuccess - recursive)
-        page.sample([("action", "getRecursive")], recursive)
-        page.family("etcd_store_reads_failed_total", .counter, "Reads that did not.")
-        page.sample([("action", "get")], counts.getsFail)
-        page.family("etcd_store_writes_total", .counter, "Writes that changed the store.")
-        for (action, count, _) in counts.writes { page.sample([("action", action)], count) }
-        page.family("etcd_store_writes_failed_total", .counter, "Writes that the store refused.")
-        for (action, _, count) in counts.writes { page.sample([("action", action)], count) }
-        page.counter("etcd_store_expires_total", "Keys that expired.", counts.expireCount)
+        StoreMetrics(counts: store.statistics, meter: meter).write(&page, as: .etcd2)
         page.gauge(
             "kvd_store_index", "Index of the last change (X-Etcd-Index).", store.currentIndex)
         page.gauge(
@@ -96,12 +101,6 @@ struct MemberMetrics {
     }
 
     private func writeWatches(_ page: inout MetricsPage) {
-        page.counter(
-            "etcd_store_watch_requests_total", "Watches begun.",
-            meter.received(.watch))
-        page.gauge(
-            "etcd_store_watchers", "Watches that wait now.",
-            engine.state.v2Store.statistics.watchers)
         page.counter(
             "kvd_watch_cut_total", "Streams cut because their client did not read.",
             meter.cutStreams)
@@ -169,18 +168,5 @@ struct MemberMetrics {
             page.sample([("peer", "\(follower.id)")], lag)
         }
         engine.writeFlowMetrics(&page)
-    }
-}
-
-extension StoreStatistics {
-    /// The counts of writes, by etcd's names of the actions.
-    fileprivate var writes: [(action: String, succeeded: UInt64, failed: UInt64)] {
-        [
-            ("set", setsSuccess, setsFail), ("create", createSuccess, createFail),
-            ("update", updateSuccess, updateFail),
-            ("compareAndSwap", compareAndSwapSuccess, compareAndSwapFail),
-            ("compareAndDelete", compareAndDeleteSuccess, compareAndDeleteFail),
-            ("delete", deleteSuccess, deleteFail),
-        ]
     }
 }

@@ -13,6 +13,11 @@ extension ConnectionHandler {
         }
         switch reply {
         case .backup(let backup): open(BodyOpening(backup), framing, number)
+        case .later(let document):
+            document.hop(to: server.eventLoop).assumeIsolated().whenSuccess { [self] in
+                _ = send(.document($0), number: number)
+                loop.flush()
+            }
         case .document(let document):
             server.body.removeAll()
             server.body.append(document.body)

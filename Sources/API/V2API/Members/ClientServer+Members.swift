@@ -31,7 +31,8 @@ extension ClientServer {
     }
 
     func version() -> Answer {
-        body.append(MemberVersions.json(server: .served, cluster: engine.clusterVersion))
+        let versions = shared.compatibility.versions(cluster: engine.clusterVersion)
+        body.append(MemberVersions.json(server: versions.server, cluster: versions.cluster))
         return Answer(.ok, .json)
     }
 

@@ -1,0 +1,60 @@
+internal import Cluster
+internal import MemberEngine
+internal import RaftModel
+
+/// The facts that probes judge, and the reasons for failures in etcd's words.
+///
+/// A liveness probe passes whenever the engine's thread answers it. A restart would help neither a
+/// member without a quorum, nor one that catches up or waits for its disk.
+struct MemberCondition {
+    var hasLeader = true
+    var isReadable = true
+    var isDiskFull = false
+    var isDiskStalled = false
+    /// The store differs from the other members' and is being replaced.
+    var isDamaged = false
+    var isLearner = false
+    /// Why the probe's linearizable read failed; nil if it worked, or if there was none.
+    var readRefusal: Refusal?
+
+    /// Returns why `/health` fails, or nil if it passes.
+    func failure(ofHealth probe: Probe) -> String? {
+        if isDiskFull, !probe.ignoresNoSpace { return "ALARM NOSPACE" }
+        if isDamaged, !probe.ignoresCorruption { return "ALARM CORRUPT" }
+        guard probe.isSerializable != true else { return nil }
+        if isDiskStalled { return Refusal.diskStalled.description }
+        guard hasLeader else { return "RAFT NO LEADER" }
+        return (localReadFailure ?? readRefusal?.description).map { "RANGE ERROR:\($0)" }
+    }
+
+    /// Returns why a check of `/livez` or `/readyz` fails, or nil if it passes.
+    func failure(of check: Probe.Check, in kind: Probe.Kind) -> String? {
+        switch check {
+        case .dataCorruption: isDamaged ? "alarm activated: CORRUPT" : nil
+        case .serializableRead: kind == .livez ? nil : localReadFailure
+        case .linearizableRead: hasLeader ? readRefusal?.description : "etcdserver: no leader"
+        case .nonLearner: isLearner ? "not supported for learner" : nil
+        }
+    }
+
+    private var localReadFailure: String? {
+        if isDiskStalled { return Refusal.diskStalled.description }
+        if isDamaged { return Refusal.stateIsVoid.description }
+        return isReadable ? nil : "etcdserver: this member is catching up with the others"
+    }
+}
+
+extension MemberCondition {
+    init(_ engine: Engine, readRefusal: Refusal? = nil) {
+        self.init(
+            // A member that has stopped follows no leader any more.
+            hasLeader: engine.isDiskStalled ? engine.leader != .none : engine.isHealthy,
+            isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
+            isDiskStalled: engine.isDiskStalled, isDamaged: engine.needsStateTransfer,
+            isLearner: engine.isLearner, readRefusal: readRefusal)
+    }
+}
+
+extension Engine {
+    var isLearner: Bool { membership.learner(memberID) != nil }
+}

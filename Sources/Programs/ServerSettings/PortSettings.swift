@@ -1,0 +1,92 @@
+package import Addresses
+
+/// The ports that etcd 3 added, and the options of all ports.
+package struct PortSettings: Equatable, Sendable {
+    /// `--listen-metrics-urls`
+    package var metricsURLs: [EndpointURL] = []
+    /// `--listen-client-urls`, if `--listen-client-http-urls` takes the HTTP API away from them.
+    /// etcd serves only gRPC there.
+    package var grpcURLs: [EndpointURL] = []
+    /// `--socket-reuse-port`
+    package var reusesPort = false
+}
+
+extension FlagTable {
+    static let ports: [FlagDefinition] = [
+        .init(
+            "listen-metrics-urls", .urls, .member, since: "3.3",
+            "Further URLs that serve /metrics, /health, /livez and /readyz, and no keys."),
+        .init(
+            "listen-client-http-urls", .urls, .member, since: "3.4",
+            "Where to serve clients instead of listen-client-urls, which etcd keeps for gRPC."),
+        .init(
+            "socket-reuse-port", .boolean, default: "false", .member, since: "3.5",
+            "Lets other processes bind the same ports (SO_REUSEPORT)."),
+        .init(
+            "discovery-srv-name", .text, .clustering, since: "3.3",
+            "Makes discovery-srv look for _etcd-server-ssl-NAME and _etcd-server-NAME."),
+        .init(
+            "compatibility", .choice(["auto", "etcd2", "etcd3"]), default: "auto", .own,
+            since: "kvd 0.1",
+            "Whose form /version and /health have. auto: etcd3 with a configuration file, "
+                + "else etcd2."),
+    ]
+}
+
+extension ServerConfiguration {
+    mutating func readPorts(_ arguments: ServerArguments) {
+        ports.metricsURLs = arguments.listenMetricsUrls?.urls ?? []
+        ports.reusesPort = arguments.socketReusePort
+        // The proxy of etcd ignores the flag.
+        guard let http = arguments.listenClientHttpUrls, proxy.mode == .off else { return }
+        (ports.grpcURLs, listenClientURLs) = (listenClientURLs, http.urls)
+    }
+
+    /// The URLs that use the certificate of the client port if they are `https`.
+    package var urlsWithClientTLS: [EndpointURL] {
+        listenClientURLs + (proxy.mode == .off ? ports.metricsURLs : [])
+    }
+
+    var portFindings: ConfigurationProblems {
+        var findings = sharedAddressFindings
+        if let url = ports.metricsURLs.first(where: { $0.scheme == .https }),
+            clientTLS.certificateFile == nil || clientTLS.keyFile == nil, !clientTLS.isAutomatic
+        {
+            findings.refuse(
+                "\(spelling("listen-metrics-urls")): \(url) needs a certificate",
+                advice:
+                    "Set \(spelling("cert-file")) and \(spelling("key-file")), or write http://.")
+        }
+        let served = Set(listenClientURLs.map(\.port))
+        if !ports.grpcURLs.isEmpty,
+            !advertisedClientURLs.contains(where: { served.contains($0.port) })
+        {
+            findings.warn(
+                "\(spelling("advertise-client-urls")) has no port of "
+                    + "\(spelling("listen-client-http-urls")): clients that take their endpoints "
+                    + "from the list of members do not reach the v2 API")
+        }
+        return findings
+    }
+
+    /// With `--socket-reuse-port` the system would allow this, and spread the connections.
+    private var sharedAddressFindings: ConfigurationProblems {
+        let clientFlag = ports.grpcURLs.isEmpty ? "listen-client-urls" : "listen-client-http-urls"
+        var findings = ConfigurationProblems()
+        var owners: [String: String] = [:]
+        for (flag, urls) in [
+            ("listen-peer-urls", ports.reusesPort ? listenPeerURLs : []),
+            ("listen-client-urls", ports.grpcURLs), (clientFlag, listenClientURLs),
+            ("listen-metrics-urls", ports.metricsURLs),
+        ] {
+            for url in urls where url.port != 0 {
+                guard let owner = owners.updateValue(flag, forKey: url.address), owner != flag
+                else { continue }
+                findings.refuse(
+                    "\(spelling(owner)) and \(spelling(flag)) both have \(url.address)",
+                    advice: "Give each a port of its own.")
+            }
+        }
+        return findings
+    }
+}
