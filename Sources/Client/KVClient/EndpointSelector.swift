@@ -19,11 +19,11 @@ final class EndpointSelector: Sendable {
         guard !endpoints.isEmpty else { throw .configuration("no endpoint is given") }
         var normalized: [String] = []
         for endpoint in endpoints {
-            guard let url = Self.normalized(endpoint) else {
+            guard let url = SocketEndpoint(endpoint)?.text ?? Self.normalized(endpoint) else {
                 throw .configuration(
                     """
-                    \(endpoint) is no client URL. Give it as http://HOST:PORT or \
-                    https://HOST:PORT, and a user apart from it.
+                    \(endpoint) is no client URL. Give it as http://HOST:PORT, \
+                    https://HOST:PORT or unix:///PATH, and a user apart from it.
                     """
                 )
             }

@@ -10,18 +10,21 @@ package final class HTTPTransport: Sendable {
     package typealias Observer = @Sendable (HTTPRequest) -> Void
 
     private let pools: Mutex<PoolSelector>
+    private let sockets: [SocketEndpoint]
     private let observer: Observer?
 
     /// - Parameters:
     ///   - tls: for URLs that begin with `https`.
     ///   - connectTimeout: for one connection.
+    ///   - sockets: the only unix sockets that requests may go to.
     ///   - observer: is shown each request before it goes out.
     package init(
-        tls: TLSFiles, connectTimeout: Duration, observer: Observer? = nil
+        tls: TLSFiles, connectTimeout: Duration, sockets: [SocketEndpoint] = [],
+        observer: Observer? = nil
     ) throws(TransportError) {
         let timeout = TimeAmount(bounded: connectTimeout)
         pools = Mutex(PoolSelector(try LoadedCertificates(tls), connectTimeout: timeout))
-        self.observer = observer
+        (self.sockets, self.observer) = (sockets, observer)
     }
 
     /// Sends a request and returns the response as soon as its headers arrive.
@@ -31,15 +34,18 @@ package final class HTTPTransport: Sendable {
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPStream {
         observer?(request)
-        guard let url = Self.server(request.url) else {
+        let socketURL = sockets.lazy.compactMap { $0.libraryURL(of: request.url) }.first
+        let url = Self.server(request.url)
+        guard url != nil || socketURL != nil else {
             throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
         }
-        var outgoing = HTTPClientRequest(url: request.url)
+        var outgoing = HTTPClientRequest(url: socketURL ?? request.url)
         outgoing.method = HTTPMethod(rawValue: request.method)
         outgoing.headers = HTTPHeaders(request.headers)
+        if socketURL != nil { outgoing.headers.add(name: "Host", value: "localhost") }
         outgoing.body = request.body.map { .bytes(ByteBuffer(bytes: $0)) }
         let deadline = headerTimeout.map { NIODeadline.now() + TimeAmount(bounded: $0) }
-        let host = url.scheme?.lowercased() == "https" ? url.host : nil
+        let host = url?.scheme?.lowercased() == "https" ? url?.host : nil
         var pool = pools.withLock { $0.pool(for: host) }
         // New files may need one more attempt, and a pinned certificate in them another.
         var attemptsLeft = 3

@@ -19,6 +19,7 @@ public final class KVClient: Sendable {
         do throws(TransportError) {
             transport = try HTTPTransport(
                 tls: configuration.tls, connectTimeout: configuration.connectTimeout,
+                sockets: configuration.endpoints.compactMap(SocketEndpoint.init),
                 observer: configuration.observer)
         } catch {
             throw .configuration(error.description)
@@ -37,6 +38,8 @@ public final class KVClient: Sendable {
 extension KVClient {
     public struct Configuration: Sendable {
         /// Client URLs of members. One is enough, because the cluster advertises the others.
+        ///
+        /// `unix:///PATH` names a unix socket. Sockets that only the cluster names are not used.
         public var endpoints: [String]
         /// The user to authenticate as if the cluster has auth enabled.
         public var credentials: Credentials?

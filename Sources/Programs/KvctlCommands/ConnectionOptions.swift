@@ -44,7 +44,9 @@ struct ConnectionOptions: ParsableArguments {
         configuration.credentials = Self.credentials(user ?? Self.variable("ETCDCTL_USERNAME"))
         configuration.tls = tls
         if curl {
-            let line = CurlLine(tls: tls, user: configuration.credentials?.user)
+            let line = CurlLine(
+                tls: tls, user: configuration.credentials?.user,
+                sockets: endpointList.compactMap(SocketEndpoint.init))
             configuration.observer = { Console.error(line.text($0)) }
         }
         do throws(KVClientError) { return try KVClient(configuration) } catch {

@@ -4,6 +4,7 @@ internal import KVClient
 struct CurlLine: Sendable {
     let tls: TLSFiles
     let user: String?
+    var sockets: [SocketEndpoint] = []
 
     func text(_ request: HTTPRequest) -> String {
         var words = ["curl"]
@@ -20,7 +21,15 @@ struct CurlLine: Sendable {
         if let body = request.body, !body.isEmpty {
             words += ["--data-raw", String(decoding: body, as: UTF8.self)]
         }
-        return (words + [request.url]).map(Self.quoted).joined(separator: " ")
+        return (words + destination(request.url)).map(Self.quoted).joined(separator: " ")
+    }
+
+    private func destination(_ url: String) -> [String] {
+        for socket in sockets {
+            guard let target = socket.target(of: url) else { continue }
+            return ["--unix-socket", socket.path, "http://localhost" + target]
+        }
+        return [url]
     }
 
     static func quoted(_ word: String) -> String {
