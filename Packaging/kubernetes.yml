@@ -140,8 +140,9 @@ spec:
             # The first three members. It stays the same when the cluster grows.
             - name: ETCD_INITIAL_CLUSTER
               value: kvd-0=http://kvd-0.kvd-peers.$(NAMESPACE).svc:2380,kvd-1=http://kvd-1.kvd-peers.$(NAMESPACE).svc:2380,kvd-2=http://kvd-2.kvd-peers.$(NAMESPACE).svc:2380
+          # Members at their memory limit still have to get reads and deletions.
           readinessProbe:
-            httpGet: {path: /health, port: client}
+            httpGet: {path: "/health?exclude=NOSPACE", port: client}
             periodSeconds: 5
           # A member that waits for others is alive.
           livenessProbe:

@@ -38,6 +38,8 @@ tests:
     interval: 1m
     input_series:
       - {series: 'kvd_problem{job="kvd", instance="m1", name="disk-full"}', values: '_x5 1x15'}
+      - {series: 'kvd_problem{job="kvd", instance="m1", name="memory-full"}', values: '_x5 1x15'}
+      - {series: 'kvd_problem{job="kvd", instance="m2", name="memory 2e1259d415f2a040"}', values: '_x5 1x15'}
       - {series: 'kvd_problem{job="kvd", instance="m1", name="disk-stalled"}', values: '_x3 1x17'}
       - {series: 'kvd_problem{job="kvd", instance="m1", name="damage"}', values: '_x5 1x15'}
       - {series: 'kvd_problem{job="kvd", instance="m1", name="slow-disk"}', values: '_x5 1x15'}
@@ -47,6 +49,7 @@ tests:
         eval_time: 7m
         exp_samples:
           - {labels: '{alertname="KvdDiskFull"}', value: 1}
+          - {labels: '{alertname="KvdMemoryFull"}', value: 1}
           - {labels: '{alertname="KvdDiskStalled"}', value: 1}
           - {labels: '{alertname="KvdDamagedFiles"}', value: 1}
       - expr: count by (alertname, name) (ALERTS{alertname="KvdProblem", alertstate="firing"})

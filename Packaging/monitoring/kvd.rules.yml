@@ -24,6 +24,12 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: this member refuses writes"
           description: Free some space. The member continues without a restart.
+      - alert: KvdMemoryFull
+        expr: kvd_problem{job=~"kvd.*", name="memory-full"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is at its memory limit: the cluster refuses writes that would grow the store"
+          description: Delete keys, or raise the limit. The member continues without a restart.
       - alert: KvdDiskStalled
         expr: kvd_problem{job=~"kvd.*", name="disk-stalled"} == 1
         for: 1m
@@ -47,7 +53,7 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer"
           description: Start the member, or replace it as docs/clustering.md describes.
       - alert: KvdProblem
-        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|disk-stalled|damage|no-leader"} == 1
+        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|memory-full|memory .*|disk-stalled|damage|no-leader"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

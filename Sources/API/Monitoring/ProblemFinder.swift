@@ -10,7 +10,8 @@ struct ProblemFinder {
     let connections: ConnectionCounts
 
     func problems() -> [Problem] {
-        stateProblems() + clockProblems() + clusterProblems() + portProblems()
+        stateProblems() + MemoryReport(engine: engine).problems() + clockProblems()
+            + clusterProblems() + portProblems()
     }
 
     private func stateProblems() -> [Problem] {

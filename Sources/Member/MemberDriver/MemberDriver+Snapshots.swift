@@ -36,6 +36,8 @@ extension MemberDriver {
         if engine.isDiskFull || !waitingForSnapshot.isEmpty || files.incoming.isArriving {
             files.urgency.hurry()
         }
+        // The snapshot keeps deleted keys and replaced values in memory until it ends.
+        if engine.memory.isFull { files.urgency.hurry() }
         engine.snapshotProgressed(to: files.urgency.progress)
     }
 

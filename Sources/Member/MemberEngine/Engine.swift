@@ -1,5 +1,6 @@
 package import Cluster
 import Logging
+package import Platform
 package import Raft
 package import RaftModel
 package import StateMachine
@@ -46,6 +47,7 @@ package final class Engine {
     private var versions: VersionMonitor
     private(set) var leaders: LeaderTracker
     private(set) var disk: DiskHealth
+    package private(set) var memory: MemoryHealth
 
     /// Applies nothing yet. The first pump applies the entries that are known to be committed.
     ///
@@ -79,6 +81,7 @@ package final class Engine {
         versions = VersionMonitor(configuration)
         leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
         disk = DiskHealth(configuration)
+        memory = MemoryHealth(configuration)
         updateMembership()
         switch replayed?.stop {
         case .removed?: stopServing(.removedFromCluster)
@@ -111,6 +114,7 @@ extension Engine {
         expireRequests()
         guard stopReason == nil else { return }
         diskChanged(disk.tick(&raft))
+        memory.tick(now: now)
         // Queued writes are in no log, so their clients can safely turn to another member.
         if isDiskStalled, !isLeader { giveUp(proposals.removeQueued(), .diskStalled) }
         leaderClock.readWallClock(wallNow, now: now)
@@ -229,6 +233,7 @@ extension Engine {
 
     private func stampMessages() {
         guard !effects.messages.isEmpty else { return }
+        memory.stamp(&effects.messages) { raft.isKvd($0) }
         LeaderClock.stamp(&effects.messages, clusterTime: knownTime, wall: wallNow) {
             raft.isKvd($0)
         }
@@ -272,6 +277,7 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
+        if let refusal = memory.refusal(of: proposal, in: state) { return refuse(ticket, refusal) }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuse(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
@@ -400,6 +406,11 @@ extension Engine {
     package func receive(_ messages: [Message]) {
         for message in messages {
             heard(from: message.from)
+            if message.kind == .heartbeat || message.kind == .heartbeatResponse,
+                message.term >= term
+            {
+                memory.read(message, now: now)
+            }
             switch message.kind {
             case .append: counters.received(message, now: now)
             case .readIndex: recordClientRequest()
@@ -491,6 +502,11 @@ extension Engine {
 
     /// The log's writer reports a full disk, or that there is space again.
     package func diskBecame(full isFull: Bool) { disk.became(full: isFull, &raft) }
+
+    /// Takes a measurement of this member's memory, or nil if it has no limit.
+    package func memoryMeasured(_ use: MemoryUse?) {
+        state.historyBytesMax = memory.measured(use, now: now)
+    }
 
     private func diskChanged(_ change: DiskHealth.Change?) {
         switch change {

@@ -22,4 +22,13 @@ package struct FlowLimits: Equatable, Sendable {
     package var catchUpSlackBytes = 8 << 20
 
     package init() {}
+
+    /// Makes the stages so small that together they fit beside a store at its memory limit.
+    package mutating func fit(memoryLimit bytes: Int) {
+        queuedBytes = min(queuedBytes, bytes / 16)
+        backlogBytes = min(backlogBytes, bytes / 16)
+        forwardedBytes = min(forwardedBytes, bytes / 64)
+        inFlightBytes = min(inFlightBytes, bytes / 64)
+        cachedBytes = min(cachedBytes, bytes / 64)
+    }
 }

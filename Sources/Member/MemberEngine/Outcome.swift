@@ -35,6 +35,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case diskFull
     /// This member's disk does not finish a sync. Nothing was written.
     case diskStalled
+    /// That member is at its memory limit. Nothing was written.
+    case memoryFull(MemberID)
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
     /// A read requested a later index than this member reached in time.
@@ -61,6 +63,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
         case .removed: "etcdserver: member was removed from the cluster"
         case .diskFull:
             "etcdserver: no space left on this member's disk; free some, or write to another member"
+        case .memoryFull(let member):
+            "etcdserver: member \(member) is at its memory limit; delete keys, or raise the limit"
         case .stateIsVoid:
             """
             etcdserver: this member's store is damaged and being fetched from the leader; \

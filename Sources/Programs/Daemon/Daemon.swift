@@ -17,6 +17,7 @@
 ///     StopSignals                SIGTERM, SIGINT and SIGHUP
 ///     ServiceManager,            report to systemd
 ///     ServiceReport
+///     MemoryWatcher              measures the memory against its limit
 ///     MemoryTrimmer              returns freed memory to the system
 ///
 /// Threads: one event loop runs the engine and talks to peers. It also serves the clients, unless

@@ -41,6 +41,7 @@ final class Server: Sendable {
     private let workers: SnapshotWorkers
     private let scrubber: IntegrityChecker?
     private let trimmer = MemoryTrimmer()
+    private let memory: MemoryWatcher
     private let ended: EndLatch
 
     /// The parts on the engine's event loop.
@@ -57,11 +58,12 @@ final class Server: Sendable {
 
     private init(
         _ reservation: StartupReservation, running: NIOLoopBound<Running>,
-        workers: SnapshotWorkers, scrubber: IntegrityChecker?, ended: EndLatch
+        workers: SnapshotWorkers, scrubber: IntegrityChecker?, memory: MemoryWatcher,
+        ended: EndLatch
     ) {
         (group, clientGroup) = (reservation.group, reservation.clientGroup)
         (self.running, self.ended) = (running, ended)
-        (self.workers, self.scrubber) = (workers, scrubber)
+        (self.workers, self.scrubber, self.memory) = (workers, scrubber, memory)
     }
 
     /// Opens the data dir, and starts everything. Blocks until clients are served.
@@ -80,12 +82,16 @@ final class Server: Sendable {
             clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [])
         do {
             let running = try loop.submit { try makeRunning(seed, loop) }.wait()
+            let memory = MemoryWatcher(flag: configuration.memoryBytesMax) { use in
+                loop.execute { running.value.node.engine.memoryMeasured(use) }
+            }
             try serve(reservation.ports, security, running, loop)
             loop.execute { running.value.node.oncePublished { ReadyLines.write(configuration) } }
             security.watchFiles(on: loop)
             let scrubber = try startScrubbing(configuration, running, loop)
             return Server(
                 reservation, running: running, workers: seed.workers, scrubber: scrubber,
+                memory: memory,
                 ended: seed.ended)
         } catch let failure as StartError {
             throw failure
@@ -225,6 +231,7 @@ final class Server: Sendable {
             heartbeatInterval: configuration.heartbeatInterval,
             seed: identity.memberID.rawValue ^ UInt64.random(in: .min ... .max))
         engine.store = configuration.storeOptions
+        if let limit = configuration.memoryLimit { engine.flow.fit(memoryLimit: limit) }
         engine.advancesFirstElection = configuration.raftTuning.advancesFirstElection
         engine.snapshotEntryCount = configuration.snapshotEntryCount
         engine.snapshotLogBytes = snapshotLogBytes(configuration, start.directory.walPath)
@@ -299,6 +306,7 @@ final class Server: Sendable {
         }.wait()
         scrubber?.stop()
         trimmer.stop()
+        memory.stop()
         writer?.stop()
         workers.stop()
         try? clientGroup?.syncShutdownGracefully()

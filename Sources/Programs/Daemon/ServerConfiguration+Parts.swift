@@ -20,6 +20,16 @@ extension ServerConfiguration {
         return options
     }
 
+    /// The memory limit at this moment, or nil.
+    var memoryLimit: Int? { memoryBytesMax ?? ControlGroup().memoryLimit() }
+
+    /// Nothing measures the memory during a start, so its history has to fit beside a full store.
+    private var storeOptionsOfStart: StateOptions {
+        var options = storeOptions
+        options.historyBytesMax = min(options.historyBytesMax, (memoryLimit ?? .max) / 16 + 1)
+        return options
+    }
+
     /// Returns the router of `kvd discovery`, or nil for an ordinary member.
     func makeRouter() -> (any RequestRouter)? {
         guard let service = discoveryService else { return nil }
@@ -66,7 +76,8 @@ extension ServerConfiguration {
 
     var recoveryOptions: Recovery<PosixStorage>.Options {
         Recovery.Options(
-            store: storeOptions, wal: walOptions, monotonic: MachineClock.sinceBootNanoseconds,
+            store: storeOptionsOfStart, wal: walOptions,
+            monotonic: MachineClock.sinceBootNanoseconds,
             unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
     }
 }

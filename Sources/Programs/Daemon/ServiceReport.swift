@@ -35,6 +35,11 @@ final class ServiceReport {
         manager.tell("STOPPING=1", "STATUS=Stopping")
     }
 
+    private var trouble: String {
+        if engine.isDiskFull { return ", and refuses writes: its disk is full" }
+        return engine.memory.isFull ? ", and refuses new keys: its memory is full" : ""
+    }
+
     private var status: String {
         let who = "Member \(engine.memberID) of cluster \(engine.clusterID)"
         guard engine.isMember else { return "\(who): waiting for a leader's entries to join it" }
@@ -42,7 +47,6 @@ final class ServiceReport {
         guard engine.leader != .none else { return "\(who): waiting for a leader" }
         let size = engine.membership.members.count
         let role = engine.isLeader ? "leads" : "follows \(engine.leader)"
-        let trouble = engine.isDiskFull ? ", and refuses writes: its disk is full" : ""
         guard engine.isPublished else { return "\(who): \(role), joining" }
         return "\(who): \(role) at term \(engine.term), of \(size) members\(trouble)"
     }

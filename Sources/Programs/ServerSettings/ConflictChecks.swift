@@ -20,6 +20,7 @@ enum ConflictChecks {
             faults += timeouts(values)
         }
         faults += DiscoveryFlags.faults(in: values)
+        faults += MemoryFlag.faults(in: values)
         return faults
     }
 

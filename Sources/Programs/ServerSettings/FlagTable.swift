@@ -219,6 +219,7 @@ enum FlagTable {
         .init(
             "max-watchers", anyNumber, default: "0", .own, since: "kvd 0.1",
             "Watches at a time; 0: one for each connection."),
+        MemoryFlag.definition,
         .init(
             "ui", .choice(["off", "read", "write"]), default: "read", .own, since: "kvd 0.1",
             "The page /ui/: none, one that shows keys and members, or one that also changes keys."),

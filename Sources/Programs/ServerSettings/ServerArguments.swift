@@ -101,6 +101,7 @@ struct ServerArguments: ParsableArguments {
     @Option var maxConnections: UInt64
     @Option var clientThreads: UInt64
     @Option var maxWatchers: UInt64
+    @Option var maxMemoryBytes: UInt64
     @Option var ui: WebPage.Mode
     @Option var snapshotBytes: UInt64
     @Option var verifyEvery: UInt64

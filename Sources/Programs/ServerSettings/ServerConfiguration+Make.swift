@@ -59,6 +59,7 @@ extension ServerConfiguration {
         connectionsMax = Self.limit(arguments.maxConnections)
         clientThreads = Self.limit(arguments.clientThreads)
         watchersMax = Self.limit(arguments.maxWatchers)
+        memoryBytesMax = Self.limit(arguments.maxMemoryBytes)
         webPage = arguments.ui
         snapshotLogBytes = Int(clamping: arguments.snapshotBytes)
         verifyEntryCount = arguments.verifyEvery

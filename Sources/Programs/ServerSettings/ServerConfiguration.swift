@@ -47,6 +47,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// With 1, the engine's thread serves clients. nil for as many as suit the processors.
     package var clientThreads: Int?
     package var watchersMax: Int?
+    /// nil for the limit of the cgroup.
+    package var memoryBytesMax: Int?
     /// `--ui`
     package var webPage: WebPage.Mode
     /// Bytes of log that trigger a snapshot, regardless of the number of entries.

@@ -27,6 +27,7 @@ struct MemberMetrics {
         writeRenamed(&page)
         writeWatches(&page)
         writeEngine(&page)
+        MemoryReport(engine: engine).write(into: &page)
         StoragePreviewMetrics.write(&page)
         Etcd3Metrics(
             engine: engine, lateHeartbeats: lateHeartbeats,

@@ -10,6 +10,7 @@ struct MemberCondition {
     var hasLeader = true
     var isReadable = true
     var isDiskFull = false
+    var isMemoryFull = false
     var isDiskStalled = false
     /// The store differs from the other members' and is being replaced.
     var isDamaged = false
@@ -19,7 +20,7 @@ struct MemberCondition {
 
     /// Returns why `/health` fails, or nil if it passes.
     func failure(ofHealth probe: Probe) -> String? {
-        if isDiskFull, !probe.ignoresNoSpace { return "ALARM NOSPACE" }
+        if isDiskFull || isMemoryFull, !probe.ignoresNoSpace { return "ALARM NOSPACE" }
         if isDamaged, !probe.ignoresCorruption { return "ALARM CORRUPT" }
         guard probe.isSerializable != true else { return nil }
         if isDiskStalled { return Refusal.diskStalled.description }
@@ -50,6 +51,7 @@ extension MemberCondition {
             // A member that has stopped follows no leader any more.
             hasLeader: engine.isDiskStalled ? engine.leader != .none : engine.isHealthy,
             isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
+            isMemoryFull: engine.memory.isFull,
             isDiskStalled: engine.isDiskStalled, isDamaged: engine.needsStateTransfer,
             isLearner: engine.isLearner, readRefusal: readRefusal)
     }

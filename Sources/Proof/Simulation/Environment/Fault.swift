@@ -16,6 +16,8 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case diskFull, diskSlow, diskError
         /// The log of one member or of all finishes no write for five times `duration`.
         case diskStall
+        /// A member is near or at its memory limit for four times `duration`.
+        case memoryShort
         /// Bits in a file of a stopped member flip.
         case rot
         /// A process does nothing for `duration`, as after SIGSTOP.

@@ -21,6 +21,10 @@ extension Simulator {
             end(fault, &random)
         case .diskFull, .diskSlow, .diskError: disturbDisk(fault, number, &random)
         case .diskStall: stallDisks(fault, &random)
+        case .memoryShort:
+            pickRunningHost(&random)?.memoryShortage = (
+                percent: random.pick([68, 78, 78, 88]), until: now + fault.duration * 4
+            )
         case .rot: rot(&random)
         case .pause: pause(fault, &random)
         case .clockJump, .clockDrift: disturbClock(fault, &random)

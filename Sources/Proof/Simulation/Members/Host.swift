@@ -26,6 +26,8 @@ final class Host {
     /// The member's data dir says that its store is damaged.
     var isVoid = false
     var pausedUntil: Int64 = 0
+    /// The share of its memory limit that the member uses until then.
+    var memoryShortage: (percent: Int, until: Int64) = (0, 0)
 
     // MARK: Clocks, which run `1 + driftPerMillion / 10⁶` times as fast as virtual time
 

@@ -11,6 +11,8 @@ package struct Coverage: Sendable {
         case diskSlow, diskStalled, diskFull, diskBackAgain, diskError, memberStoppedByDisk
         case rotPlanted, rotRange, rotLostFile, rotRefused, rotSalvaged, rotHarmless, memberReplaced
         case storeReplaced
+        // Memory limits.
+        case growthRefused, growthRefusedForOther, replacementRefused, deletedWhileFull
         // Clocks.
         case wallClockJumped, clockDrifted
         // Members.

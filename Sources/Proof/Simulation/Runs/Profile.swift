@@ -17,6 +17,7 @@ package struct Profile: Sendable {
 
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
+        memory,
     ]
 
     static let everything = Profile(
@@ -125,6 +126,15 @@ package struct Profile: Sendable {
         name: "outages", purpose: "the whole cluster is down while the wall clock goes on",
         members: [1, 3, 3, 5], faults: [(.outage, 5000)], network: false, snapshots: false,
         requiredEvents: [.outage, .keyExpired])
+
+    static let memory = Profile(
+        name: "memory", purpose: "members reach their memory limits while leaders change",
+        members: [1, 3, 3, 5],
+        faults: [(.memoryShort, 1500), (.killLeader, 6000), (.kill, 6000), (.transfer, 4000)],
+        network: false, snapshots: false,
+        requiredEvents: [
+            .growthRefused, .growthRefusedForOther, .replacementRefused, .deletedWhileFull,
+        ])
 
     static let rot = Profile(
         name: "rot", purpose: "files of one member are damaged while it is down",

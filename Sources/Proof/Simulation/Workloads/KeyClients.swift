@@ -312,7 +312,8 @@ final class KeyClients: Workload {
         switch request {
         case .write:
             switch refusal {
-            case .diskFull, .diskStalled, .tooManyRequests, .tooManyBytes, .stateIsVoid:
+            case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
+                .stateIsVoid:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:

@@ -41,7 +41,7 @@ extension Simulator {
         let clients = KeyClients(self)
         return [
             clients, Watchers(self), LongReads(self),
-            PipelinedWrites(self, newValue: clients.newValue),
+            PipelinedWrites(self, newValue: clients.newValue), MemoryLimits(self),
         ]
     }
 }

@@ -8,7 +8,7 @@ package struct Proposal {
         case v2(RequestView)
     }
 
-    private let command: Command
+    let command: Command
     /// Nanoseconds from the request's arrival, or nil. Overflow wraps, as in etcd.
     package let timeToLive: Int64?
 

@@ -1,0 +1,159 @@
+import Logging
+package import Platform
+package import RaftModel
+import StateMachine
+
+/// Keeps the members of a cluster within their memory limits.
+///
+/// A member first shortens its history for watches, and then refuses writes: see `MemoryLevel`. It
+/// must apply what others commit, so all members refuse while one of them is full. Between kvds,
+/// heartbeats and their responses carry that in two fields that Raft does not use there:
+///
+///                  logTerm                    rejectHint
+///     response     the follower's level       the follower
+///     heartbeat    the highest level of all   the member at that level
+///                  but the receiver
+///
+/// Both are 0 below `.full`, as in the messages of older versions. A report expires, so a member
+/// that is down holds up no writes. Times are monotonic nanoseconds.
+package struct MemoryHealth {
+    /// nil if this member has no limit.
+    package private(set) var use: MemoryUse?
+    package private(set) var level = MemoryLevel.ample
+    /// The other members that are full.
+    private var reports: [MemberID: (level: MemoryLevel, at: Int64)] = [:]
+    /// The last measurement that called for `level`.
+    private var confirmedAt: Int64 = 0
+
+    private let member: MemberID
+    private let log: Logger
+    private let historyBytesMax: Int
+    private let reportLifetime: Int64
+
+    /// Buffers of requests come and go, so a level outlasts its last measurement by this time.
+    private static let hold: Int64 = 1_000_000_000
+
+    init(_ configuration: EngineConfiguration) {
+        (member, log) = (configuration.member, configuration.serverLog)
+        historyBytesMax = configuration.store.historyBytesMax
+        reportLifetime = 2 * Timeouts(configuration).election
+    }
+
+    package var isFull: Bool { level >= .full }
+
+    /// The other members for whose sake this one refuses writes.
+    package var fullMembers: [MemberID] { reports.keys.sorted() }
+
+    /// Returns why a client's command is refused, or nil.
+    func refusal(of proposal: Proposal, in state: MemberState) -> Refusal? {
+        guard isFull || !reports.isEmpty, let worst = worst(except: .none) else { return nil }
+        switch state.growth(by: proposal) {
+        case .none: return nil
+        case .replacement where worst.level < .exhausted: return nil
+        case .replacement, .addition: return .memoryFull(worst.member)
+        }
+    }
+
+    /// Returns the full member with the highest level, or nil. This member goes first among equals.
+    private func worst(except other: MemberID) -> (member: MemberID, level: MemoryLevel)? {
+        var worst = isFull ? (member: member, level: level) : nil
+        for id in fullMembers where id != other {
+            guard let level = reports[id]?.level, level > worst?.level ?? .scarce else { continue }
+            worst = (id, level)
+        }
+        return worst
+    }
+
+    // MARK: This member
+
+    /// Takes a measurement, or nil if there is no limit. Returns the bytes that the history may
+    /// use.
+    mutating func measured(_ use: MemoryUse?, now: Int64) -> Int {
+        self.use = use
+        let new = use.map { MemoryLevel($0, after: level) } ?? .ample
+        if new >= level || now - confirmedAt >= Self.hold {
+            if new != level { writeChange(to: new) }
+            (level, confirmedAt) = (new, now)
+        }
+        guard let use else { return historyBytesMax }
+        // The history takes only half of the room, because it counts as used itself.
+        let room = new >= .full ? 0 : use.bytes(percent: 70) - use.usedBytes
+        return min(historyBytesMax, max(use.limitBytes / 128, room / 2))
+    }
+
+    private func writeChange(to new: MemoryLevel) {
+        let figures = use.map { " (\($0.summary))" } ?? ""
+        switch new {
+        case .exhausted:
+            log.error("memory is almost used up\(figures): only deletions and refreshes are taken")
+        case .full:
+            log.error(
+                """
+                the memory limit is reached\(figures): writes that would grow the store are \
+                refused until keys are deleted or the limit is raised; reads and watches go on
+                """)
+        case .ample where isFull, .scarce where isFull:
+            log.notice("there is memory again\(figures): writes are taken")
+        case .scarce:
+            log.warning(
+                """
+                memory is getting short\(figures): the history for watches is cut, and the store \
+                stops growing at \(MemoryLevel.fullPercent) % of the limit
+                """)
+        case .ample: log.info("memory is not short any more\(figures)")
+        }
+    }
+
+    // MARK: Other members
+
+    /// Adds the levels to heartbeats and their responses.
+    func stamp(_ messages: inout [Message], isKvd: (MemberID) -> Bool) {
+        guard isFull || !reports.isEmpty else { return }
+        for i in messages.indices {
+            let report: (member: MemberID, level: MemoryLevel)? =
+                switch messages[i].kind {
+                case .heartbeat: worst(except: messages[i].to)
+                case .heartbeatResponse where isFull: (member, level)
+                default: nil
+                }
+            guard let report, isKvd(messages[i].to) else { continue }
+            messages[i].logTerm = report.level.rawValue
+            messages[i].rejectHint = report.member.rawValue
+        }
+    }
+
+    /// Reads a heartbeat or a response to one. A new leader starts with the report of the old one.
+    mutating func read(_ message: Message, now: Int64) {
+        guard message.logTerm != 0 || !reports.isEmpty else { return }
+        let before = fullMembers
+        let subject = message.kind == .heartbeat ? MemberID(message.rejectHint) : message.from
+        if message.kind == .heartbeat { reports = [:] } else { reports[subject] = nil }
+        let level = MemoryLevel(rawValue: message.logTerm) ?? .exhausted
+        if level >= .full, subject != member, subject != .none { reports[subject] = (level, now) }
+        writeReports(before: before)
+    }
+
+    /// Drops the reports that are too old.
+    mutating func tick(now: Int64) {
+        guard !reports.isEmpty else { return }
+        let before = fullMembers
+        reports = reports.filter { now - $0.value.at < reportLifetime }
+        writeReports(before: before)
+    }
+
+    private func writeReports(before: [MemberID]) {
+        if before.isEmpty, let full = fullMembers.first {
+            log.warning(
+                "member \(full) is at its memory limit: the store cannot grow"
+            )
+        } else if !before.isEmpty, reports.isEmpty {
+            log.notice("no other member reports that it is at its memory limit any more")
+        }
+    }
+}
+
+extension MemoryUse {
+    package var summary: String {
+        "\(usedBytes >> 20) of \(limitBytes >> 20) MB in use, \(residentBytes >> 20) MB resident"
+    }
+}

@@ -1,0 +1,36 @@
+import RaftModel
+import V2Store
+
+/// What a command does to the memory of the store.
+package enum Growth: Sendable {
+    /// It deletes or refreshes a key, or changes users and roles, which a deletion may depend on.
+    case none
+    /// It replaces a value by one that is no larger. A snapshot in progress keeps the old one.
+    case replacement
+    /// It adds a key, or makes a value larger.
+    case addition
+}
+
+extension MemberState {
+    /// Judges by the present state, which earlier commands can still change.
+    package func growth(by proposal: Proposal) -> Growth {
+        switch proposal.command {
+        case .v2(let request): growth(by: request)
+        }
+    }
+
+    private func growth(by request: RequestView) -> Growth {
+        guard request.method == .put || request.method == .post,
+            !request.path.isOutsideClientNamespace
+        else { return .none }
+        guard request.method == .put else { return .addition }
+        guard let node = try? v2Store.tree.node(at: request.path) else {
+            // A write that needs the key gets the store's own error.
+            let isCompared = request.previousIndex > 0 || !request.previousValue.isEmpty
+            let needsKey = request.previousExists ?? (isCompared || request.refresh == true)
+            return needsKey ? .replacement : .addition
+        }
+        if request.refresh == true { return .none }
+        return request.value.count <= node.valueBytesCount ? .replacement : .addition
+    }
+}
