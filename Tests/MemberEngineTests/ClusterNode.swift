@@ -32,6 +32,7 @@ final class ClusterNode {
 
     private(set) var answers: [Ticket: Outcome] = [:]
     private(set) var notifications: [V2Store.Notification] = []
+    private(set) var discardedCount = 0
     /// Counts the leaders' snapshots that replaced its state.
     private(set) var installedCount = 0
     /// The index of the last snapshot that was not saved, because the cluster saves none.
@@ -245,7 +246,7 @@ extension ClusterNode: MemberIO {
         notifications += changes.v2Notifications
     }
 
-    func discard(_ content: [Garbage]) {}
+    func discard(_ content: [Garbage]) { discardedCount += content.count }
     func refuseClients() {}
     func stop(for reason: StopReason) {}
 

@@ -36,6 +36,9 @@ package final class Engine {
     private(set) var catchingUp: CatchingUp
     private(set) var leaderClock: LeaderClock
     private(set) var followerClock: FollowerClock
+    private var expirySteps: ExpirySteps
+    /// Committed entries that wait for the next turn, because the first has used up this one's.
+    private var unapplied: ArraySlice<Entry> = []
     private(set) var snapshots: Snapshots
     private var trimmer: LogTrimmer
     /// The first pump has no limit, because a start must not serve a part of its log.
@@ -73,6 +76,7 @@ package final class Engine {
         catchingUp = CatchingUp(startedAt: monotonic)
         leaderClock = LeaderClock(timeouts, now: monotonic)
         followerClock = FollowerClock(timeouts, now: monotonic)
+        expirySteps = ExpirySteps(configuration)
         snapshots = Snapshots(
             configuration, index: replayed?.snapshotIndex ?? restored.snapshot.index,
             stateBytes: snapshotStateBytes, replayed: replayed)
@@ -128,6 +132,7 @@ extension Engine {
     ///
     /// The old content of `out` is dropped and its memory reused.
     package func pump(into out: inout Effects) {
+        if stopReason == nil { resumeApplying() }
         if stopReason == nil {
             performDuties()
             proposeQueued()
@@ -137,7 +142,9 @@ extension Engine {
             stampMessages()
             reads.answer(
                 applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
-            if !needsStateTransfer,
+            effects.hasUnapplied = !unapplied.isEmpty
+            let isImageValid = !needsStateTransfer && !state.isWithinEntry
+            if isImageValid,
                 snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
             {
                 effects.snapshot = state.image(confState: raft.confState)
@@ -165,11 +172,15 @@ extension Engine {
                 leaders.confirmed(state.context)
             }
             for entry in ready.refusedConfChanges { confChanges.refused(entry, by: raft) }
-            apply(ready.committed)
+            if unapplied.isEmpty {
+                apply(ready.committed[...])
+            } else {
+                unapplied += ready.committed
+            }
             guard stopReason == nil, !needsStateTransfer else { return }
-            if let last = ready.committed.last { raft.applied(through: last.index) }
             assert(raft.appliedIndex <= appliedIndex, "Raft never runs ahead of the state")
-            if isEstablishedLeader, leaderClock.lastSyncTerm != term { syncIfDue() }
+            let isStepDue = expirySteps.isNextDue(applied: appliedIndex)
+            if isEstablishedLeader, isStepDue || leaderClock.lastSyncTerm != term { syncIfDue() }
             askForTime()
             // There may be a new leader for the queued commands.
             proposeQueued()
@@ -225,10 +236,13 @@ extension Engine {
 
     private func syncIfDue() {
         let isNeeded = state.hasExpirations || !allMembersAreKvd || state.clock.term != term
-        guard leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now) else { return }
-        proposeAtOnce(
-            leaderClock.sync(
-                &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow))
+        guard
+            expirySteps.isNextDue(applied: appliedIndex)
+                || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now)
+        else { return }
+        let sync = leaderClock.sync(
+            &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow)
+        proposeAtOnce(expirySteps.divide(sync, state, index: lastLogIndex + 1, term: term))
     }
 
     private func stampMessages() {
@@ -470,6 +484,11 @@ extension Engine {
         leaders.setOrdersProposals(member, isOrdering)
     }
 
+    /// Records whether a member keeps the right time while a leader lets keys expire in steps.
+    package func setToleratesExpirySteps(_ member: MemberID, _ isTolerant: Bool) {
+        expirySteps.setIsTolerated(by: member, isTolerant)
+    }
+
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
     package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
         guard isEstablishedLeader,
@@ -601,6 +620,7 @@ extension Engine {
         let (before, (snapshot, repairsState)) = (appliedIndex, snapshots.install(metadata))
         state.restore(snapshot.image, monotonic: now, isContinuation: !repairsState)
         state.moveChanges(into: &effects.changes)
+        unapplied = []
         hashes.removeAll()
         proposals.snapshotInstalled()
         updateMembership()
@@ -612,10 +632,24 @@ extension Engine {
 // MARK: - Committed entries
 
 extension Engine {
-    private func apply(_ entries: [Entry]) {
-        for entry in entries {
-            switch state.apply(entry, monotonic: now, wall: wallNow) {
+    /// Renews the turn's budget, and continues where the last turn has ended.
+    private func resumeApplying() {
+        state.expiryBudget = 2 * configuration.expiryStepCount
+        // An accepted snapshot covers the entries, and Raft already has its members.
+        guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return }
+        apply(exchange(&unapplied, with: []))
+    }
+
+    private func apply(_ entries: ArraySlice<Entry>) {
+        applying: for (position, entry) in zip(entries.indices, entries) {
+            let applied = state.apply(entry, monotonic: now, wall: wallNow)
+            // The next entry would free it on this thread.
+            if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }
+            switch applied {
             case .nothing: break
+            case .unfinished:
+                unapplied = entries[position...]
+                break applying
             case .command(let outcome): commandApplied(outcome, entry)
             case .confChange(let change, let result): confChangeApplied(change, result, entry)
             case .unknown(let problem):
@@ -629,7 +663,8 @@ extension Engine {
         }
         if isEstablishedLeader { catchingUp.learnt(appliedIndex) }
         state.moveChanges(into: &effects.changes)
-        if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }
+        guard !entries.isEmpty, stopReason == nil, !needsStateTransfer else { return }
+        raft.applied(through: appliedIndex)
     }
 
     private func commandApplied(_ command: Applied.Outcome, _ entry: Entry) {

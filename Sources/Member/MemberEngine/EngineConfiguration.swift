@@ -32,6 +32,9 @@ package struct EngineConfiguration: Sendable {
     /// The log in memory is trimmed whenever so many bytes of it were applied. Entries that stay
     /// longer keep the pages of closed connections from going back to the system.
     package var trimLogBytes = 256 << 10
+    /// The keys that expire in one of the `ExpirySteps`, a few milliseconds of work. One turn
+    /// removes at most twice as many, whatever the log says.
+    package var expiryStepCount = 1000
     /// Entries between comparisons of the members' stores, or 0 for none.
     package var verifyEntryCount: UInt64 = 10_000
     /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.

@@ -20,6 +20,9 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     /// Accepts several proposals in one message.
     package static let batchedProposals = PeerFeatures(rawValue: 1 << 4)
 
+    /// Reads the cluster's time from a SYNC that is a step of a large expiry.
+    package static let expirySteps = PeerFeatures(rawValue: 1 << 12)
+
     /// Accepts snapshots as streamed files.
     package static let snapshots = PeerFeatures(rawValue: 1 << 5)
 
@@ -29,7 +32,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     package static let orderedProposals = PeerFeatures(rawValue: 1 << 7)
 
     /// Everything that this version supports.
-    package static let supported = baseline.union(.orderedProposals)
+    package static let supported = baseline.union([.orderedProposals, .expirySteps])
 
     /// A member with these features counts as a kvd. The set never grows, so that all released
     /// versions recognize each other as kvds.
@@ -43,7 +46,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     private static let names: [(name: String, feature: PeerFeatures)] = [
         ("prevote", .preVote), ("checkquorum", .checkQuorum), ("readindex", .readIndex),
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
-        ("newcomers", .learners), ("ordered", .orderedProposals),
+        ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
     ]
 
     /// Reads the header's value. nil, for a missing header, gives no features.

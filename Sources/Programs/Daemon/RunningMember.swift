@@ -120,10 +120,12 @@ extension RunningMember: PeerTransportDelegate {
     func removedFromCluster() { onStop(.removedFromCluster) }
 
     func learnt(_ features: PeerFeatures, of peer: MemberID) {
-        let abilities = PeerAbilities(
+        var abilities = PeerAbilities(
             isKvd: features.isSuperset(of: .baseline),
             takesSnapshotFiles: features.contains(.snapshots),
             ordersProposals: features.contains(.orderedProposals))
+        // An etcd has no features, and goes by its own clock.
+        abilities.toleratesExpirySteps = features.isEmpty || features.contains(.expirySteps)
         driver.learnt(abilities, of: peer)
     }
 

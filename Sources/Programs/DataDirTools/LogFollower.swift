@@ -131,7 +131,7 @@ final class LogFollower {
             guard let view = try? RequestView.decode(bytes), view.method == .sync else {
                 return nil
             }
-            return view.time &+ (WallStamp(view)?.offset ?? 0)
+            return view.leaderTime &+ (WallStamp(view)?.offset ?? 0)
         }
     }
 }

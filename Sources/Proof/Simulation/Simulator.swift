@@ -236,6 +236,7 @@ package final class Simulator {
     private func checkEnd() throws(Violation) {
         for workload in workloads { try workload.checkEnd() }
         coverage.count(.keyExpired, checker.reference.expiredCount)
+        coverage.count(.expiryStep, checker.reference.stepCount)
         coverage.count(.endedInAgreement)
         trace.note(now) { "at rest" }
     }

@@ -6,6 +6,8 @@ package enum Applied {
     /// The first entry of a new leader.
     case nothing
     case command(Outcome)
+    /// A SYNC has used up `MemberState.expiryBudget`. The same entry has to be applied again.
+    case unfinished
     /// The change for Raft, or nil if it was refused.
     case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
     /// The entry is not of the v2 API. The member must stop, because its state would differ from

@@ -18,6 +18,10 @@ package final class MemberState {
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
     package var acceptsAnyVersion = false
+    /// The number of keys that may still expire. The engine renews it for each turn.
+    package var expiryBudget = Int.max
+    /// Whether the store has a part of the entry after `appliedIndex`: see `Applied.unfinished`.
+    package private(set) var isWithinEntry = false
     private var endedWatches: [WatcherID] = []
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
@@ -29,6 +33,11 @@ package final class MemberState {
 
     /// Whether anything waits for the cluster's time to pass.
     package var hasExpirations: Bool { v2Store.hasExpiringNodes }
+
+    /// Returns the time up to which about `count` keys expire, or nil if no more are due at `time`.
+    package func expiryStepEnd(count: Int, at time: Int64) -> Int64? {
+        v2Store.expiryStepEnd(count: count, at: time)
+    }
 
     /// The memory that the history for watches uses, roughly.
     package var historyBytes: Int { v2Store.history.bytesCount }
@@ -65,6 +74,7 @@ package final class MemberState {
         case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
         case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
         }
+        if isWithinEntry { return .unfinished }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
         if case .unknown = applied { return .nothing }
@@ -111,17 +121,28 @@ package final class MemberState {
             guard let command = Command(view) else {
                 return .unknown(problem: "its method is none of the v2 API's")
             }
-            return .command(
-                apply(command, view, term: entry.term, monotonic: monotonic, wall: wall))
+            if command.method == .sync {
+                return applySync(view, term: entry.term, monotonic: monotonic)
+            }
+            return .command(apply(command, view, monotonic: monotonic, wall: wall))
         }
     }
 
-    private func apply(
-        _ command: Command, _ view: RequestView, term: UInt64, monotonic: Int64, wall: Int64
-    ) -> Applied.Outcome {
-        if command.method == .sync, let report = HashReport(view) {
-            return Applied.Outcome(id: view.id, note: .hashReported(report))
+    private func applySync(_ view: RequestView, term: UInt64, monotonic: Int64) -> Applied {
+        if let report = HashReport(view) {
+            return .command(Applied.Outcome(id: view.id, note: .hashReported(report)))
         }
+        isWithinEntry = !v2Store.expire(upTo: view.time, budget: &expiryBudget)
+        guard !isWithinEntry else { return .unfinished }
+        let time = view.leaderTime
+        let stamp = WallStamp(view) ?? logOrigin?.stamp(ofSync: time, at: appliedIndex + 1)
+        clock.applied(syncTime: time, stamp: stamp, term: term, monotonic: monotonic)
+        return .command(Applied.Outcome(id: view.id, note: .synced(time)))
+    }
+
+    private func apply(
+        _ command: Command, _ view: RequestView, monotonic: Int64, wall: Int64
+    ) -> Applied.Outcome {
         var outcome = Applied.Outcome(id: view.id)
         do throws(StoreError) {
             let now = clusterTime(monotonic: monotonic, wall: wall)
@@ -131,12 +152,7 @@ package final class MemberState {
         } catch {
             outcome.result = .v2Error(error)
         }
-        if command.method == .sync {
-            let stamp =
-                WallStamp(view) ?? logOrigin?.stamp(ofSync: view.time, at: appliedIndex + 1)
-            clock.applied(syncTime: view.time, stamp: stamp, term: term, monotonic: monotonic)
-            outcome.note = .synced(view.time)
-        } else if view.path.isOutsideClientNamespace, case .v2Event? = outcome.result {
+        if view.path.isOutsideClientNamespace, case .v2Event? = outcome.result {
             if view.path.isBelowClusterNamespace { outcome.note = clusterKeyChanged(view) }
             authRevision += 1
         }
@@ -235,7 +251,8 @@ package final class MemberState {
 
     // MARK: Snapshots
 
-    /// Returns an immutable copy of the state in O(1).
+    /// Returns an immutable copy of the state in O(1). While `isWithinEntry`, it lacks some keys
+    /// that the next entry removes.
     package func image(confState: ConfState? = nil) -> StateImage {
         StateImage(
             store: v2Store.image, term: appliedTerm, index: appliedIndex,
@@ -251,6 +268,7 @@ package final class MemberState {
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         (appliedIndex, appliedTerm) = (image.index, image.term)
+        isWithinEntry = false
         let facts = ClusterFacts(v2Store.tree)
         membership = facts.membership
         clusterVersion = facts.version

@@ -48,6 +48,15 @@ struct ExpiryQueue {
         return entry.expiration <= now ? entry : nil
     }
 
+    /// Returns the time up to which `count` entries are due, and any others of that very time.
+    /// Returns nil if no more than `count` are due at `now`.
+    func expiration(ofFirst count: Int, dueAt now: Int64) -> Int64? {
+        guard first(dueAt: now) != nil else { return nil }
+        var (last, next) = (Int64.min, Int64.min)
+        let seen = forEach(from: [], limit: count + 1) { (last, next) = (next, Self.time(in: $0)) }
+        return seen > count && next <= now ? last : nil
+    }
+
     // MARK: - Stale entries
 
     /// Starts a sweep, because a directory was removed with its content.
@@ -114,7 +123,10 @@ struct ExpiryQueue {
     }
 
     private static func entry(_ name: UnsafeRawBufferPointer) -> Entry {
-        let order = UInt64(bigEndian: name.loadUnaligned(as: UInt64.self))
-        return Entry(expiration: Int64(bitPattern: order ^ 1 << 63), path: [UInt8](name[8...]))
+        Entry(expiration: time(in: name), path: [UInt8](name[8...]))
+    }
+
+    private static func time(in name: UnsafeRawBufferPointer) -> Int64 {
+        Int64(bitPattern: UInt64(bigEndian: name.loadUnaligned(as: UInt64.self)) ^ 1 << 63)
     }
 }

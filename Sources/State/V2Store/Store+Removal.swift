@@ -54,18 +54,36 @@ extension Store {
     /// Only SYNC entries call this, so that nodes expire at the same index on every member.
     @discardableResult
     package func expire(upTo now: Int64) -> Int {
+        let before = currentIndex
+        var budget = Int.max
+        _ = expire(upTo: now, budget: &budget)
+        return Int(currentIndex - before)
+    }
+
+    /// Does a part of `expire(upTo:)`, and returns whether it was the last. The parts add up to the
+    /// same state and events, if no write comes between them.
+    ///
+    /// - Parameter budget: the number of nodes that may still be removed. Those that went with
+    ///   their directory count, too.
+    package func expire(upTo now: Int64, budget: inout Int) -> Bool {
         removedContent = RemovedContent()
-        var count = 0
         while let entry = queue.first(dueAt: now) {
+            guard budget > 0 else { return false }
+            budget -= 1
             entry.path.withUnsafeBytes { path in
                 if isStale(entry) { return queue.remove(entry.expiration, path) }
                 _ = remove(path, .expire, now: now)
                 counters.expireCount += 1
-                count += 1
             }
         }
         queue.sweep(limit: Self.sweepLimit) { isStale($0) }
-        return count
+        return true
+    }
+
+    /// Returns an earlier time for `expire(upTo:)`, at which it removes about `count` nodes.
+    /// Returns nil if it removes no more than that at `now`.
+    package func expiryStepEnd(count: Int, at now: Int64) -> Int64? {
+        queue.expiration(ofFirst: max(1, count), dueAt: now)
     }
 
     /// The number of expiry queue entries to check in each call, which takes about 100 µs.

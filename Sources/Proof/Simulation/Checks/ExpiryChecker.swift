@@ -17,6 +17,8 @@ struct ExpiryChecker {
         /// The cluster's time, and the same moment as clients are told it.
         var time: Int64
         var shown: Int64
+        /// Keys that are due may be left for the next SYNC.
+        var isStep: Bool
     }
 
     private struct Lifetime {

@@ -78,7 +78,7 @@ struct InvariantChecker {
                 try expiry.synced(sync, writtenAt: new.writtenAt, term: term)
             }
             try expiry.apply(reference.expiryChanges, now: now)
-            if reference.sync != nil { try expiry.checkNoneIsOverdue() }
+            if reference.sync?.isStep == false { try expiry.checkNoneIsOverdue() }
         }
     }
 
@@ -92,7 +92,8 @@ struct InvariantChecker {
                 "commit before apply",
                 "\(engine.memberID) has applied entry \(index), which is not committed")
         }
-        guard engine.state.contentHash == reference.hashes[Int(index)] else {
+        guard engine.state.isWithinEntry || engine.state.contentHash == reference.hashes[Int(index)]
+        else {
             throw Violation(
                 "equal stores", "\(engine.memberID) has another store after entry \(index)")
         }

@@ -34,6 +34,7 @@ final class ReferenceState {
     /// The members after each entry that changed them.
     private var memberships: [(index: UInt64, membership: Membership)] = []
     private(set) var expiredCount: UInt64 = 0
+    private(set) var stepCount: UInt64 = 0
     /// The last entry's changes to keys that clients gave a time to live.
     private(set) var expiryChanges: [ExpiryChecker.Change] = []
     /// Set if the last entry was a SYNC.
@@ -62,7 +63,7 @@ final class ReferenceState {
     func apply(_ entry: Entry) {
         let applied = state.apply(entry, monotonic: 0, wall: 0)
         hashes.append(state.contentHash)
-        noteForChecks(applied)
+        noteForChecks(applied, entry)
         if hasChangedMembers(applied) { memberships.append((entry.index, state.membership)) }
         guard state.v2Store.hasNotifications else { return }
         for notification in state.v2Store.takeNotifications() {
@@ -76,12 +77,15 @@ final class ReferenceState {
     }
 
     /// Takes writes from the answers, because no watcher is told of a refresh.
-    private func noteForChecks(_ applied: Applied) {
+    private func noteForChecks(_ applied: Applied, _ entry: Entry) {
         expiryChanges.removeAll(keepingCapacity: true)
         (sync, isRepeatedWrite) = (nil, false)
         guard case .command(let outcome) = applied else { return }
         if case .synced(let time)? = outcome.note {
-            sync = ExpiryChecker.Sync(time: time, shown: time + state.clock.wallOffset)
+            let isStep = entry.data.withUnsafeBytes { (try? RequestView.decode($0))?.time != time }
+            if isStep { stepCount += 1 }
+            sync = ExpiryChecker.Sync(
+                time: time, shown: time + state.clock.wallOffset, isStep: isStep)
         }
         if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(PipelinedWrites.path) })

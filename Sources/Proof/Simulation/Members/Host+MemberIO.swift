@@ -235,6 +235,7 @@ extension Host: MemberIO {
             }
             knownCommit = commit
         }
+        if engine.state.isWithinEntry { simulator.coverage.count(.expiryResumed) }
         guard applied != knownApplied else { return }
         try simulator.checker.hasState(engine)
         knownApplied = applied

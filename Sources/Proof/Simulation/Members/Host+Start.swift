@@ -138,6 +138,7 @@ extension Host {
         if options.store.historyEventsMax <= 100 { options.store.v2.historyKeysMax = 3 }
         options.catchUpEntries = simulator.conditions.catchUpEntries
         options.flow = simulator.conditions.flow
+        options.expiryStepCount = simulator.conditions.expiryStepCount
         options.trimLogBytes = simulator.conditions.trimLogBytes
         options.refusesUnsafeReconfiguration = simulator.conditions.isStrictAboutMembers
         (options.serverLog, options.raftLog) = (Self.silent, Self.silent)

@@ -289,6 +289,7 @@ final class Host {
                 takesSnapshotFiles: takesFiles && !conditions.speaksEtcd,
                 ordersProposals: !conditions.speaksEtcd),
             of: member)
+        process.engine.setToleratesExpirySteps(member, conditions.toleratesExpirySteps)
     }
 
     /// Whether the transport would send `message`: messages that etcd does not know go only to

@@ -125,7 +125,7 @@ package struct Profile: Sendable {
     static let outages = Profile(
         name: "outages", purpose: "the whole cluster is down while the wall clock goes on",
         members: [1, 3, 3, 5], faults: [(.outage, 5000)], network: false, snapshots: false,
-        requiredEvents: [.outage, .keyExpired])
+        requiredEvents: [.outage, .keyExpired, .expiryStep, .expiryResumed])
 
     static let memory = Profile(
         name: "memory", purpose: "members reach their memory limits while leaders change",

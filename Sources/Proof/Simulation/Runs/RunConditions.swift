@@ -31,6 +31,9 @@ package struct RunConditions: Equatable, Sendable {
     package var rottenReadPercent = 0
     package var verifyEntries: UInt64 = 100
     package var historyEventsMax = 10_000
+    package var expiryStepCount = 1000
+    /// If not, each SYNC removes all keys that are due, as beside an older kvd.
+    package var toleratesExpirySteps = true
     package var isStrictAboutMembers = false
     /// Whether the note of known kvd peers is lost at every crash. Older versions wrote none.
     package var forgetsKvds = false
@@ -84,6 +87,8 @@ package struct RunConditions: Equatable, Sendable {
             flow.catchUpSlackBytes = random.pick([0, 0, 1 << 20])
             rottenReadPercent = random.pick([0, 10, 50])
         }
+        expiryStepCount = random.pick([1, 1, 3, 1000])
+        toleratesExpirySteps = random.chance(percent: 70)
     }
 
     /// An entry has about 100 bytes.
@@ -130,6 +135,7 @@ package struct RunConditions: Equatable, Sendable {
         add { $0.clients = min($0.clients, 3) }
         add { $0.verifyEntries = 0 }
         add { $0.ttlPercent = 0 }
+        add { $0.expiryStepCount = 1000 }
         add { $0.forgetsKvds = false }
         add { $0.etcdSnapshotPercent = 0 }
         add { $0.speaksEtcd = false }

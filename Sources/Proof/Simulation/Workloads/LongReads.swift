@@ -121,12 +121,15 @@ private final class PagedListing {
 /// A copy of the stream that `GET /v2/admin/backup` sends.
 private final class BackupCopy {
     private let index: UInt64
+    /// The store's hash, if the backup began between two parts of an entry.
+    private let hashWithinEntry: UInt64?
     private var stream: SnapshotStream
     private var bytes: [UInt8] = []
 
     init(_ engine: Engine, createdAt: Int64) {
         let image = engine.state.image()
         index = image.index
+        hashWithinEntry = engine.state.isWithinEntry ? engine.state.contentHash : nil
         let header = SnapshotHeader(
             image, member: engine.memberID, cluster: engine.clusterID, createdAt: createdAt)
         stream = SnapshotStream(image, header, pieceBytes: 1024)
@@ -150,7 +153,7 @@ private final class BackupCopy {
         } catch {
             throw Violation("backups can be restored", "that of index \(index): \(error)")
         }
-        guard hash == reference.hashes[Int(index)] else {
+        guard hash == hashWithinEntry ?? reference.hashes[Int(index)] else {
             throw Violation("backups can be restored", "that of index \(index) has another store")
         }
     }

@@ -5,8 +5,9 @@ package import RaftModel
 ///
 /// Each is encoded as a request of the v2 API, so that an etcd 2.3 can apply it.
 package enum ClusterCommand {
-    /// Carries the leader's time, by which keys expire.
-    case sync(time: Int64, WallStamp)
+    /// Carries the leader's time, by which keys expire. With a `stepEnd`, they expire only up to
+    /// that earlier time.
+    case sync(time: Int64, WallStamp, stepEnd: Int64? = nil)
     case publish(MemberID, MemberAttributes)
     case setVersion(SemanticVersion)
     /// Adds or updates a learner, unless another change of it comes first.
@@ -20,9 +21,10 @@ package enum ClusterCommand {
         request.withView { view in
             var view = view
             view.id = id
-            if case .sync(let time, let stamp) = self {
+            if case .sync(let time, let stamp, let stepEnd) = self {
                 view.time = time
                 stamp.write(into: &view)
+                if let stepEnd { view.limitExpiry(to: stepEnd) }
             }
             return view.encoded()
         }

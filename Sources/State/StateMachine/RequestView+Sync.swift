@@ -1,0 +1,21 @@
+package import RaftModel
+
+/// A SYNC that is a step of a large expiry has two times. etcd and older kvds read only the first,
+/// so all members remove the same keys:
+///
+///     time        keys expire up to this time
+///     prevIndex   the cluster's time, which is later; 0 if the SYNC is no step
+extension RequestView {
+    /// The cluster's time when the leader proposed this SYNC.
+    package var leaderTime: Int64 {
+        // A `HashReport` has a path, and uses `previousIndex` itself.
+        previousIndex == 0 || !path.isEmpty ? time : Int64(bitPattern: previousIndex)
+    }
+
+    /// Turns a complete SYNC into a step that removes the keys up to `end` only.
+    mutating func limitExpiry(to end: Int64) {
+        let stamp = WallStamp(self)
+        (previousIndex, time) = (UInt64(bitPattern: time), end)
+        stamp?.write(into: &self)
+    }
+}
