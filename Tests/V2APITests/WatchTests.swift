@@ -288,7 +288,7 @@ import Testing
     /// A stream may have more unsent bytes than the limit for pipelined answers.
     @Test func aStreamMayBeBehind() throws {
         var configuration = ClientServerConfiguration()
-        (configuration.pipelinedBytesMax, configuration.unsentBytesMax) = (1024, 64 << 20)
+        configuration.pipelinedBytesMax = 1024
         configuration.connections.unreadAnswerTimeout = .milliseconds(10)
         try withNode(configuration) { node, writer in
             let slow = try HTTPConnection(port: node.port)
@@ -306,9 +306,7 @@ import Testing
 
     /// Small events go straight to the socket, and large or late ones through the channel's queue.
     @Test func smallEventsDoNotOvertakeQueuedOnes() throws {
-        var configuration = ClientServerConfiguration()
-        configuration.unsentBytesMax = 64 << 20
-        try withNode(configuration) { node, writer in
+        try withNode { node, writer in
             let slow = try HTTPConnection(port: node.port)
             try slow.send(get("/v2/keys/d?wait=true&stream=true&recursive=true"))
             _ = try slow.head()
@@ -325,25 +323,6 @@ import Testing
                 if number > 20 { try read() }
             }
             while readCount < 30 { try read() }
-        }
-    }
-
-    @Test func aStreamThatIsNotReadIsCutOff() throws {
-        var configuration = ClientServerConfiguration()
-        configuration.unsentBytesMax = 64 << 10
-        try withNode(configuration) { node, writer in
-            let slow = try HTTPConnection(port: node.port)
-            try slow.send(get("/v2/keys/big?wait=true&stream=true"))
-            _ = try slow.head()
-            // The data far exceeds the socket buffers.
-            let value = String(repeating: "v", count: 1 << 20)
-            var rounds = 0
-            while try node.onLoop({ engine, _ in engine.state.v2Store.statistics.watchers }) > 0 {
-                _ = try writer.request("PUT", "/v2/keys/big", form: "value=\(value)")
-                rounds += 1
-                if rounds > 100 { break }
-            }
-            #expect(rounds <= 100)
         }
     }
 }

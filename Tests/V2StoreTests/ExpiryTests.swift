@@ -48,6 +48,32 @@ import Testing
         #expect(store.statistics.expireCount == 1)
     }
 
+    @Test func partsAndStepsAddUpToOneExpiry() throws {
+        let (whole, parted, stepped) = (Store(), Store(), Store())
+        for store in [whole, parted, stepped] {
+            for n in 0..<100 {
+                try store.set("/1/d\(n % 3)/\(n)", expiration: start + Int64(n / 4))
+            }
+            try store.delete("/1/d1", recursive: true)
+        }
+        whole.expire(upTo: start + 20)
+        var (budget, partCount, stepCount) = (7, 1, 0)
+        while !parted.expire(upTo: start + 20, budget: &budget) {
+            (budget, partCount) = (7, partCount + 1)
+        }
+        while let end = stepped.expiryStepEnd(count: 7, at: start + 20) {
+            stepped.expire(upTo: end)
+            stepCount += 1
+        }
+        stepped.expire(upTo: start + 20)
+        // 84 entries are due, of which 56 have a node.
+        #expect(partCount == 12 && stepCount >= 6)
+        let keys = [whole, parted, stepped].map { store in
+            (102...store.currentIndex).map { store.history[$0]?.keyText }
+        }
+        #expect(keys[0].count == 56 && keys[1] == keys[0] && keys[2] == keys[0])
+    }
+
     /// Negative times sort before positive ones.
     @Test func timesBefore1970ComeFirst() throws {
         let store = Store()

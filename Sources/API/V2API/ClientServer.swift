@@ -53,7 +53,7 @@ final class ClientServer: LoopService {
     ) {
         (self.loop, engine, eventLoop) = (loop, loop.engine, loop.eventLoop)
         (self.configuration, self.shared, self.router) = (configuration, shared, router)
-        events = EventSender(loop)
+        events = EventSender(loop, configuration)
         reads = ReadCounter(loop.engine.local)
         gate = AuthGate(shared.credentials)
         origins = CrossOrigins(configuration.connections.allowedOrigins)
@@ -95,11 +95,11 @@ final class ClientServer: LoopService {
     }
 
     func deliver(_ changes: StateChanges) {
-        events.send(changes.v2Notifications)
         if !changes.v2EndedWatches.isEmpty { endWatches(in: changes) }
+        events.send(changes.v2Notifications)
     }
 
-    func willStop() { events.sendAll() }
+    func willStop() { events.sendWaiting() }
 
     func releaseUnusedMemory() {
         pathScratch.giveBack()
@@ -107,6 +107,7 @@ final class ClientServer: LoopService {
         formScratch.giveBack()
         body.giveBack()
         events.sharedEvent.giveBackScratch()
+        events.limitBacklog()
     }
 
     // MARK: - Connections

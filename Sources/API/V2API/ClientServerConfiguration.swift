@@ -11,9 +11,11 @@ package struct ClientServerConfiguration: Sendable {
     /// Bytes of answers that may wait for a slow client. Beyond that, no request of the connection
     /// starts. Bytes in the kernel's buffers do not count.
     package var pipelinedBytesMax = 256 << 10
-    /// Bytes that may wait for a stream watcher. If there are more at the next event, the
-    /// connection is closed.
+    /// Bytes that may wait for a watcher for any time. With more, its client has to go on reading.
     package var unsentBytesMax = 4 << 20
+    /// The backlog of an event loop's streams beyond which they have to stay within the history:
+    /// see `Feeds`. A history with a lower limit lowers it, down to `unsentBytesMax`.
+    package var streamBacklogBytesMax = 64 << 20
     /// `--max-request-bytes`, the limit of a form. With etcd's own limit, the error is etcd's, too.
     package var formBytesMax = RequestIntake.etcdFormBytesMax
     /// `--max-watchers`

@@ -45,6 +45,13 @@ package final class EngineAccess {
         }
     }
 
+    package var historyBounds: HistoryBounds {
+        switch location {
+        case .local(let engine): engine.state.historyBounds
+        case .remote(let remote): remote.state.history
+        }
+    }
+
     package var appliedAt: AppliedAt {
         switch location {
         case .local(let engine): engine.appliedAt

@@ -23,6 +23,8 @@ extension Store {
     /// - Parameters:
     ///   - id: identifies the watcher. No other watcher may have it.
     ///   - isStream: the watcher stays registered after its first event.
+    ///   - feed: a stream's notifications go to this id, once for all streams that name it. They
+    ///     must have the same `path` and `isRecursive`. The caller skips events before `sinceIndex`.
     ///   - sinceIndex: the first index of interest, past or future; 0 for the next one.
     ///   - pastBytesMax: stop adding events of the past to a stream when they use this much memory.
     ///
@@ -30,7 +32,7 @@ extension Store {
     /// for.
     package func watch(
         _ path: UnsafeRawBufferPointer, as id: WatcherID, isRecursive: Bool, isStream: Bool,
-        sinceIndex: UInt64 = 0, pastBytesMax: Int = .max
+        feed: WatcherID? = nil, sinceIndex: UInt64 = 0, pastBytesMax: Int = .max
     ) throws(StoreError) -> WatchStart {
         try onCleanPath(path) { path throws(StoreError) in
             let since = sinceIndex == 0 ? currentIndex + 1 : sinceIndex
@@ -52,7 +54,11 @@ extension Store {
                     events: first.map { [$0] } ?? [], isRegistered: first == nil, nextIndex: nil)
             }
             let past = past(query, since: oldest, bytesMax: pastBytesMax)
-            register(id, path, isRecursive, isStream: true, past.next == nil ? since : .max)
+            if let feed, past.next == nil {
+                hub.join(feed, as: id, path: path, isRecursive: isRecursive, sinceIndex: since)
+            } else {
+                register(id, path, isRecursive, isStream: true, past.next == nil ? since : .max)
+            }
             return WatchStart(events: past.events, isRegistered: true, nextIndex: past.next)
         }
     }

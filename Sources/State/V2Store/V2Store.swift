@@ -10,7 +10,7 @@
 ///                           ├─ Tree          Item, TreeNode         the current keys
 ///                           ├─ EventHistory  Event                  the last events
 ///                           ├─ ExpiryQueue                          the keys that will expire
-///                           └─ WatcherHub    WatchTrie              the watchers
+///                           └─ WatcherHub    WatchTrie, FeedMembers the watchers
 ///
 /// Reads change nothing. `Store.get` reads on the engine's thread. `Store.tree` is an immutable
 /// version that is copied in O(1) and may be read on any thread, for any time. Snapshots are

@@ -5,7 +5,7 @@ package struct WatcherID: RawRepresentable, Hashable, Sendable {
     package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// An event for one watcher. All watchers of an event share the `Event`.
+/// An event for one watcher or feed. All watchers of an event share the `Event`.
 package struct Notification: Sendable {
     package let watcher: WatcherID
     package let event: Event
@@ -34,10 +34,12 @@ struct WatcherHub {
     /// The watchers of each node of the trie.
     private var watchers: [[Watcher]] = [[]]
     private var locations: [WatcherID: Location] = [:]
+    private var feeds = FeedMembers()
     /// Events for watchers in the order of the events, until the owner takes them.
     var notifications: [Notification] = []
 
-    var count: Int { locations.count }
+    /// Counts the members of a feed, and not the feed.
+    var count: Int { locations.count - feeds.feedCount + feeds.members.count }
 
     mutating func register(
         _ id: WatcherID, path: UnsafeRawBufferPointer, isRecursive: Bool, isStream: Bool,
@@ -53,8 +55,18 @@ struct WatcherHub {
             Watcher(id: id, isRecursive: isRecursive, isStream: isStream, sinceIndex: sinceIndex))
     }
 
+    /// Adds a stream to a feed. All members of a feed must have the same path and `isRecursive`.
+    mutating func join(
+        _ feed: WatcherID, as id: WatcherID, path: UnsafeRawBufferPointer, isRecursive: Bool,
+        sinceIndex: UInt64
+    ) {
+        guard feeds.add(.init(feed: feed, sinceIndex: sinceIndex), as: id) else { return }
+        register(feed, path: path, isRecursive: isRecursive, isStream: true, sinceIndex: 0)
+    }
+
     /// Returns false if there is no such watcher.
     mutating func cancel(_ id: WatcherID) -> Bool {
+        if let (feed, wasLast) = feeds.remove(id) { return !wasLast || cancel(feed) }
         guard let location = locations[id] else { return false }
         remove(at: location.slot, of: location.node)
         trie.prune(location.node) { [watchers] in watchers[$0].isEmpty }
@@ -63,11 +75,12 @@ struct WatcherHub {
 
     /// Removes and returns all watchers, in ascending order.
     mutating func cancelAll() -> [WatcherID] {
-        let ids = locations.keys.sorted { $0.rawValue < $1.rawValue }
+        let ids = locations.keys.filter { !feeds.isFeed($0) } + feeds.members.keys
+        feeds = FeedMembers()
         trie = WatchTrie()
         watchers = [[]]
         locations = [:]
-        return ids
+        return ids.sorted { $0.rawValue < $1.rawValue }
     }
 
     /// Removes and returns the watchers for which `isLost` is true, in ascending order.
@@ -75,11 +88,19 @@ struct WatcherHub {
         where isLost: (_ path: UnsafeRawBufferPointer, _ isRecursive: Bool, _ since: UInt64) -> Bool
     ) -> [WatcherID] {
         var lost: [WatcherID] = []
+        let members = Dictionary(grouping: feeds.members, by: \.value.feed)
         for node in watchers.indices where !watchers[node].isEmpty {
             trie.path(of: node).withUnsafeBytes { path in
                 for watcher in watchers[node]
                 where isLost(path, watcher.isRecursive, watcher.sinceIndex) {
-                    lost.append(watcher.id)
+                    guard feeds.isFeed(watcher.id) else {
+                        lost.append(watcher.id)
+                        continue
+                    }
+                    for (id, member) in members[watcher.id] ?? []
+                    where isLost(path, watcher.isRecursive, member.sinceIndex) {
+                        lost.append(id)
+                    }
                 }
             }
         }

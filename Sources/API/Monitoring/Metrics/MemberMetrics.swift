@@ -103,7 +103,7 @@ struct MemberMetrics {
 
     private func writeWatches(_ page: inout MetricsPage) {
         page.counter(
-            "kvd_watch_cut_total", "Streams cut because their client did not read.",
+            "kvd_watch_cut_total", "Streams ended because they fell behind the history.",
             meter.cutStreams)
         page.counter(
             "kvd_client_connections_refused_total",

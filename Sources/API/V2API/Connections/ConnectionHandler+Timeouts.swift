@@ -36,9 +36,6 @@ extension ConnectionHandler {
         cut()
     }
 
-    /// Bytes that wait in this process. A small number counts as none.
-    var unsentBytes: Int { isWritable ? 0 : context?.channel.queuedBytes ?? 0 }
-
     /// Makes room for another connection.
     func evict() { close(.total(.zero)) }
 }

@@ -15,7 +15,7 @@ struct Watch {
     enum Phase {
         /// The engine registers the watch, or searches for more of the past.
         case asked(WatchQuery)
-        /// The stream wants more of the past when it is this connection's turn.
+        /// The stream wants more of the past when it has sent the last part.
         case past(WatchQuery)
         case live
     }
@@ -24,7 +24,8 @@ struct Watch {
     /// The request that the watch answers.
     let number: UInt32
     let access: WatchAccess?
-    let isStream: Bool
+    /// nil for a long poll.
+    let stream: EventStream?
     let isHTTP10: Bool
     var phase: Phase
     /// The head of the answer has been written.
@@ -39,12 +40,14 @@ extension ConnectionHandler {
     func begin(
         _ query: WatchQuery, access: WatchAccess?, _ framing: AnswerFraming, _ number: UInt32
     ) {
-        guard let id = server.events.addWatch(of: self) else {
-            return send(server.answer(to: WatchError.tooMany), number)
-        }
+        let key = Feed.Key(
+            path: query.path, isRecursive: query.isRecursive, isHTTP10: framing.isHTTP10)
+        guard let (id, stream) = server.events.addWatch(of: self, feed: query.isStream ? key : nil)
+        else { return send(server.answer(to: WatchError.tooMany), number) }
+        var query = query
+        query.feed = stream?.feed.id
         watch = Watch(
-            id: id, number: number, access: access, isStream: query.isStream,
-            isHTTP10: framing.isHTTP10,
+            id: id, number: number, access: access, stream: stream, isHTTP10: framing.isHTTP10,
             phase: .asked(query))
         register(query, id, number)
     }
@@ -64,8 +67,14 @@ extension ConnectionHandler {
         case .success(let started):
             if !watch.isOpen, !open(started, watch) { return true }
             self.watch?.phase = Self.phase(after: started.start, query)
-            sendPast(started.start.events)
-            if self.watch?.hasMorePast == true { waitForTurn() }
+            if let stream = watch.stream {
+                let next = max(query.sinceIndex, started.storeIndex + 1)
+                server.events.start(
+                    stream, past: started.start.events,
+                    liveIndex: started.start.nextIndex == nil ? next : nil)
+            } else if let event = started.start.events.first {
+                answer(watch, with: event)
+            }
         }
         return true
     }
@@ -98,39 +107,20 @@ extension ConnectionHandler {
         advance()
     }
 
-    private func sendPast(_ events: [Event]) {
-        guard let watch, !events.isEmpty else { return }
-        let before = outgoing.readableBytes
-        for event in events {
-            server.events.sharedEvent.encode(event, wallOffset: server.engine.wallOffset)
-            outgoing.writeImmutableBuffer(
-                server.events.sharedEvent.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10))
-        }
+    /// Answers a long poll from the history.
+    private func answer(_ watch: Watch, with event: Event) {
+        server.events.sharedEvent.encode(event, wallOffset: server.engine.wallOffset)
+        let bytes = server.events.sharedEvent.slice(isStream: false, isHTTP10: watch.isHTTP10)
         server.events.sharedEvent.forget()
-        share.spend(bytes: outgoing.readableBytes - before)
-        wantFlush()
-        if !watch.isStream { finishWatch() }
+        share.spend(bytes: outgoing.writeImmutableBuffer(bytes))
+        finishWatch()
     }
 
-    /// Asks for more of the past of a stream, if the client reads its answer. The history may hold
-    /// hundreds of megabytes.
+    /// Asks for the next part of a stream's past. The history may hold a hundred megabytes.
     func askForPast() {
-        guard isWritable, let watch, case .past(let query) = watch.phase else { return }
+        guard let watch, case .past(let query) = watch.phase else { return }
         self.watch?.phase = .asked(query)
         register(query, watch.id, watch.number)
-    }
-
-    /// Sends an event to this connection's watch.
-    func send(_ event: SharedEvent) {
-        guard let watch, let context else { return }
-        if watch.isStream, unsentBytes > server.configuration.unsentBytesMax {
-            // The client has not read earlier events. It would never catch up, only use memory.
-            server.meter.countCutStream()
-            return cut()
-        }
-        let bytes = event.slice(isStream: watch.isStream, isHTTP10: watch.isHTTP10)
-        write(bytes, isLast: !watch.isStream, context)
-        if !watch.isStream { finishWatch() }
     }
 
     /// Ends the watch with the text in `last` if its access is over.
@@ -141,10 +131,10 @@ extension ConnectionHandler {
         endWatch(last)
     }
 
-    /// Ends the response with the text in `last`.
+    /// Ends the response with the text in `last`: an error, or the event of a long poll.
     func endWatch(_ last: SharedEvent) {
         guard let watch, let context else { return }
-        write(last.slice(isStream: false, isHTTP10: watch.isHTTP10), isLast: true, context)
+        write(last.slice(isStream: false, isHTTP10: watch.isHTTP10), context)
         finishWatch()
     }
 
@@ -169,7 +159,7 @@ extension ConnectionHandler {
     /// All ends of a watch pass through here, so its id is released once.
     private func removeWatch() -> Watch? {
         guard let watch = watch.take() else { return nil }
-        server.events.removeWatch(watch.id)
+        server.events.remove(watch)
         return watch
     }
 }

@@ -33,8 +33,6 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     /// Answers that the channel does not have yet.
     var outgoing = ByteBuffer()
     private var willFlush = false
-    /// The connection waits for its turn in the `EventSender`.
-    private var hasEventsWaiting = false
     private var isAdvancing = false
     /// Few enough bytes wait in the channel.
     var isWritable = true
@@ -54,8 +52,6 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     private static let keptBytesMax = 64 << 10
     /// Copying so many bytes costs less than their way through the channel.
     private static let copiedBytesMax = 1 << 10
-    /// A stream collects so many bytes of events. With the last one they fit into 4 KiB.
-    private static let collectedBytesMax = 3 << 10
 
     struct PausedRequest {
         var request: ClientRequest
@@ -168,7 +164,6 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         if isWritable {
             timeouts.isTaking()
             transfer?.resume()
-            if watch?.hasMorePast == true { waitForTurn() }
         }
         advance()
         loop.flush()
@@ -246,7 +241,6 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
 
     func runTurn() -> Int {
         share.beginTurn()
-        defer { if watch?.hasMorePast == true, isWritable { waitForTurn() } }
         let unsent = outgoing.readableBytes
         guard unsent == 0 else {
             flush()
@@ -254,7 +248,6 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
             return unsent - outgoing.readableBytes
         }
         share.renew()
-        askForPast()
         advance()
         return share.spent
     }
@@ -373,31 +366,31 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         loop.scheduleFlush(of: self)
     }
 
-    /// Writes an event that other connections get, too. It is copied only if it follows other
-    /// bytes, or is small and the client keeps up.
-    ///
-    /// - Parameter isLast: no event follows that could share its send.
-    func write(_ bytes: ByteBuffer, isLast: Bool, _ context: ChannelHandlerContext) {
+    /// Writes the end of a watch, which other connections get, too. It is copied only if it follows
+    /// other bytes, or is small and the client keeps up.
+    func write(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
         let isSmall = bytes.readableBytes <= Self.copiedBytesMax
-        // Thousands of streams would copy a large event that follows a small one.
-        if !isSmall, hasEventsWaiting, outgoing.readableBytes > 0 { queueOutgoing(context) }
-        guard outgoing.readableBytes > 0 || (isSmall && socket.isDrained(context.channel)) else {
+        if outgoing.readableBytes > 0 || (isSmall && socket.isDrained(context.channel)) {
+            outgoing.writeImmutableBuffer(bytes)
+        } else {
             queue(bytes, context)
-            return wantFlush()
         }
-        outgoing.writeImmutableBuffer(bytes)
-        if isLast || outgoing.readableBytes > Self.collectedBytesMax {
-            wantFlush()
-        } else if !hasEventsWaiting {
-            hasEventsWaiting = true
-            server.events.scheduleFlush(of: self)
-        }
+        wantFlush()
     }
 
-    /// It is this stream's turn to send the events that it has collected.
-    func flushEvents() {
-        hasEventsWaiting = false
-        wantFlush()
+    /// Sends what the socket takes at once, and leaves the rest in `bytes`. `outgoing` must be
+    /// empty.
+    func sendPastChannel(_ bytes: inout ByteBuffer) {
+        if let context { socket.send(&bytes, on: context.channel) }
+    }
+
+    /// - Parameter done: called with true when the socket has all bytes, or with false.
+    func sendThroughChannel(_ bytes: ByteBuffer, done: @escaping (Bool) -> Void) {
+        guard let context else { return done(false) }
+        socket.noteQueued()
+        context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { result in
+            if case .success = result { done(true) } else { done(false) }
+        }
     }
 
     private func queueOutgoing(_ context: ChannelHandlerContext) {

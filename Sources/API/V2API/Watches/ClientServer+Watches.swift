@@ -36,7 +36,7 @@ extension ClientServer {
     /// Ends the watches that missed events when a snapshot replaced the state. The answer began
     /// with a 200, so the error is its body.
     func endWatches(in changes: StateChanges) {
-        events.sendAll()
+        events.sendWaiting()
         let last = events.ending(
             .eventIndexCleared,
             cause: "this member's state was replaced by a snapshot of the leader, whose history "
@@ -55,9 +55,22 @@ extension ClientServer {
         meter.countClearedWatch()
     }
 
+    /// Ends a stream that could not follow. Its client gets the events before `next`.
+    func endStream(of connection: ConnectionHandler, before next: UInt64, _ history: HistoryBounds)
+    {
+        guard let id = connection.watch?.id else { return }
+        cancelWatch(id)
+        let cause =
+            "the stream fell behind, and its next event has left the history "
+            + "[\(history.oldestIndex)/\(next)]"
+        let index = engine.view.storeIndex
+        connection.endWatch(events.ending(.eventIndexCleared, cause: cause, index: index))
+        meter.countCutStream()
+    }
+
     /// Ends the watches whose access is over. The error is the end of the body.
     func endWatches(where isOver: (WatchAccess?) -> Bool) {
-        events.sendAll()
+        events.sendWaiting()
         let last = events.ending(.unauthorized, cause: AuthGate.deniedText, index: 0)
         for connection in events.connections { connection.endWatch(last, where: isOver) }
         loop.flush()

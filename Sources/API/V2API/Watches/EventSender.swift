@@ -5,50 +5,83 @@ internal import V2Store
 
 /// Sends events to watchers in portions, one in each turn of the event loop.
 ///
-///     notifications ──▶ the connection's buffer ──▶ streamsWaiting ──▶ send(2)
-///                                │ a long poll, a large event, a full buffer   ▲
-///                                └─────────────────────────────────────────────┘
+///     notifications ─┬─ of a long poll ──▶ pollsWaiting ───────────────────▶ send(2)
+///                    └─ of a feed ──▶ Feed ◀── pulls a block ── streamsReady ──┘
 ///
 /// Each send costs a system call. Without portions, an event with thousands of watchers would delay
-/// all other clients for tens of milliseconds. A stream collects events while it waits in line, so
-/// the more events come, the more of them share a send.
+/// all other clients for tens of milliseconds. A stream sends the rest of a block when it is its
+/// turn, so the more events come, the more of them share a send. A stream whose socket is full has
+/// no turn, and holds only the rest of one event.
 final class EventSender {
-    /// The event that is being sent.
+    /// The event that was encoded last.
     var sharedEvent = SharedEvent()
     private let loop: ClientLoop
-    private var watches = WatchTable()
-    private var notificationsWaiting = NotificationQueue()
+    private let configuration: ClientServerConfiguration
+    private var watches = WatchTable<ConnectionHandler>()
+    private let feeds: Feeds
+    private var cache = BlockCache()
+    /// At most one for each connection.
+    private var pollsWaiting = NotificationQueue()
     /// Streams that have events to send, in the order of their turns.
-    private var streamsWaiting = CircularBuffer<ConnectionHandler>()
+    private var streamsReady = CircularBuffer<EventStream>()
     private var isScheduled = false
+    /// The lowest size of the feeds' backlog since it was checked.
+    private var backlogCheckedAt = 0
 
     private static let portionTime = TimeAmount.microseconds(500)
-    /// Sends and copies of events between two looks at the clock. Both take about equally long.
+    /// Sends between two looks at the clock, unless they reach `stepBytes`.
     private static let stepSendCount = 8
-    private static let stepCopyCount = 256
-    /// If more wait, the loop sends nothing but events, because more come than it can pass on.
-    private static let waitingMax = 1 << 17
+    private static let stepBytes = 256 << 10
+    private static let backlogCheckBytes = 1 << 20
+    /// The bytes that a stream gives to TLS at a time: one record.
+    private static let encryptedBytes = 16 << 10
+    /// A channel gets a copy of up to so many bytes, because a slice would keep the whole block.
+    private static let copiedBytesMax = 32 << 10
 
-    init(_ loop: ClientLoop) { self.loop = loop }
+    init(_ loop: ClientLoop, _ configuration: ClientServerConfiguration) {
+        (self.loop, self.configuration, feeds) = (loop, configuration, Feeds(loop))
+    }
 
     // MARK: - Watches
 
     /// The connections that hold a watch.
-    var connections: [ConnectionHandler] { watches.connections }
+    var connections: [ConnectionHandler] { watches.holders }
 
     func connection(of id: WatchID) -> ConnectionHandler? { watches[id] }
 
-    /// Returns the id for a new watch of the connection, or nil if the loop has no more ids.
-    func addWatch(of connection: ConnectionHandler) -> WatchID? {
+    /// Returns nil if the loop has no more ids.
+    ///
+    /// - Parameter feed: nil for a long poll.
+    func addWatch(
+        of connection: ConnectionHandler, feed: Feed.Key?
+    ) -> (id: WatchID, stream: EventStream?)? {
         guard let id = loop.makeWatchID() else { return nil }
+        let stream = feed.flatMap { feeds.addStream(id, $0, of: connection) }
+        guard feed == nil || stream != nil else {
+            loop.release(id)
+            return nil
+        }
         watches.insert(connection, for: id)
-        return id
+        return (id, stream)
     }
 
-    /// Drops all later events of the watch.
-    func removeWatch(_ id: WatchID) {
-        watches.remove(id)
-        loop.release(id)
+    /// Gives a stream events of the past.
+    ///
+    /// - Parameter liveIndex: the first event that comes through the feed; nil if the stream has to
+    ///   ask for more of the past.
+    func start(_ stream: EventStream, past: [Event], liveIndex: UInt64?) {
+        if let liveIndex { stream.feed.join(stream, from: liveIndex) }
+        guard !past.isEmpty else { return }
+        stream.past = EventStream.Cursor(block: EventBlock(past))
+        wake(stream)
+        scheduleNextPortion()
+    }
+
+    /// Drops all events that the watch has not sent.
+    func remove(_ watch: Watch) {
+        if let stream = watch.stream { feeds.remove(stream) }
+        watches.remove(watch.id)
+        loop.release(watch.id)
     }
 
     /// Returns the error as the end of a watch's body. It is a copy, because a request that waits
@@ -59,43 +92,49 @@ final class EventSender {
         return sharedEvent
     }
 
-    // MARK: - Events
+    // MARK: - Portions
 
-    /// Flushes the events that the stream has collected, when it is its turn.
-    func scheduleFlush(of stream: ConnectionHandler) { streamsWaiting.append(stream) }
-
-    private var hasMore: Bool { !notificationsWaiting.isEmpty || !streamsWaiting.isEmpty }
+    private var hasMore: Bool { !pollsWaiting.isEmpty || !streamsReady.isEmpty }
 
     func send(_ notifications: [Notification]) {
         guard !notifications.isEmpty else { return }
-        notificationsWaiting.append(notifications)
+        pollsWaiting.append(feeds.isEmpty ? notifications : notifications.filter { !feed($0) })
         sendPortion()
+        backlogCheckedAt = min(backlogCheckedAt, feeds.backlogBytes)
+        if feeds.backlogBytes - backlogCheckedAt >= Self.backlogCheckBytes { limitBacklog() }
     }
 
-    /// To be called before anything that ends watches. The end of a watch flushes its events.
-    func sendAll() {
-        while let notification = notificationsWaiting.next() { send(notification) }
+    /// Returns false if the notification is not for a feed.
+    private func feed(_ notification: Notification) -> Bool {
+        guard let feed = feeds[WatchID(rawValue: notification.watcher.rawValue)] else {
+            return false
+        }
+        feeds.append(notification.event, to: feed, wake: wake)
+        return true
+    }
+
+    /// Answers all long polls, and gives each stream one more turn. To be called before watches
+    /// end.
+    func sendWaiting() {
+        while let notification = pollsWaiting.next() { send(notification) }
+        for _ in 0..<streamsReady.count { _ = runNextTurn() }
         sharedEvent.forget()
     }
 
     private func sendPortion() {
         let end = loop.eventLoop.now + Self.portionTime
-        repeat {
-            sendStep()
-        } while notificationsWaiting.count > Self.waitingMax
-            || (hasMore && loop.eventLoop.now < end)
+        repeat { sendStep() } while hasMore && loop.eventLoop.now < end
         sharedEvent.forget()
         scheduleNextPortion()
     }
 
     private func sendStep() {
-        for _ in 0..<Self.stepCopyCount {
-            guard loop.unflushedCount < Self.stepSendCount,
-                let notification = notificationsWaiting.next()
-            else { break }
-            send(notification)
+        for _ in 0..<Self.stepSendCount {
+            if let notification = pollsWaiting.next() { send(notification) }
         }
-        for _ in 0..<Self.stepSendCount { streamsWaiting.popFirst()?.flushEvents() }
+        loop.flush()
+        var bytes = 0
+        for _ in 0..<Self.stepSendCount where bytes < Self.stepBytes { bytes += runNextTurn() }
         loop.flush()
     }
 
@@ -112,7 +151,91 @@ final class EventSender {
         let id = WatchID(rawValue: notification.watcher.rawValue)
         guard let connection = watches[id] else { return }
         sharedEvent.encode(notification.event, wallOffset: loop.engine.wallOffset)
-        connection.send(sharedEvent)
+        connection.endWatch(sharedEvent)
+    }
+
+    // MARK: - Streams
+
+    /// Queues the stream if it has anything to do.
+    private func wake(_ stream: EventStream) {
+        guard stream.state == .idle,
+            stream.live != nil || stream.past != nil
+                || stream.connection?.watch?.hasMorePast == true
+        else { return }
+        stream.state = .ready
+        streamsReady.append(stream)
+    }
+
+    /// Returns the bytes that the stream has sent.
+    private func runNextTurn() -> Int {
+        guard let stream = streamsReady.popFirst() else { return 0 }
+        stream.state = .idle
+        // The head of the answer is first. Its write may fail, which ends the stream.
+        if let connection = stream.connection, connection.outgoing.readableBytes > 0 {
+            connection.flush(all: true)
+        }
+        guard let connection = stream.connection else { return 0 }
+        guard let cursor = stream.past ?? stream.live else {
+            connection.askForPast()
+            return EventBlock.bytesMax
+        }
+        return send(from: cursor, of: stream, on: connection)
+    }
+
+    private func send(
+        from cursor: EventStream.Cursor, of stream: EventStream, on connection: ConnectionHandler
+    ) -> Int {
+        let block = cursor.block
+        cache.keep(block)
+        var bytes = block.text(from: cursor.position) { event in
+            sharedEvent.encode(event, wallOffset: loop.engine.wallOffset)
+            return sharedEvent.slice(isStream: true, isHTTP10: stream.feed.key.isHTTP10)
+        }
+        let start = bytes.readerIndex
+        connection.sendPastChannel(&bytes)
+        guard bytes.readableBytes > 0 else {
+            feeds.advance(stream, to: block.events.count)
+            wake(stream)
+            return bytes.writerIndex - start
+        }
+        // The channel takes the rest of one event, and reports when the socket has room again.
+        let wanted = connection.isSecure ? Self.encryptedBytes : 1
+        let end = block.end(atOrAfter: bytes.readerIndex + wanted)
+        bytes.moveWriterIndex(to: end.offset)
+        feeds.advance(stream, to: end.position)
+        queue(bytes, of: block, for: stream)
+        return end.offset - start
+    }
+
+    private func queue(_ bytes: ByteBuffer, of block: EventBlock, for stream: EventStream) {
+        let shared = bytes.readableBytes > Self.copiedBytesMax ? block : nil
+        shared?.beginSharing()
+        stream.state = .blocked
+        let queued = shared == nil ? ByteBuffer(bytes: bytes.readableBytesView) : bytes
+        stream.connection?.sendThroughChannel(queued) { [self] isSent in
+            shared?.endSharing()
+            guard isSent else { return }
+            stream.state = .idle
+            wake(stream)
+            scheduleNextPortion()
+        }
+    }
+
+    /// Ends the slowest streams that have fallen off the history, until the backlog is small.
+    func limitBacklog() {
+        let history = loop.engine.historyBounds
+        let limit = min(
+            configuration.streamBacklogBytesMax,
+            max(history.bytesMax, configuration.unsentBytesMax))
+        defer { backlogCheckedAt = feeds.backlogBytes }
+        guard feeds.backlogBytes > limit else { return }
+        for stream in feeds.streams(before: history.oldestIndex) where feeds.backlogBytes > limit {
+            guard let connection = stream.connection, let next = stream.live?.index else {
+                continue
+            }
+            connection.server.endStream(of: connection, before: next, history)
+        }
+        loop.flush()
     }
 }
 

@@ -11,6 +11,8 @@ struct WatchQuery: Sendable {
     var isStream: Bool
     /// The first index of interest; 0 for the store's next index.
     var sinceIndex: UInt64
+    /// The feed that gets a stream's events.
+    var feed: WatchID?
     /// Whether a stream has received one part of the history and requests the next.
     var isContinued = false
 }
@@ -44,7 +46,8 @@ extension Engine {
                 try state.v2Store.watch(
                     UnsafeRawBufferPointer(path), as: WatcherID(id.rawValue),
                     isRecursive: query.isRecursive, isStream: query.isStream,
-                    sinceIndex: query.sinceIndex, pastBytesMax: FairnessQuota.bytesMax)
+                    feed: query.feed.map { WatcherID($0.rawValue) }, sinceIndex: query.sinceIndex,
+                    pastBytesMax: EventBlock.bytesMax)
             }
             return .success(
                 StartedWatch(start: start, storeIndex: storeIndex, appliedAt: appliedAt))

@@ -8,6 +8,7 @@ internal import Synchronization
 /// An immutable version of the member's state, which client threads read.
 struct PublishedState: Sendable {
     var view: ReadView
+    var history: HistoryBounds
     var appliedAt: AppliedAt
     var isReadable: Bool
     /// The cluster's time minus the time since this machine's start, in nanoseconds.
@@ -21,6 +22,7 @@ struct PublishedState: Sendable {
         let now = MachineClock.sinceBootNanoseconds
         engine.advance(monotonic: now, wall: WallClock.unixNanoseconds)
         view = engine.state.readView
+        history = engine.state.historyBounds
         appliedAt = engine.appliedAt
         isReadable = engine.isReadable
         clockOffset = engine.clusterTime &- now
