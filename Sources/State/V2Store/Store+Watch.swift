@@ -24,7 +24,8 @@ extension Store {
     ///   - id: identifies the watcher. No other watcher may have it.
     ///   - isStream: the watcher stays registered after its first event.
     ///   - feed: a stream's notifications go to this id, once for all streams that name it. They
-    ///     must have the same `path` and `isRecursive`. The caller skips events before `sinceIndex`.
+    ///     must have the same `path` and `isRecursive`. The caller skips the events before
+    ///     `sinceIndex`.
     ///   - sinceIndex: the first index of interest, past or future; 0 for the next one.
     ///   - pastBytesMax: stop adding events of the past to a stream when they use this much memory.
     ///

@@ -75,6 +75,10 @@ struct InvariantChecker {
                 throw Violation("writes take effect once", "entry \(index) repeats an earlier one")
             }
             if let sync = reference.sync {
+                guard reference.syncedTime >= sync.time else {
+                    throw Violation(
+                        "clocks follow the leader's", "entry \(index) leaves the clock behind")
+                }
                 try expiry.synced(sync, writtenAt: new.writtenAt, term: term)
             }
             try expiry.apply(reference.expiryChanges, now: now)
@@ -101,6 +105,12 @@ struct InvariantChecker {
             throw Violation(
                 "equal stores", "\(engine.memberID) has entry \(index) with another term")
         }
+    }
+
+    /// A snapshot holds the state after a whole entry.
+    func saves(nodeCount: Int, at index: UInt64, by member: MemberID) throws(Violation) {
+        guard index <= committedCount, nodeCount != reference.nodeCounts[Int(index)] else { return }
+        throw Violation("equal stores", "\(member) saves other keys in its snapshot at \(index)")
     }
 
     /// At the same index all members know the same members.

@@ -29,6 +29,8 @@ final class ReferenceState {
     private let state: MemberState
     /// The store's hash after each entry. Element 0 is the hash before the first.
     private(set) var hashes: [UInt64]
+    /// Likewise, its number of nodes.
+    private(set) var nodeCounts: [Int]
     /// For each of `watchedPaths`, the events in it.
     private var events = [[SeenEvent]](repeating: [], count: watchedPaths.count)
     /// The members after each entry that changed them.
@@ -48,6 +50,7 @@ final class ReferenceState {
         options.historyEventsMax = historyEventsMax
         state = MemberState(options: options)
         hashes = [state.contentHash]
+        nodeCounts = [state.image().nodeCount]
         Self.watchedPaths[0].withUnsafeBytes { path in
             do throws(StoreError) {
                 _ = try state.v2Store.watch(
@@ -59,10 +62,13 @@ final class ReferenceState {
     }
 
     var membership: Membership { state.membership }
+    /// The time from which a member would continue as the leader.
+    var syncedTime: Int64 { state.clock.synced ?? .min }
 
     func apply(_ entry: Entry) {
         let applied = state.apply(entry, monotonic: 0, wall: 0)
         hashes.append(state.contentHash)
+        nodeCounts.append(state.image().nodeCount)
         noteForChecks(applied, entry)
         if hasChangedMembers(applied) { memberships.append((entry.index, state.membership)) }
         guard state.v2Store.hasNotifications else { return }
@@ -81,12 +87,7 @@ final class ReferenceState {
         expiryChanges.removeAll(keepingCapacity: true)
         (sync, isRepeatedWrite) = (nil, false)
         guard case .command(let outcome) = applied else { return }
-        if case .synced(let time)? = outcome.note {
-            let isStep = entry.data.withUnsafeBytes { (try? RequestView.decode($0))?.time != time }
-            if isStep { stepCount += 1 }
-            sync = ExpiryChecker.Sync(
-                time: time, shown: time + state.clock.wallOffset, isStep: isStep)
-        }
+        if case .synced? = outcome.note { entry.data.withUnsafeBytes(noteSync) }
         if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(PipelinedWrites.path) })
         {
@@ -96,6 +97,13 @@ final class ReferenceState {
         if case .v2Event(let event)? = outcome.result, let change = ExpiryChecker.change(event) {
             expiryChanges.append(change)
         }
+    }
+
+    private func noteSync(_ data: UnsafeRawBufferPointer) {
+        guard let view = try? RequestView.decode(data) else { return }
+        let (time, isStep) = (view.leaderTime, view.time != view.leaderTime)
+        if isStep { stepCount += 1 }
+        sync = ExpiryChecker.Sync(time: time, shown: time + state.clock.wallOffset, isStep: isStep)
     }
 
     private func hasChangedMembers(_ applied: Applied) -> Bool {

@@ -193,6 +193,10 @@ extension Host: MemberIO {
             if simulator.crashes, simulator.diskRandom.chance(percent: 5) { crashWhileInstalling() }
         case .snapshotSaved(let saved):
             simulator.coverage.count(.snapshotSaved)
+            simulator.checking { () throws(Violation) in
+                try simulator.checker.saves(
+                    nodeCount: saved.nodeCount, at: saved.metadata.index, by: id)
+            }
             simulator.trace.note(simulator.now) {
                 "\(id) has saved a snapshot at \(saved.metadata.index)"
             }

@@ -87,7 +87,9 @@ package struct RunConditions: Equatable, Sendable {
             flow.catchUpSlackBytes = random.pick([0, 0, 1 << 20])
             rottenReadPercent = random.pick([0, 10, 50])
         }
-        expiryStepCount = random.pick([1, 1, 3, 1000])
+        expiryStepCount = random.pick([1, 3, 1000, 1000])
+        // Steps need more keys that are due together.
+        if expiryStepCount < 1000 { ttlPercent = 30 }
         toleratesExpirySteps = random.chance(percent: 70)
     }
 
