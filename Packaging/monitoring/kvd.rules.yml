@@ -87,4 +87,4 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "Watchers of {{ $labels.instance }} come back after their events are gone"
-          description: Raise --history-events. The clients have to read their keys again.
+          description: Raise --history-events or --history-bytes. The clients have to read their keys again.

@@ -64,6 +64,7 @@ import Testing
             "walFilesMax": "\(configuration.walFilesMax)",
             "allowedOrigins": configuration.allowedOrigins.origins.sorted().joined(separator: ","),
             "historyEventsCount": "\(configuration.historyEventsCount)",
+            "historyBytesMax": "\(configuration.historyBytesMax)",
             "requestBytesMax": "\(configuration.requestBytesMax)",
             "keyBytesMax": "\(configuration.keyBytesMax)",
             "connectionsMax": configuration.connectionsMax.map { "\($0)" } ?? "none",

@@ -17,6 +17,7 @@ extension ServerConfiguration {
     var storeOptions: StateOptions {
         var options = StateOptions()
         options.historyEventsMax = historyEventsCount
+        options.historyBytesMax = historyBytesMax
         return options
     }
 

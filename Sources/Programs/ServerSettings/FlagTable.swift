@@ -202,6 +202,9 @@ enum FlagTable {
             "history-events", .unsigned(1...UInt64(UInt32.max)), default: "100000", .own,
             since: "kvd 0.1", "Events kept for watchers that come back late (etcd keeps 1000)."),
         .init(
+            "history-bytes", .unsigned(1 << 16...UInt64(Int64.max)), default: "134217728", .own,
+            since: "kvd 0.1", "The most memory for these events, with their values."),
+        .init(
             "max-request-bytes", anyNumber, default: "10485760", .own,
             since: "kvd 0.1",
             "The most bytes of a request's form, from 1 KiB to 128 MiB. In the place of an etcd 3, "

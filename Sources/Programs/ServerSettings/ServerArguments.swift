@@ -96,6 +96,7 @@ struct ServerArguments: ParsableArguments {
 
     @Option var check: Bool
     @Option var historyEvents: UInt64
+    @Option var historyBytes: UInt64
     @Option var maxRequestBytes: UInt64
     @Option var maxKeyBytes: UInt64
     @Option var maxConnections: UInt64

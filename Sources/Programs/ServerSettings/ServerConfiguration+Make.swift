@@ -54,6 +54,7 @@ extension ServerConfiguration {
         hostNames = Set(
             arguments.hostWhitelist.split(separator: ",").map { String($0).trimmingSpaces() })
         historyEventsCount = Int(clamping: arguments.historyEvents)
+        historyBytesMax = Int(clamping: arguments.historyBytes)
         requestBytesMax = Int(clamping: arguments.maxRequestBytes)
         keyBytesMax = Int(clamping: arguments.maxKeyBytes)
         connectionsMax = Self.limit(arguments.maxConnections)

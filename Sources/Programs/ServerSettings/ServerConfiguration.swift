@@ -39,6 +39,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var hostNames: Set<String>
     /// The number of events kept for late watchers.
     package var historyEventsCount: Int
+    package var historyBytesMax: Int
     /// `--max-request-bytes` as given. The limit is `formBytesMax`.
     package var requestBytesMax: Int
     package var keyBytesMax: Int
