@@ -169,8 +169,6 @@ package final class MemberDriver<IO: MemberIO> {
         io.deliver(answers: effects.answers, changes: effects.changes)
         // Nothing waits for the rest.
         if !effects.garbage.isEmpty { io.discard(effects.garbage) }
-        // The pause lets heartbeats and requests in.
-        if effects.hasUnapplied { io.wait(.microseconds(50)) { [weak self] in self?.needsTurn() } }
         if effects.wantsVersions { askVersions() }
         if let image = effects.snapshot.take() { save(image) }
         if !effects.snapshotsWanted.isEmpty { send(effects.snapshotsWanted) }

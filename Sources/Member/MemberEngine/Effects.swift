@@ -33,8 +33,6 @@ package struct Effects {
     /// The owner has to ask every other member for its versions, and report them to
     /// `Engine.versionsLearnt`.
     package var wantsVersions = false
-    /// Committed entries are left. The owner has to pump again, after it has read its sockets.
-    package var hasUnapplied = false
     /// The reason to stop serving.
     package var stop: StopReason?
 
@@ -54,7 +52,6 @@ package struct Effects {
         (stateIsVoid, hasRejoined) = (false, false)
         peersChanged = false
         wantsVersions = false
-        hasUnapplied = false
         stop = nil
     }
 }

@@ -132,17 +132,16 @@ extension Engine {
     ///
     /// The old content of `out` is dropped and its memory reused.
     package func pump(into out: inout Effects) {
-        if stopReason == nil { resumeApplying() }
+        let resumedBytes = stopReason == nil ? resumeApplying() : 0
         if stopReason == nil {
             performDuties()
             proposeQueued()
             askForTime()
             requestReadIndices(.new)
-            drainRaft()
+            drainRaft(spentBytes: resumedBytes)
             stampMessages()
             reads.answer(
                 applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
-            effects.hasUnapplied = !unapplied.isEmpty
             let isImageValid = !needsStateTransfer && !state.isWithinEntry
             if isImageValid,
                 snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
@@ -157,10 +156,14 @@ extension Engine {
         swap(&effects, &out)
     }
 
-    private func drainRaft() {
+    private func drainRaft(spentBytes: Int) {
         var budget = exchange(&turnBytesMax, with: configuration.flow.turnBytes)
-        defer { effects.hasEntriesToApply = stopReason == nil && raft.hasEntriesToApply }
-        while let ready = raft.takeReady(withCommitted: budget > 0) {
+        budget -= spentBytes
+        defer {
+            effects.hasEntriesToApply =
+                stopReason == nil && (raft.hasEntriesToApply || !unapplied.isEmpty)
+        }
+        while let ready = raft.takeReady(withCommitted: budget > 0 && unapplied.isEmpty) {
             for entry in ready.committed { budget -= entry.costBytes }
             ready.events.forEach(report)
             if let state = ready.softState { leadershipChanged(state) }
@@ -172,11 +175,7 @@ extension Engine {
                 leaders.confirmed(state.context)
             }
             for entry in ready.refusedConfChanges { confChanges.refused(entry, by: raft) }
-            if unapplied.isEmpty {
-                apply(ready.committed[...])
-            } else {
-                unapplied += ready.committed
-            }
+            apply(ready.committed[...])
             guard stopReason == nil, !needsStateTransfer else { return }
             assert(raft.appliedIndex <= appliedIndex, "Raft never runs ahead of the state")
             let isStepDue = expirySteps.isNextDue(applied: appliedIndex)
@@ -632,12 +631,15 @@ extension Engine {
 // MARK: - Committed entries
 
 extension Engine {
-    /// Renews the turn's budget, and continues where the last turn has ended.
-    private func resumeApplying() {
-        state.expiryBudget = 2 * configuration.expiryStepCount
+    /// Renews the turn's budget, and continues where the last turn has ended. Returns the bytes of
+    /// the entries that were left.
+    private func resumeApplying() -> Int {
+        state.expiryBudget = turnBytesMax == .max ? .max : 2 * configuration.expiryStepCount
         // An accepted snapshot covers the entries, and Raft already has its members.
-        guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return }
-        apply(exchange(&unapplied, with: []))
+        guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return 0 }
+        let entries = exchange(&unapplied, with: [])
+        apply(entries)
+        return entries.reduce(0) { $0 + $1.costBytes }
     }
 
     private func apply(_ entries: ArraySlice<Entry>) {
