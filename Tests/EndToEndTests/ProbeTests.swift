@@ -65,6 +65,9 @@ import Testing
         #expect(try client.response().text == "ok\n")
         #expect(try client.response().text == #"{"health": "true"}"#)
         #expect(client.endsWithin(milliseconds: 20_000))
+        let upgrade = "Connection: Upgrade\r\nUpgrade: h2c\r\n"
+        let asking = try HTTPConnection(port: metrics).request("GET", "/livez", headers: upgrade)
+        #expect(asking.status == 200 && asking["connection"] == "close")
         let malformed = try HTTPConnection(port: metrics)
         try malformed.send("no request\r\n\r\n")
         #expect(try malformed.response().status == 400)

@@ -88,7 +88,7 @@ private struct MetricsResponse: Sendable {
         let type = format == .metrics ? "\(Metrics.contentType)" : "text/plain; charset=utf-8"
         var headers: HTTPHeaders = [
             "Content-Type": type, "Date": CivilTime.now.httpDate, "Content-Length": "\(body.count)",
-            "Connection": request.isKeepAlive ? "keep-alive" : "close",
+            "Connection": request.allowsAnother ? "keep-alive" : "close",
         ]
         if format == .errorText { headers.add(name: "X-Content-Type-Options", value: "nosniff") }
         if status == .methodNotAllowed { headers.add(name: "Allow", value: "GET") }
@@ -157,7 +157,7 @@ private final class MetricsConnection: ChannelInboundHandler {
         // The response ends when the socket has taken it, so only one is in memory.
         context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(body)))).assumeIsolated()
             .whenSuccess {
-                guard request.isKeepAlive else { return context.closeGracefully(Self.closeLimit) }
+                guard request.allowsAnother else { return context.closeGracefully(Self.closeLimit) }
                 context.eventLoop.assumeIsolated().scheduleTask(in: Self.pause) {
                     self.endResponse()
                 }
@@ -169,5 +169,12 @@ private final class MetricsConnection: ChannelInboundHandler {
         isResponding = false
         if hasInputEnded { return context.closeGracefully(Self.closeLimit) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+    }
+}
+
+extension HTTPRequestHead {
+    /// NIO's decoder reads no further request after one that asks for another protocol.
+    fileprivate var allowsAnother: Bool {
+        isKeepAlive && method != .CONNECT && !headers.contains(name: "Upgrade")
     }
 }
