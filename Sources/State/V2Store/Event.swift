@@ -151,7 +151,12 @@ extension Event {
     @inline(__always)
     func prefetchNodes() {
         // `previous` follows `node`. Reading them as references would touch the nodes.
-        withUnsafeMutablePointer(to: &storage.fields.pointee.node) { kvd_prefetch_each($0, 2) }
+        let nodes = withUnsafeMutablePointer(to: &storage.fields.pointee.node) {
+            UnsafeRawPointer($0).load(as: (Int, Int).self)
+        }
+        // An item's header can end in a second cache line.
+        let end = 16 + MemoryLayout<Item.Header>.size - 1
+        withUnsafePointer(to: (nodes, nodes.0 &+ end, nodes.1 &+ end)) { kvd_prefetch_each($0, 4) }
     }
 
     /// Whether a directory was deleted or expired.

@@ -132,14 +132,18 @@ extension TreeNode {
     /// Returns the range of names whose head is `head`. If there is none, the range is empty and at
     /// the insertion point.
     ///
-    /// Compares all heads instead of a binary search. So there are no branches to mispredict, and
-    /// the cache lines of a node are loaded in parallel.
+    /// Compares every eighth head, and then those of one group. Unlike in a binary search, the
+    /// cache lines of a node are loaded in parallel.
     @inline(__always)
     private func tied(with head: UInt64) -> (low: Int, high: Int) {
         let heads = heads
         let count = count
-        var low = 0
-        for index in 0..<count { low &+= heads[index] < head ? 1 : 0 }
+        var (low, index) = (0, 7)
+        while index < count {
+            low &+= heads[index] < head ? 8 : 0
+            index &+= 8
+        }
+        while low < count, heads[low] < head { low &+= 1 }
         var high = low
         while high < count, heads[high] == head { high &+= 1 }
         return (low, high)
