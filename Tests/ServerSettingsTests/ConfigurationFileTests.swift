@@ -65,7 +65,7 @@ import Testing
     @Test func theFileReplacesEtcdsFlagsAndYieldsToKvdsOwn() throws {
         let file = try read(
             bytes: Array("name: a\nmax-watchers: 1\nmax-key-bytes: 9".utf8),
-            ["--name=b", "--force-new-cluster", "--check", "--max-watchers=2"],
+            ["--name=b", "--force-new-cluster", "--check", "--max-watchers=2", "--config-file="],
             ["ETCD_DATA_DIR": "/d", "ETCD_MAX_WALS": "many", "KVD_REJOIN": "1"])
         #expect(file.name == "a" && file.dataDirectory == "a.etcd" && !file.forcesNewCluster)
         #expect(file.isCheckOnly && file.rejoins && file.watchersMax == 2 && file.keyBytesMax == 9)
@@ -75,6 +75,7 @@ import Testing
 
     @Test(arguments: [
         ("", "http://localhost:2379"), ("listen-client-urls: http://[::]:1", "http://10.0.0.5:1"),
+        ("listen-client-http-urls: [http://10.0.0.1:1, 'unix:///s']", "http://10.0.0.1:1"),
         (
             "listen-client-urls: http://0.0.0.0:2379\nadvertise-client-urls: http://localhost:2379",
             "http://10.0.0.5:2379"
@@ -178,7 +179,7 @@ import Testing
         let (count, indent) = (
             random.between(1, 99999), random.pick([" ", "    ", "\t", "\u{A0} "])
         )
-        let gap = random.pick([" ", "\t", "   "])
+        let gap = random.pick([" ", "\t", "   ", "\u{A0}"])
         var blocks = [
             ["data-dir:\(gap)\(quoted)"], ["snapshot-count:\(gap)\(count)"], ["wal-dir:"],
             ["# [a comment] & *more*: é"], [indent],

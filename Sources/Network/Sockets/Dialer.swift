@@ -42,7 +42,8 @@ package struct Dialer: Sendable {
     private func open(_ server: EndpointURL, timeout: TimeAmount) -> EventLoopFuture<any Channel> {
         let plain = ClientBootstrap(group: eventLoop).connectTimeout(timeout)
         if let path = server.socketPath { return plain.connect(unixDomainSocketPath: path) }
-        let bootstrap = plain.channelInitializer { [silenceMax] channel in
+        let bound = security.sourceAddress.map { plain.bind(to: $0) } ?? plain
+        let bootstrap = bound.channelInitializer { [silenceMax] channel in
             channel.eventLoop.makeCompletedFuture {
                 try SocketOptions.apply(to: channel, silenceMax: silenceMax)
             }

@@ -7,6 +7,9 @@ package struct TransportSecurity: Sendable {
     package var prepareServer: (@Sendable (any Channel) throws -> Void)?
     /// Prepares an open connection to an `https` URL. The future succeeds after the handshake.
     package var prepareClient: PrepareClient?
+    /// The address that connections come from, which a server may compare with the certificate. nil
+    /// lets the routes decide.
+    package var sourceAddress: SocketAddress?
 
     package typealias PrepareClient =
         @Sendable (any Channel, EndpointURL) throws -> EventLoopFuture<Void>

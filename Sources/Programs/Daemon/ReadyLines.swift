@@ -11,7 +11,7 @@ enum ReadyLines {
         log.info("ready to serve client requests")
         guard configuration.etcd3Sign != nil else { return }
         for url in configuration.listenClientURLs {
-            let (address, isSecure) = (url.hostAndPort, url.scheme == .https)
+            let (address, isSecure) = (url.address, url.scheme == .https)
             if configuration.log.format == .text {
                 log.info(
                     isSecure

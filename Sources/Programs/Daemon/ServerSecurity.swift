@@ -16,9 +16,13 @@ struct ServerSecurity: Sendable {
     /// them.
     private var lent: PortSecurity?
     private let protocolPolicy: TLSProtocolPolicy
+    private let peerSource: SocketAddress?
 
     private init(_ configuration: ServerConfiguration) {
         protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
+        peerSource = configuration.peerSourceAddress.flatMap {
+            try? SocketAddress(ipAddress: $0, port: 0)
+        }
     }
 
     /// The interval at which the files are checked for changes.
@@ -159,6 +163,12 @@ struct ServerSecurity: Sendable {
     }
 
     var transport: TransportSecurity {
+        var transport = peerTLS
+        transport.sourceAddress = peerSource
+        return transport
+    }
+
+    private var peerTLS: TransportSecurity {
         guard let peer else { return TransportSecurity() }
         let accept: @Sendable (any Channel) throws -> Void = { channel in try peer.accept(channel) }
         let isShown = peer.files.certificate != nil

@@ -28,13 +28,21 @@ enum Etcd3Defaults {
             values.set(flag, to: url, by: .derived(from: "config-file"))
         }
         // etcd's sample file advertises localhost, and etcd replaces that for a wildcard address.
-        let listening = values.text("listen-client-urls")
+        let listening = clientURLs(values)
         let isSample = values.text("advertise-client-urls") == clientURL
         if !values.isSet("advertise-client-urls") || (isSample && listening.contains("//0.0.0.0:"))
         {
             let urls = reachable(listening, addresses)
             values.set("advertise-client-urls", to: urls, by: .derived(from: "listen-client-urls"))
         }
+    }
+
+    /// Returns the URLs that serve the v2 API. Unix sockets count only if there is no other.
+    private static func clientURLs(_ values: FlagValues) -> String {
+        let http = values.text("listen-client-http-urls")
+        let urls = (http.isEmpty ? values.text("listen-client-urls") : http).listItems
+        let remote = urls.filter { !$0.hasPrefix("unix") }
+        return (remote.isEmpty ? urls : remote).joined(separator: ",")
     }
 
     /// `--initial-cluster` may name this member by etcd 3's default URL.
@@ -53,7 +61,9 @@ enum Etcd3Defaults {
     }
 
     private static func addClusterOfOne(to values: inout FlagValues) {
-        guard !values.isSet("discovery"), !values.isSet("discovery-srv") else { return }
+        guard !values.isSet("discovery"), !values.isSet("discovery-srv"),
+            values.text("initial-cluster-state") == "new"
+        else { return }
         let pairs = values.text(advertisedPeers).listItems.map { "\(values.text("name"))=\($0)" }
         values.set(
             "initial-cluster", to: pairs.joined(separator: ","), by: .derived(from: advertisedPeers)

@@ -1,3 +1,4 @@
+internal import Addresses
 internal import TextFormats
 
 /// `--feature-gates` of etcd 3.6 and 3.7.
@@ -10,11 +11,9 @@ struct FeatureGates: Equatable, Sendable {
         (
             [
                 "StopGRPCServiceOnDefrag", "TxnModeWriteWithSharedBuffer", "LeaseCheckpoint",
-                "LeaseCheckpointPersist", "FastLeaseKeepAlive", "PriorityRequest", "AllAlpha",
-                "AllBeta",
+                "LeaseCheckpointPersist", "FastLeaseKeepAlive", "PriorityRequest", "AllBeta",
             ], FlagTable.v3Only
         ),
-        (["SetMemberLocalAddr"], "the system's routes choose the source address of peer calls"),
     ]
 
     init(parsing text: String) throws(ValueError) {
@@ -29,13 +28,37 @@ struct FeatureGates: Equatable, Sendable {
         }
     }
 
-    /// A warning for each gate. An unknown one is no fault, because a later etcd may have it.
+    /// `AllAlpha` is the default of the gates that etcd calls alpha.
+    var setsLocalAddress: Bool { gates["SetMemberLocalAddr"] ?? gates["AllAlpha"] ?? false }
+
+    /// A warning for each gate without effect. An unknown one is no fault, because a later etcd may
+    /// have it.
     var notes: [ConfigurationNote] {
-        gates.keys.sorted().map { name in
+        Set(gates.keys).subtracting(["SetMemberLocalAddr", "AllAlpha"]).sorted().map { name in
             let why = Self.withoutEffect.first { $0.names.contains(name) }?.why
             return ConfigurationNote(
                 .warning, "flags",
                 "feature gate \(name) has no effect: \(why ?? "etcd 3.7 has no such gate")")
         }
+    }
+}
+
+extension ServerConfiguration {
+    mutating func readFeatureGates(_ arguments: ServerArguments) {
+        guard let gates = try? FeatureGates(parsing: arguments.featureGates) else { return }
+        notes += gates.notes
+        guard gates.setsLocalAddress else { return }
+        peerSourceAddress =
+            advertisedPeerURLs.first { url in
+                let isAddress =
+                    url.host.contains(":") || url.host.allSatisfy { $0.isNumber || $0 == "." }
+                return isAddress && !url.isUnixSocket && !url.isLoopbackHost
+                    && !url.isUnspecifiedHost
+            }?.host
+        guard peerSourceAddress == nil else { return }
+        let text =
+            "feature gate SetMemberLocalAddr has no effect: "
+            + "\(spelling("initial-advertise-peer-urls")) has only names and loopback addresses"
+        notes.append(ConfigurationNote(.warning, "flags", text))
     }
 }

@@ -1,7 +1,7 @@
-/// Flags that etcd 3 added. The v2 API needs none of them, but deployments that switch from etcd 3
-/// to kvd may set them. Source: the flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
+/// Flags that etcd 3 added, apart from those of TLS and of the ports. `Fixtures/cli/etcd3.tsv`
+/// lists all flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
-    static let ofEtcd3 = v2Switches + logging + raftTuning + refused + withoutEffect
+    static let ofEtcd3 = v2Switches + logging + raftTuning + refused + withoutEffect + superseded
 
     private static let v2Switches: [FlagDefinition] = [
         .init(
@@ -12,7 +12,9 @@ extension FlagTable {
             "An error unless not-yet, as the later stages switch the v2 API off."),
         .init(
             "feature-gates", .syntax(.featureGates), .etcd3, since: "3.6",
-            "Switches of etcd 3.6 and 3.7. A warning says why each has no effect."),
+            "SetMemberLocalAddr=true calls peers from the first advertised peer address that is "
+                + "no loopback address. The other gates concern the v3 API and its store, and "
+                + "get a warning."),
     ]
 
     static let v3Only = "it concerns the v3 API only, which kvd does not have"
@@ -32,25 +34,21 @@ extension FlagTable {
             grpc-keepalive-interval grpc-keepalive-timeout auto-compaction-retention
             auto-compaction-mode auth-token auth-token-ttl bcrypt-cost client-cert-file
             client-key-file experimental-backend-bbolt-freelist-type
-            experimental-bootstrap-defrag-threshold-megabytes
-            experimental-compact-hash-check-time experimental-compaction-batch-limit
-            experimental-compaction-sleep-interval experimental-corrupt-check-time
-            experimental-distributed-tracing-address experimental-distributed-tracing-instance-id
+            experimental-bootstrap-defrag-threshold-megabytes experimental-compaction-batch-limit
+            experimental-compaction-sleep-interval experimental-distributed-tracing-address
+            experimental-distributed-tracing-instance-id
             experimental-distributed-tracing-sampling-rate
             experimental-distributed-tracing-service-name experimental-downgrade-check-time
-            experimental-max-learners experimental-snapshot-catchup-entries
-            experimental-warning-apply-duration experimental-warning-unary-request-duration
+            experimental-max-learners experimental-warning-unary-request-duration
             experimental-watch-progress-notify-interval bootstrap-defrag-threshold-megabytes
-            compact-hash-check-time compaction-batch-limit compaction-sleep-interval
-            corrupt-check-time distributed-tracing-address distributed-tracing-instance-id
-            distributed-tracing-sampling-rate distributed-tracing-service-name
-            downgrade-check-time max-learners snapshot-catchup-entries
-            warning-apply-duration warning-unary-request-duration watch-progress-notify-interval
+            compaction-batch-limit compaction-sleep-interval distributed-tracing-address
+            distributed-tracing-instance-id distributed-tracing-sampling-rate
+            distributed-tracing-service-name downgrade-check-time max-learners
+            warning-unary-request-duration watch-progress-notify-interval
             """,
             booleans: """
-                enable-grpc-gateway experimental-compact-hash-check-enabled
-                experimental-enable-distributed-tracing experimental-enable-lease-checkpoint
-                experimental-enable-lease-checkpoint-persist experimental-initial-corrupt-check
+                enable-grpc-gateway experimental-enable-distributed-tracing
+                experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist
                 experimental-memory-mlock experimental-stop-grpc-service-on-defrag
                 experimental-txn-mode-write-with-shared-buffer enable-distributed-tracing
                 memory-mlock next-cluster-version-compatible
@@ -67,9 +65,29 @@ extension FlagTable {
         + without(
             "kvd always sets SO_REUSEADDR, so a restart need not wait for its ports", "",
             booleans: "socket-reuse-address")
-        + without(
-            "kvd has its own way of doing this", "",
-            booleans: "pre-vote unsafe-no-fsync")
+
+    /// Flags for things that kvd does in another way.
+    private static let superseded: [FlagDefinition] = [
+        without(
+            alwaysVerifies,
+            """
+            corrupt-check-time compact-hash-check-time experimental-corrupt-check-time
+            experimental-compact-hash-check-time
+            """,
+            booleans: "experimental-initial-corrupt-check experimental-compact-hash-check-enabled"),
+        without(
+            "a follower catches up from the leader's log on disk, which -max-wals limits",
+            "snapshot-catchup-entries experimental-snapshot-catchup-entries"),
+        without(
+            "kvd applies entries in memory, and reports a slow disk or member in /v2/status",
+            "warning-apply-duration experimental-warning-apply-duration"),
+        without(
+            "kvd uses pre-votes whenever all members are kvds, and etcd 2.3 has none", "",
+            booleans: "pre-vote"),
+        without(
+            "kvd syncs every write before it acknowledges it, many writes at a time", "",
+            booleans: "unsafe-no-fsync"),
+    ].flatMap { $0 }
 
     private static func without(
         _ why: String, _ names: String, booleans: String = "", since: String = "3.0"

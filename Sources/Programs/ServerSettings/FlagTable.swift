@@ -184,8 +184,9 @@ enum FlagTable {
             "force-new-cluster", .boolean, default: "false", .unsafe,
             "Restarts from this member's data as a cluster of one. Drops all other members."),
         .init(
-            "enable-pprof", .boolean, default: "false", .experimental, since: "2.3",
-            "etcd's profiling pages below /debug/pprof; kvd has none."),
+            "enable-pprof",
+            .withoutEffect(isBoolean: true, why: "its pages profile Go programs; use perf for kvd"),
+            .experimental, since: "2.3", "Without effect."),
         .init("version", .boolean, default: "false", .information, "Prints versions and exits."),
     ]
 

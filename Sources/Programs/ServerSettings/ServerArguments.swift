@@ -92,7 +92,6 @@ struct ServerArguments: ParsableArguments {
     @Option var debug: Bool
     @Option var logPackageLevels: String = ""
     @Option var forceNewCluster: Bool
-    @Option var enablePprof: Bool
 
     @Option var check: Bool
     @Option var historyEvents: UInt64

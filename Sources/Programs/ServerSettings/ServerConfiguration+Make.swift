@@ -22,7 +22,7 @@ extension ServerConfiguration {
         configuration.settingVariables = values.variables
         configuration.filePlaces = values.filePlaces
         configuration.notes += configuration.log.notes
-        configuration.notes += (try? FeatureGates(parsing: arguments.featureGates))?.notes ?? []
+        configuration.readFeatureGates(arguments)
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
@@ -97,7 +97,6 @@ extension ServerConfiguration {
         log = LogSettings(arguments)
         isDebugLogging = arguments.debug
         logPackageLevels = arguments.logPackageLevels
-        enablesProfiling = arguments.enablePprof
         self.setFlags = setFlags
         self.notes = notes
     }

@@ -87,12 +87,13 @@ package struct ServerConfiguration: Equatable, Sendable {
     package internal(set) var etcd3Sign: String?
     var skipsPeerAddressCheck: Bool
 
+    /// The IP address that calls to peers come from, or nil to let the routes decide.
+    package var peerSourceAddress: String?
     package var raftTuning: RaftTuning
     package var log: LogSettings
     package var isDebugLogging: Bool
     /// `--log-package-levels` as given, possibly empty. Not validated, because etcd only warns.
     package var logPackageLevels: String
-    package var enablesProfiling: Bool
 
     /// `--check`: report problems and exit.
     package var isCheckOnly: Bool

@@ -88,6 +88,8 @@ package enum Configuration {
         var values = FlagValues()
         var faults: [ConfigurationError] = []
         _ = CommandLineScanner.scan(arguments, none, into: &values, faults: &faults)
+        // As in etcd, an empty flag does not hide the variable.
+        if values.text("config-file").isEmpty { values.unset("config-file") }
         EnvironmentReader.read(environment, none, into: &values, faults: &faults)
         return values
     }

@@ -27,7 +27,8 @@ struct ConfigurationFile {
         self.path = path
         switch machine.readFile(path, YAMLText.bytesMax + 1) {
         case .failure(let error):
-            errors = [FileError(error.reason, advice: "Check the path, and that kvd may read it.")]
+            let reason = "cannot read the configuration file: \(error.reason)"
+            errors = [FileError(reason, advice: "Check the path, and that kvd may read it.")]
             isReadable = false
         case .success(let bytes): read(bytes)
         }

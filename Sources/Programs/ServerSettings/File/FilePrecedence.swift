@@ -5,6 +5,7 @@ enum FilePrecedence {
     static func dropOthers(
         from values: inout FlagValues, _ environment: [String: String], path: String
     ) -> [String: String] {
+        if values.text("config-file").isEmpty { values.unset("config-file") }
         var (kept, dropped) = (environment, [String]())
         for flag in FlagTable.all where !flag.countsBesideFile {
             if values.isSet(flag.name) { dropped.append("--\(flag.name)") }

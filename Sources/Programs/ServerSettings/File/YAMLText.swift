@@ -32,7 +32,7 @@ struct YAMLText {
         }
         var text = Self.decode(bytes).unicodeScalars[...]
         while text.first == "\u{FEFF}" { text.removeFirst() }
-        lines = Self.split(text).map(Self.indentedBySpaces)
+        lines = Self.split(text).map(Self.indentedBySpaces).map(Self.withSpaceAfterKey)
         try checkBrackets()
         try checkAliases()
     }
@@ -83,6 +83,14 @@ struct YAMLText {
         let indentation = line.prefix { $0 == " " || $0 == "\t" || $0 == "\u{A0}" }
         let width = indentation.reduce(0) { $1 == "\t" ? $0 / 8 * 8 + 8 : $0 + 1 }
         return Array(repeating: " ", count: width) + line.dropFirst(indentation.count)
+    }
+
+    /// Replaces a no-break space between a key and its value.
+    private static func withSpaceAfterKey(_ line: [Unicode.Scalar]) -> [Unicode.Scalar] {
+        var line = line
+        let rest = line.drop { $0 == " " }.drop(while: isOfName)
+        if rest.starts(with: [":", "\u{A0}"]) { line[rest.startIndex + 1] = " " }
+        return line
     }
 
     private func checkBrackets() throws(FileError) {
