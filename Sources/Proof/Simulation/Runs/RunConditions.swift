@@ -84,7 +84,9 @@ package struct RunConditions: Equatable, Sendable {
         hasEqualWalls = random.coin()
         if random.coin() { drawLimits(&random) }
         if profile.snapshots {
-            flow.catchUpSlackBytes = random.pick([0, 0, 1 << 20])
+            // Followers must often need the disk, and often a snapshot.
+            flow.cachedBytes = random.pick([0, 2000, 20_000])
+            flow.catchUpSlackBytes = random.pick([-(1 << 20), -(1 << 20), 0, 1 << 20])
             rottenReadPercent = random.pick([0, 10, 50])
         }
         expiryStepCount = random.pick([1, 3, 1000, 1000])
