@@ -1,3 +1,4 @@
+import MemberDriver
 import MemberEngine
 import RaftModel
 import Testing
@@ -55,6 +56,23 @@ import Testing
             cluster.tick(
                 until: { tickets.allSatisfy { cluster.answer($0, on: i)?.isApplied == true } },
                 limit: 15))
+    }
+
+    /// Each write takes some ticks, so the last ones wait for longer than a request's time-out.
+    @Test(arguments: [true, false])
+    func queuedWritesTimeOutOnlyIfTheQueueStandsStill(isMoving: Bool) throws {
+        let (cluster, leader) = try EngineCluster.started { $0.flow.forwardedBytes = 500 }
+        let i = (leader + 1) % 3
+        let tickets = put(20, cluster, on: i)
+        cluster.isDelayed = { $0.kind == .propose }
+        for _ in 0..<25 {
+            for _ in 0..<5 { cluster.tick() }
+            guard isMoving else { continue }
+            let proposals = exchange(&cluster.delayed, with: [])
+            cluster.members[leader].driver?.receive(proposals)
+        }
+        let answers = tickets.compactMap { cluster.answer($0, on: i) }
+        #expect(answers.count == 20 && answers.allSatisfy { $0.isApplied == isMoving })
     }
 
     @Test func aTurnAppliesABoundedAmount() throws {

@@ -24,11 +24,13 @@ struct Proposals {
     private var sent = SentCommands()
     private let forwardedBytesMax: Int
     private var proposedAt: Int64 = 0
+    private var grace: QueueGrace
     /// Whether a queued command has a `timeToLive`.
     private var awaitsTime = false
 
     init(_ configuration: EngineConfiguration, wall: Int64) {
         timeouts = Timeouts(configuration)
+        grace = QueueGrace(timeouts)
         forwardedBytesMax = configuration.flow.forwardedBytes
         run = configuration.seed ^ UInt64(bitPattern: wall)
         ids = RequestIDGenerator(
@@ -105,6 +107,7 @@ struct Proposals {
         }
         assert(queue.allSatisfy { $0.timeToLive == nil }, "no key lives for ever by mistake")
         let count = proposableCount(raft, now: now)
+        grace.isHeldBack = count < queue.count
         guard count > 0 else { return }
         let entries = queue[..<count].map(\.entry)
         do throws(ProposalError) {
@@ -158,6 +161,7 @@ struct Proposals {
     /// of earlier commands that are lost and cannot be proposed again.
     mutating func applied(_ id: UInt64) -> (owner: Owner, overtaken: [Owner])? {
         guard let owner = pending.remove(id) else { return nil }
+        if !queue.isEmpty { grace.commandApplied() }
         guard let (again, failed) = sent.applied(id) else { return (owner, []) }
         requeue(again)
         return (owner, failed.compactMap { pending.remove($0.id) })
@@ -169,7 +173,8 @@ struct Proposals {
     /// Returns the owners that have timed out, and drops their commands.
     mutating func removeExpired(now: Int64) -> [Owner] {
         var owners: [Owner] = []
-        while let owner = pending.removeExpired(now: now) { owners.append(owner) }
+        let limit = grace.expiryTime(now: now)
+        while let owner = pending.removeExpired(now: limit) { owners.append(owner) }
         guard !owners.isEmpty else { return [] }
         queue.removeAll { [pending] in !pending.isWaiting($0.id) }
         queuedBytes = queue.bytes
