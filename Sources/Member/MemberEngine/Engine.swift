@@ -515,7 +515,10 @@ extension Engine {
     /// Every batch up to and including this one is durable.
     package func persisted(through sequence: UInt64) {
         diskChanged(disk.synced(&raft))
+        let applied = raft.appliedIndex
         raft.persisted(through: sequence)
+        // A snapshot has repaired the state, and covers the entries that piled up meanwhile.
+        if raft.appliedIndex > applied { trimmer.trim(&raft, isAlone: false) }
     }
 
     /// The log's writer reports a full disk, or that there is space again.
