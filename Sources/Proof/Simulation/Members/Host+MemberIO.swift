@@ -190,7 +190,9 @@ extension Host: MemberIO {
             submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
             process.lastTurn = nil
             simulator.coverage.count(.snapshotInstalled)
-            if simulator.crashes, simulator.diskRandom.chance(percent: 5) { crashWhileInstalling() }
+            if simulator.crashes, simulator.diskRandom.chance(percent: 25) {
+                crashWhileInstalling()
+            }
         case .snapshotSaved(let saved):
             simulator.coverage.count(.snapshotSaved)
             simulator.checking { () throws(Violation) in
