@@ -125,10 +125,14 @@ final class ClusterNode {
     // MARK: Turns
 
     func tick() {
+        fireTimers()
+        driver?.tick()
+    }
+
+    func fireTimers() {
         let due = timers.filter { $0.due <= clocks.monotonic }
         timers.removeAll { $0.due <= clocks.monotonic }
         for timer in due { timer.fire() }
-        driver?.tick()
     }
 
     var isIdle: Bool { !isTurnScheduled && jobs.isEmpty && written.isEmpty }

@@ -170,7 +170,7 @@ import Testing
     // MARK: Bounds
 
     @Test func tooManyWaitingClientsAreRefusedAtOnce() throws {
-        let (cluster, leader) = try EngineCluster.started(size: 1)
+        let (cluster, leader) = try EngineCluster.started(size: 1) { $0.pendingMax = 500 }
         cluster.stalledDisks = [0]
         let limit = cluster[leader].configuration.pendingMax
         let tickets = (0...limit).map { cluster.put("/k", "\($0)", on: leader) }

@@ -9,6 +9,7 @@ extension Raft {
 
     /// - Parameter withCommitted: if false, committed entries wait for a later `Ready`.
     package mutating func takeReady(withCommitted: Bool) -> Ready? {
+        isHoldingBack = false
         releaseBufferedProposals()
         releaseOrderedProposals()
         if role == .leader {
@@ -51,6 +52,10 @@ extension Raft {
         let needsSync = hasUnemittedPromise
         let isChanged = hardState != emittedHardState
         guard needsSync || isChanged else { return nil }
+        if !needsSync, holdInForce != nil {
+            isHoldingBack = true
+            return nil
+        }
         emittedHardState = hardState
         let snapshot = snapshotToPersist
         snapshotToPersist = nil

@@ -13,12 +13,23 @@ extension Raft {
     mutating func sendAppends() {
         let limits = windowLimits
         for i in members.all.indices where members.all[i].id != id {
+            if holdsAppend(toMemberAt: i) { continue }
             while members.all[i].wantsAppend(
                 lastIndex: log.lastIndex, commit: commitIndex, limits: limits)
             {
                 guard sendAppend(toMemberAt: i) else { break }
             }
         }
+    }
+
+    private mutating func holdsAppend(toMemberAt i: Int) -> Bool {
+        guard let hold = holdInForce,
+            hold.delaysAppend(to: members.all[i], lastIndex: lastIndex, durableIndex: durableIndex)
+        else { return false }
+        if members.all[i].next <= lastIndex || members.all[i].commitSent < commitIndex {
+            isHoldingBack = true
+        }
+        return true
     }
 
     /// Sends the next entries to a member, or requests them or a snapshot from the owner. Returns

@@ -106,6 +106,10 @@ public struct Raft: Sendable {
     /// does not know every committed entry.
     var termStartIndex: UInt64 = 0
     var reads = ReadRounds()
+    /// Applies to each `Ready` that is taken while it is set.
+    package var hold: AppendHold?
+    /// Whether the last `Ready` left something out because of `hold`.
+    package internal(set) var isHoldingBack = false
     /// Ordered proposals that wait while this leader appends nothing.
     var bufferedInTerm = BufferedProposals()
     var proposalSequences = ProposalSequences()

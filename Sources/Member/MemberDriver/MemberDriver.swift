@@ -29,6 +29,7 @@ package final class MemberDriver<IO: MemberIO> {
     let files: DriverFiles<IO.Disk>
     private var effects = Effects()
     private var isTurnScheduled = false
+    private var isReleaseScheduled = false
     /// The last batch that went to the log.
     private var submittedSequence: UInt64 = 0
     /// When this batch is durable, a leader's snapshot has replaced the state. A damaged state is
@@ -168,6 +169,7 @@ package final class MemberDriver<IO: MemberIO> {
         if effects.peersChanged { peersChanged() }
         io.deliver(answers: effects.answers, changes: effects.changes)
         // Nothing waits for the rest.
+        if effects.isHoldingBack { scheduleRelease() }
         if !effects.garbage.isEmpty { io.discard(effects.garbage) }
         if effects.wantsVersions { askVersions() }
         if let image = effects.snapshot.take() { save(image) }
@@ -182,6 +184,18 @@ package final class MemberDriver<IO: MemberIO> {
     /// An event loop runs all its tasks before it looks at its sockets, so the turn has to wait.
     private func turnAfterInput() {
         io.wait(.microseconds(100)) { [weak self] in self?.needsTurn() }
+    }
+
+    private func scheduleRelease() {
+        guard !isReleaseScheduled, let hold = engine.configuration.hold else { return }
+        isReleaseScheduled = true
+        io.wait(hold.limit) { [weak self] in
+            guard let self else { return }
+            isReleaseScheduled = false
+            guard effects.isHoldingBack else { return }
+            engine.releaseHold()
+            needsTurn()
+        }
     }
 
     private func persist(_ batch: Raft.PersistBatch) {

@@ -25,6 +25,9 @@ package struct Effects {
     package var hasRejoined = false
     /// To other members. Any of them may get lost.
     package var messages: [Message] = []
+    /// Something waits for the next write. The owner has to call `Engine.releaseHold` and pump
+    /// after `HoldSettings.limit`.
+    package var isHoldingBack = false
     package var answers: [(Ticket, Outcome)] = []
     package var changes = StateChanges()
     package var garbage: [Garbage] = []
@@ -50,7 +53,7 @@ package struct Effects {
         entriesWanted.removeAll()
         hasEntriesToApply = false
         (stateIsVoid, hasRejoined) = (false, false)
-        peersChanged = false
+        (peersChanged, isHoldingBack) = (false, false)
         wantsVersions = false
         stop = nil
     }

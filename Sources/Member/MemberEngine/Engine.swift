@@ -32,6 +32,7 @@ package final class Engine {
     private var effects = Effects()
 
     private(set) var proposals: Proposals
+    private var writeRun: WriteRun
     private(set) var reads: Reads
     private(set) var catchingUp: CatchingUp
     private(set) var leaderClock: LeaderClock
@@ -72,6 +73,7 @@ package final class Engine {
         (now, wallNow) = (monotonic, wall)
         raft = Raft(configuration.raft, restored: restored)
         proposals = Proposals(configuration, wall: wall)
+        writeRun = WriteRun(configuration.hold)
         reads = Reads(configuration, wall: wall)
         catchingUp = CatchingUp(startedAt: monotonic)
         leaderClock = LeaderClock(timeouts, now: monotonic)
@@ -115,6 +117,7 @@ extension Engine {
     /// Called once a heartbeat interval, after `advance`.
     package func tick() {
         raft.tick()
+        writeRun.tick(now: now)
         expireRequests()
         guard stopReason == nil else { return }
         diskChanged(disk.tick(&raft))
@@ -138,22 +141,33 @@ extension Engine {
             proposeQueued()
             askForTime()
             requestReadIndices(.new)
+            raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, now: now)
             drainRaft(spentBytes: resumedBytes)
+            raft.hold = nil
+            takeImageIfDue()
+            effects.isHoldingBack = raft.isHoldingBack
+            writeRun.pumped(isIdle: raft.appliedIndex == raft.lastIndex, now: now)
             stampMessages()
             reads.answer(
                 applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
-            let isImageValid = !needsStateTransfer && !state.isWithinEntry
-            if isImageValid,
-                snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
-            {
-                effects.snapshot = state.image(confState: raft.confState)
-            }
             if trimmer.isDue { trimmer.trim(&raft, isAlone: membership.listed.count < 2) }
         } else if stopReason == .removedFromCluster {
             drainRaftAfterRemoval()
         }
         out.removeAll()
         swap(&effects, &out)
+    }
+
+    /// The next pump hands out what was held back. See `Effects.isHoldingBack`.
+    package func releaseHold() { writeRun.release() }
+
+    private func takeImageIfDue() {
+        guard !needsStateTransfer, !state.isWithinEntry,
+            snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
+        else { return }
+        effects.snapshot = state.image(confState: raft.confState)
+        // The log has to have the commit index before it names the snapshot.
+        if raft.isHoldingBack { drainRaft(spentBytes: turnBytesMax) }
     }
 
     private func drainRaft(spentBytes: Int) {
@@ -346,6 +360,7 @@ extension Engine {
         {
             answer(ticket, kind, .success(.removed(memberID)))
         }
+        releaseHold()
         giveUp(proposals.removeAll(), isRemoved ? .removed : .stopped)
         refuseReads(isRemoved ? .removed : .stopped)
         confChanges.removeAll { _ in true }
@@ -426,7 +441,7 @@ extension Engine {
             }
             switch message.kind {
             case .append: counters.received(message, now: now)
-            case .readIndex: recordClientRequest()
+            case .readIndex: recordClientRequest(of: message.from)
             case .readIndexResponse: readTime(in: message)
             case .voteResponse, .heartbeatResponse:
                 if membership[message.from] != nil {
@@ -444,7 +459,7 @@ extension Engine {
 
     private func receiveProposal(_ proposal: Message) {
         // A proposal may be a mark that waits for the next SYNC.
-        recordClientRequest()
+        recordClientRequest(of: proposal.from)
         for entry in proposal.entries where entry.kind == .confChange {
             confChanges.handOver(before: entry, &raft)
         }
@@ -452,6 +467,11 @@ extension Engine {
         var rest = proposal
         learners.holdPublications(in: &rest, membership)
         if !rest.entries.isEmpty { raft.step(rest) }
+    }
+
+    private func recordClientRequest(of member: MemberID) {
+        recordClientRequest()
+        if membership.enrolled(member) != nil { writeRun.sawClient(of: member, now: now) }
     }
 
     private func heard(from member: MemberID) {

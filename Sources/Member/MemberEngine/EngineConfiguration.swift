@@ -18,7 +18,7 @@ package struct EngineConfiguration: Sendable {
     /// Seeds the election timeouts. Every member should have a different one.
     package var seed: UInt64
     /// The most requests that can wait at once. More are refused.
-    package let pendingMax = 65_536
+    package var pendingMax = 65_536
     package var store = StateOptions()
     /// The log after the last snapshot exceeds the state's size by at most this.
     package var snapshotSlackBytes = 256 << 20
@@ -35,6 +35,8 @@ package struct EngineConfiguration: Sendable {
     /// The keys that expire in one of the `ExpirySteps`, a few milliseconds of work. One turn
     /// removes at most twice as many, whatever the log says.
     package var expiryStepCount = 1000
+    /// nil if a leader sends and writes everything at once.
+    package var hold: HoldSettings?
     /// Entries between comparisons of the members' stores, or 0 for none.
     package var verifyEntryCount: UInt64 = 10_000
     /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.

@@ -80,6 +80,9 @@ package final class ClientPort {
 
     package var hasClientThreads: Bool { threads != nil }
 
+    /// Whether the engine's thread can wait for a write without delaying others' plain reads.
+    package var canSpareEngine: Bool { localLoop?.hasLoneClient ?? true }
+
     /// Serves a protocol on all connections that are accepted from now on. The first protocol gets
     /// the connections that send no other protocol's preface.
     package func add(_ clientProtocol: any ClientProtocol) {

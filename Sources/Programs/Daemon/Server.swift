@@ -184,7 +184,8 @@ final class Server: Sendable {
         nonisolated(unsafe) let wal = start.wal
         return LogWriter(
             wal: wal, voteRecord: start.vote, reportsUnsyncedBatches: false,
-            onDurable: { sequence in
+            onDurable: { [signal = node.io.syncSignal] sequence in
+                guard !signal.offer(sequence) else { return }
                 loop.execute { bound.value.driver.persisted(through: sequence) }
             },
             onFailure: { error in
@@ -237,6 +238,7 @@ final class Server: Sendable {
         engine.snapshotLogBytes = snapshotLogBytes(configuration, start.directory.walPath)
         engine.verifyEntryCount = configuration.verifyEntryCount
         engine.refusesUnsafeReconfiguration = configuration.refusesUnsafeReconfiguration
+        engine.hold = HoldSettings()
         return engine
     }
 

@@ -28,6 +28,7 @@ final class ServerIO: MemberIO {
     var parts: Parts?
     weak var driver: MemberDriver<ServerIO>?
     let statistics = SnapshotStatistics()
+    private var polling = SyncPolling()
     private let eventLoop: any EventLoop
     private let workers: SnapshotWorkers
     private let onStop: @Sendable (StopReason) -> Void
@@ -45,7 +46,15 @@ final class ServerIO: MemberIO {
 
     func scheduleTurn() {
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        eventLoop.execute { bound.value.driver?.turn() }
+        eventLoop.execute { bound.value.turn() }
+    }
+
+    private func turn() {
+        guard let driver else { return }
+        driver.turn()
+        let sequence = polling.poll(
+            if: driver.engine.isLeader && parts?.clients.canSpareEngine == true)
+        if let sequence { driver.persisted(through: sequence) }
     }
 
     func wait(_ duration: Duration, then: @escaping () -> Void) {
@@ -54,7 +63,12 @@ final class ServerIO: MemberIO {
 
     // MARK: Disk
 
-    func write(_ batch: LogBatch) { parts?.writer.submit(batch) }
+    var syncSignal: SyncSignal { polling.signal }
+
+    func write(_ batch: LogBatch) {
+        parts?.writer.submit(batch)
+        polling.submitted(entryCount: batch.entries.count)
+    }
 
     func releaseLog(through index: UInt64) { parts?.writer.release(through: index) }
 

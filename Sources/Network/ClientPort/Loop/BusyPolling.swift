@@ -22,16 +22,11 @@ internal import Platform
 struct BusyPolling {
     private static let window: Int64 = 50_000
     private static let streakMin = 16
-    private static let missesMax = 3
-    private static let passesMax = 1024
 
     private let isPossible: Bool
     private var slot: UInt32 = .max
     private var streak = 0
-    private var missCount = 0
-    /// Answers without polling before the next attempt, and their number after the next miss.
-    private var passCount = 0
-    private var nextPassCount = 1
+    private var backoff = PollBackoff()
 
     init(processorCount: Int = Processors.usableCount) {
         isPossible = processorCount > 1
@@ -46,27 +41,19 @@ struct BusyPolling {
         guard isPossible else { return false }
         requestBegan(in: slot)
         streak += 1
-        guard streak >= Self.streakMin else { return false }
-        guard passCount == 0 else {
-            passCount -= 1
-            return false
-        }
-        return true
+        return hasLoneClient && backoff.attempts()
     }
+
+    /// Whether the last requests all came from one connection.
+    var hasLoneClient: Bool { streak >= Self.streakMin }
 
     /// Polls until the socket has input or the window ends.
     mutating func wait(for socket: CInt) {
         let deadline = MachineClock.monotonicNanoseconds + Self.window
         var query = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
         repeat {
-            if poll(&query, 1, 0) != 0 {
-                (missCount, nextPassCount) = (0, 1)
-                return
-            }
+            if poll(&query, 1, 0) != 0 { return backoff.hit() }
         } while MachineClock.monotonicNanoseconds < deadline
-        missCount += 1
-        guard missCount >= Self.missesMax else { return }
-        passCount = nextPassCount
-        nextPassCount = min(nextPassCount * 2, Self.passesMax)
+        backoff.missed()
     }
 }

@@ -114,6 +114,8 @@ package final class ClientLoop {
         busyPolling.wait(for: socket)
     }
 
+    var hasLoneClient: Bool { busyPolling.hasLoneClient }
+
     // MARK: - Batches
 
     /// Flushes the connection at the end of the batch. Call it once until then.
@@ -167,10 +169,7 @@ package final class ClientLoop {
             for service in services { service.deliver(changes) }
             return
         }
-        // Only after reads: a write still needs the log's thread, and there may be two processors.
-        if answers.count == 1, case (let ticket, .readable) = answers[0] {
-            pollForNextRequest(slot: ticket.connection)
-        }
+        if answers.count == 1 { pollForNextRequest(slot: answers[0].0.connection) }
     }
 
     /// Called at least twice a second. Runs the idle check about once a second.

@@ -141,8 +141,17 @@ extension Host {
         options.expiryStepCount = simulator.conditions.expiryStepCount
         options.trimLogBytes = simulator.conditions.trimLogBytes
         options.refusesUnsafeReconfiguration = simulator.conditions.isStrictAboutMembers
+        options.hold = Self.hold(seed: simulator.scenario.seed)
         (options.serverLog, options.raftLog) = (Self.silent, Self.silent)
         return options
+    }
+
+    /// The server's settings, or ones under which the few clients of a simulation cause holds, too.
+    private static func hold(seed: UInt64) -> HoldSettings {
+        var hold = HoldSettings()
+        if seed % 3 > 0 { (hold.limit, hold.runLengthMin) = (.milliseconds(30), 1) }
+        if seed % 3 > 1 { hold.exemption = .zero }
+        return hold
     }
 }
 

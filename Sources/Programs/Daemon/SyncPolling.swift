@@ -1,0 +1,65 @@
+import ClientPort
+import Glibc
+import Platform
+import Synchronization
+
+/// Polls for the sync of a lone write, so that the log's thread need not wake the engine.
+///
+/// The sync stays on the log's thread: on the engine's, a disk that stalls would take heartbeats,
+/// reads and `/health` with it. Polling ends after `window`, and slower disks are rarely polled.
+struct SyncPolling {
+    private static let window: Int64 = 500_000
+    private static let streakMin = 16
+
+    let signal = SyncSignal()
+    private let isPossible = Processors.usableCount > 1
+    private var backoff = PollBackoff()
+    /// Batches in a row that had one entry.
+    private var streak = 0
+    private var isSyncPending = false
+
+    mutating func submitted(entryCount: Int) {
+        guard entryCount > 0 else { return }
+        (streak, isSyncPending) = (entryCount == 1 ? streak &+ 1 : 0, true)
+    }
+
+    /// Called after each turn. Returns the sequence that became durable, if polling was worthwhile
+    /// and saw one.
+    mutating func poll(if isAllowed: @autoclosure () -> Bool) -> UInt64? {
+        defer { isSyncPending = false }
+        guard isSyncPending, isPossible, streak >= Self.streakMin, isAllowed(), backoff.attempts()
+        else { return nil }
+        let sequence = signal.poll(for: Self.window)
+        if sequence == nil { backoff.missed() } else { backoff.hit() }
+        return sequence
+    }
+}
+
+/// Passes the end of a sync from the log's thread to an engine that polls for it.
+final class SyncSignal: Sendable {
+    private static let idle = UInt64.max
+    private static let polling = UInt64.max - 1
+
+    /// One of the two above, or a durable sequence.
+    private let state = Atomic(idle)
+
+    /// Returns false unless the engine polls. The caller has to wake it then.
+    func offer(_ sequence: UInt64) -> Bool {
+        state.compareExchange(expected: Self.polling, desired: sequence, ordering: .releasing)
+            .exchanged
+    }
+
+    /// Returns the next sequence that is offered, or nil after `nanoseconds`.
+    fileprivate func poll(for nanoseconds: Int64) -> UInt64? {
+        let deadline = MachineClock.monotonicNanoseconds + nanoseconds
+        state.store(Self.polling, ordering: .relaxed)
+        while state.load(ordering: .relaxed) == Self.polling,
+            MachineClock.monotonicNanoseconds < deadline
+        {
+            // The log's thread may need this processor.
+            sched_yield()
+        }
+        let last = state.exchange(Self.idle, ordering: .acquiring)
+        return last == Self.polling ? nil : last
+    }
+}
