@@ -203,7 +203,7 @@ enum FlagTable {
             "history-events", .unsigned(1...UInt64(UInt32.max)), default: "100000", .own,
             since: "kvd 0.1", "Events kept for watchers that come back late (etcd keeps 1000)."),
         .init(
-            "history-bytes", .unsigned(1 << 16...UInt64(Int64.max)), default: "134217728", .own,
+            "history-bytes", .unsigned(1 << 16...UInt64(Int64.max)), default: "100663296", .own,
             since: "kvd 0.1", "The most memory for these events, with their values."),
         .init(
             "max-request-bytes", anyNumber, default: "10485760", .own,

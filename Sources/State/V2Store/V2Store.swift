@@ -30,7 +30,7 @@ package final class Store {
         /// The number of events kept for watchers that start at a past index. etcd keeps 1000.
         package var historyEventsMax = 100_000
         /// The memory that these events may use.
-        package var historyBytesMax = 128 << 20
+        package var historyBytesMax = 96 << 20
         /// The number of keys of each depth that `DroppedEventIndex` remembers, at least.
         package var historyKeysMax = DroppedEventIndex.keysMax
 
