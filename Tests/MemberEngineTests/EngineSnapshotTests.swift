@@ -56,6 +56,23 @@ import Testing
         #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
     }
 
+    /// Otherwise the engine's thread would free it, with the next SYNC or deletion.
+    @Test func theStateThatASnapshotReplacesIsDiscardedAtOnce() throws {
+        let (cluster, leader) = try EngineCluster.started {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
+        }
+        let follower = (leader + 1) % 3
+        cluster.cutOff = [follower]
+        fill(cluster, on: leader, 0..<200, bytes: 10)
+        cluster.cutOff = []
+        let id = cluster.ids[follower]
+        cluster.isDelayed = { $0.to == id && !$0.entries.isEmpty }
+        try #require(cluster.members[follower].discardedCount == 0)
+        try #require(cluster.tick(until: { cluster.members[follower].installedCount == 1 }))
+        try #require(cluster[follower].appliedIndex == cluster[follower].snapshotIndex)
+        #expect(cluster.members[follower].discardedCount == 1)
+    }
+
     private func startedWithoutSnapshots() throws -> (EngineCluster, leader: Int) {
         try EngineCluster.started(size: 3) { ($0.trimLogBytes, $0.catchUpEntries) = (1000, 5) }
     }

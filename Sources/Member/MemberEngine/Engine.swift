@@ -642,6 +642,7 @@ extension Engine {
         let (before, (snapshot, repairsState)) = (appliedIndex, snapshots.install(metadata))
         state.restore(snapshot.image, monotonic: now, isContinuation: !repairsState)
         state.moveChanges(into: &effects.changes)
+        if let old = state.collectGarbage() { effects.garbage.append(old) }
         unapplied = []
         hashes.removeAll()
         proposals.snapshotInstalled()
