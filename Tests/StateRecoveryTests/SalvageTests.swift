@@ -11,7 +11,7 @@ import Testing
 /// `--rejoin` keeps the committed entries before the damage.
 @Suite struct SalvageTests {
     private static let ids = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(0xc1))
-    private let storage = SimulatedStorage(seed: 1)
+    private var storage = SimulatedStorage(seed: 1)
 
     private var options: Recovery<SimulatedStorage>.Options {
         var wal = WALOptions()
@@ -103,6 +103,49 @@ import Testing
         let names = try segments(directory)
         storage.flipBit(1, ofByte: 2000, in: "\(directory.walPath)/\(names[2])")
         #expect(try kept(directory) == firstTerm(1...7))
+    }
+
+    /// A log that has lost its end can be read, but its uncommitted entries must go all the same.
+    @Test(arguments: [true, false])
+    func aPowerFailureInAnyCallIsRepairedByTheNextStart(isEndLost: Bool) throws {
+        for call in 1...1000 {
+            var member = self
+            member.storage = SimulatedStorage(seed: UInt64(call))
+            try member.makeDamagedMember(isEndLost: isEndLost)
+            member.storage.inject(StorageFault(nth: call, .powerFailure))
+            let isDone = (try? member.start(options)) != nil
+            member.storage.removeFaults()
+            member.storage.crash()
+            // Once the note is there, the flag is not needed any more.
+            var next = options
+            next.rejoins = try member.storage.kind(of: "/data/member/REJOIN") == nil
+            let found = try member.start(next)
+            try #require(found.isRejoining && found.log.lastIndex == 7, "call \(call)")
+            if isDone { return }
+        }
+        Issue.record("the start does not end")
+    }
+
+    /// Only the entries up to 7 are known to be committed before the damage.
+    private func makeDamagedMember(isEndLost: Bool) throws {
+        let directory = try makeMember([
+            Step(term: 1, commit: 0, indices: 1...9), Step(term: 1, commit: 7, indices: 10...18),
+            Step(term: 1, commit: 18, indices: 19...27),
+            Step(term: 1, commit: 27, indices: 28...36),
+        ])
+        try AppliedIndexFile(directory, of: Self.ids.memberID).write(30)
+        try storage.open(directory.markPath, for: .updating).sync()
+        try storage.syncDirectory(directory.memberPath)
+        let paths = try segments(directory).map { "\(directory.walPath)/\($0)" }
+        guard isEndLost else { return storage.flipBit(1, ofByte: 2000, in: paths[2]) }
+        for path in paths[2...] { try storage.remove(path) }
+        try storage.syncDirectory(directory.walPath)
+    }
+
+    private func start(
+        _ options: Recovery<SimulatedStorage>.Options
+    ) throws -> Recovery<SimulatedStorage> {
+        try Recovery.start(try DataDirectory.open("/data", storage: storage), options)
     }
 
     /// The entries after the snapshot depend on a state that is missing.

@@ -85,6 +85,11 @@ package struct Recovery<IO: FileStorage> {
     private static func read(
         _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> Recovery {
+        if try Salvage.isInterrupted(directory) {
+            options.logger.warning("--rejoin: the last start did not finish; beginning again")
+            try Salvage.run(directory, options)
+            return try load(directory, options)
+        }
         let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
         let problem: RecoveryError
         // Holds the lock of a log that is then salvaged.

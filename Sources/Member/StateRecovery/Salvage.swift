@@ -40,6 +40,15 @@ struct Salvage<IO: FileStorage> {
         try Salvage(directory: directory, options: options, metadata: found).rebuild()
     }
 
+    /// Whether an earlier start has left the note, but has not replaced the log. That log must not
+    /// be loaded: with the note, one that has lost its end would pass for whole.
+    static func isInterrupted(_ directory: DataDirectory<IO>) throws(RecoveryError) -> Bool {
+        try RecoveryError.disk { () throws(StorageError) in
+            guard try directory.has(.rejoining) else { return false }
+            return try LogReplacement.isAbandoned(in: directory.walPath, storage: directory.storage)
+        }
+    }
+
     private static func scan(
         _ directory: DataDirectory<IO>, from index: UInt64? = nil, endsAtDamage: Bool = false,
         _ visit: (LogRecord) -> Bool
@@ -65,9 +74,9 @@ struct Salvage<IO: FileStorage> {
         let tag = "damaged-\(options.unixSeconds)"
         let replacement = LogReplacement(in: directory.walPath, tag: tag, storage: storage)
         try RecoveryError.disk { () throws(StorageError) in
+            try replacement.prepare()
             // If the member stops after this, the next start continues even without the flag.
             try directory.leave(.rejoining)
-            try replacement.prepare()
         }
         try RecoveryError.log { () throws(WALError) in
             let wal = try WAL.create(

@@ -30,6 +30,16 @@ package struct LogReplacement<IO: FileStorage> {
         }
     }
 
+    /// Whether a replacement was prepared and never committed. `prepare` and `commit` keep one of
+    /// its files durable until the marker is.
+    package static func isAbandoned(
+        in directory: String, storage: IO
+    ) throws(StorageError) -> Bool {
+        try storage.list(directory).contains {
+            $0 == newSuffix || $0.hasSuffix(".wal\(newSuffix)")
+        }
+    }
+
     /// The directory in which the caller creates the new log, after `prepare`.
     package var newLogPath: String { "\(directory)/\(Self.newSuffix)" }
 
@@ -38,6 +48,7 @@ package struct LogReplacement<IO: FileStorage> {
     /// Creates an empty `newLogPath`, and removes the files of an earlier attempt.
     package func prepare() throws(StorageError) {
         try storage.createDirectories(newLogPath)
+        try storage.syncDirectory(directory)
         for name in try storage.list(newLogPath) { try storage.remove("\(newLogPath)/\(name)") }
         for segment in try segments(withSuffix: Self.newSuffix) {
             try storage.remove("\(directory)/\(segment)\(Self.newSuffix)")
@@ -55,8 +66,8 @@ package struct LogReplacement<IO: FileStorage> {
             }
         }
         try storage.syncDirectory(newLogPath)
-        try storage.remove(newLogPath)
         try storage.syncDirectory(directory)
+        try storage.remove(newLogPath)
         try storage.open(markerPath, for: .creatingIfMissing).sync()
         try finish()
     }
