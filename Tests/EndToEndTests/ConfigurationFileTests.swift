@@ -41,10 +41,11 @@ import Testing
         }
     }
 
-    @Test func aLevelHidesLinesButNotTheReasonForAnEnd() throws {
-        let member = try start("log-level: error\nunknown: 1")
+    @Test func aLevelHidesLinesButNotAnUnusedKeyOrTheReasonForAnEnd() throws {
+        let member = try start("log-level: error\nclient-cert-auth: true\nmax-txn-ops: 1")
         try member.waitReady()
-        #expect(member.log.isEmpty)
+        #expect(member.log.split(separator: "\n").count == 1)
+        #expect(member.log.contains(#"unknown key "client-cert-auth""#))
         member.kill(SIGKILL)
         member.wait()
         let refused = try start("log-level: fatal\nlog-outputs: [\(folder.path("no/etcd.log"))]")

@@ -166,7 +166,7 @@ package enum Daemon {
     static func write(_ notes: [ConfigurationNote], isEnding: Bool = false) {
         for note in notes {
             var log = Logger(label: note.package)
-            if isEnding { log.logLevel = .info }
+            if isEnding || note.isAlwaysLogged { log.logLevel = .info }
             log.log(level: note.level.logLevel, "\(note.text)")
         }
     }

@@ -12,6 +12,8 @@ package struct ConfigurationNote: Equatable, Sendable, CustomStringConvertible {
     /// The package in the log line: the logger's label.
     package let package: String
     package let text: String
+    /// The line is written at any log level.
+    package private(set) var isAlwaysLogged = false
 
     package init(_ level: Level, _ package: String, _ text: String) {
         (self.level, self.package, self.text) = (level, package, text)
@@ -20,6 +22,14 @@ package struct ConfigurationNote: Equatable, Sendable, CustomStringConvertible {
     /// A line of the package etcdmain.
     init(_ level: Level, _ text: String) {
         self.init(level, "etcdmain", text)
+    }
+
+    /// A warning that kvd does not do what a setting asks for. No log level hides it, because the
+    /// setting may be meant to keep callers out.
+    package static func unusedSetting(_ text: String) -> ConfigurationNote {
+        var note = ConfigurationNote(.warning, "flags", text)
+        note.isAlwaysLogged = true
+        return note
     }
 
     /// The log line without its time.

@@ -43,6 +43,7 @@ struct ConfigurationFile {
         faults: inout [ConfigurationError]
     ) {
         var (errors, warnings) = (errors.map { fault($0) }, warnings)
+        var withoutEffect: [FileError] = []
         for setting in settings {
             let (flag, key, line) = (setting.flag, setting.key, setting.line)
             guard !values.isSet(flag.name) else {
@@ -54,7 +55,7 @@ struct ConfigurationFile {
                 let text = try flag.canonical(setting.text, addresses, &values.notes)
                 values.set(flag.name, to: text, by: .file(line: line))
                 guard case .withoutEffect(_, let why) = flag.kind else { continue }
-                warnings.append(FileError(line: line, "\(key) has no effect: \(why)"))
+                withoutEffect.append(FileError(line: line, "\(key) has no effect: \(why)"))
             } catch {
                 let shown = GoText.quoted(String(setting.text.withoutPassword.prefix(200)))
                 let reason = "invalid value \(shown) for \(key): \(error.reason)"
@@ -63,8 +64,10 @@ struct ConfigurationFile {
             }
         }
         faults += errors
-        values.notes += warnings.sorted { $0.line ?? 0 < $1.line ?? 0 }.map {
-            ConfigurationNote(.warning, "flags", text(of: $0))
+        values.notes += (warnings + withoutEffect).sorted { $0.line ?? 0 < $1.line ?? 0 }.map {
+            let text = text(of: $0)
+            return withoutEffect.contains($0)
+                ? ConfigurationNote(.warning, "flags", text) : .unusedSetting(text)
         }
     }
 

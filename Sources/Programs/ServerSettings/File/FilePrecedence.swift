@@ -19,7 +19,7 @@ enum FilePrecedence {
         let text =
             "\(dropped.joined(separator: ", ")) ignored: as in etcd, the configuration file "
             + "replaces flags and variables. Write these settings in \(path)"
-        values.notes.append(ConfigurationNote(.warning, "flags", text))
+        values.notes.append(.unusedSetting(text))
         return kept
     }
 }
