@@ -25,6 +25,7 @@ import Testing
     private static let prelude = """
         ca=basicConstraints=critical,CA:TRUE; leaf=subjectAltName=IP:127.0.0.1
         key='-algorithm EC -pkeyopt ec_paramgen_curve:P-256'; digest=
+        bare=subjectKeyIdentifier=hash
         make() {
             [ -f $1.key ] || openssl genpkey $key -out $1.key
             by="-CA $2.pem -CAkey $2.key"; [ $1 != $2 ] || by="-key $1.key"
@@ -95,6 +96,20 @@ import Testing
             refusal: "invalid CA certificate"),
         Setup(
             "a leaf that a self-signed leaf has signed", "make ca ca $leaf; make m ca $leaf",
+            refusal: "invalid CA certificate"),
+        Setup("a root without basicConstraints", "make ca ca $bare; make m ca $leaf"),
+        Setup(
+            "such a root beside a leaf",
+            "make ca ca $bare; make m ca $leaf; make a a $leaf; cat a.pem >>ca.pem"),
+        Setup(
+            "such a root that has expired", "make ca ca $bare -1; make m ca $leaf",
+            refusal: "certificate has expired"),
+        Setup(
+            "a root with CA:FALSE", "make ca ca basicConstraints=CA:FALSE; make m ca $leaf",
+            refusal: "invalid CA certificate"),
+        Setup(
+            "a leaf that a trusted leaf without names has signed",
+            "make ca good $bare; make m ca $leaf; cat good.pem >>ca.pem",
             refusal: "invalid CA certificate"),
         Setup("a leaf beside a CA", middle + "make m ca $leaf; cat m.pem good.pem >ca.pem"),
         Setup(

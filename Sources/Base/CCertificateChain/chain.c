@@ -4,7 +4,25 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+// `openssl x509 -req -signkey` makes roots without basicConstraints. Go refuses them, but BoringSSL
+// and so earlier kvds do not. A certificate that names hosts is meant as a leaf.
+static int is_unmarked_root(X509 *certificate) {
+    return (X509_get_extension_flags(certificate) & (EXFLAG_SS | EXFLAG_BCONS)) == EXFLAG_SS
+        && X509_get_key_usage(certificate) & KU_KEY_CERT_SIGN
+        && X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0;
+}
+
+// The anchor is the last certificate of the chain.
+static int allow_unmarked_root(int is_good, X509_STORE_CTX *context) {
+    if (is_good) return 1;
+    int error = X509_STORE_CTX_get_error(context), depth = X509_STORE_CTX_get_error_depth(context);
+    return (error == X509_V_ERR_INVALID_CA || error == X509_V_ERR_INVALID_PURPOSE) && depth > 0
+        && depth == sk_X509_num(X509_STORE_CTX_get0_chain(context)) - 1
+        && is_unmarked_root(X509_STORE_CTX_get_current_cert(context));
+}
+
 static int role_of(X509 *certificate) {
+    if (is_unmarked_root(certificate)) return kvd_role_root;
     // 1 is basicConstraints, and 3 a root of version 1. Go accepts none of the other kinds.
     int kind = X509_check_ca(certificate);
     if (kind != 1 && kind != 3) return kvd_role_leaf;
@@ -44,6 +62,7 @@ static const char *verify(
         return "out of memory";
     X509_STORE_CTX_set0_trusted_stack(context, anchors);
     X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_TRUSTED_FIRST);
+    X509_STORE_CTX_set_verify_cb(context, allow_unmarked_root);
     if (X509_verify_cert(context) != 1) {
         *is_of_issuer = X509_STORE_CTX_get_error_depth(context) > 0;
         return X509_verify_cert_error_string(X509_STORE_CTX_get_error(context));

@@ -28,8 +28,9 @@ struct TrustAnchors: Sendable {
         // SEQUENCE { SEQUENCE { serverAuth } }
         let settings = [0x30, 12, 0x30, 10] + Self.serverAuth
         let marked = valid.compactMap { certificate -> NIOSSLCertificate? in
-            // A certificate of version 1 may sign only if it is a root, which needs no settings.
-            guard !certificate._extensions.isEmpty else { return certificate }
+            guard !certificate.isUnmarked else {
+                return certificate.isSelfIssued ? certificate : nil
+            }
             guard certificate.maySignForServers, let der = try? certificate.toDERBytes() else {
                 return nil
             }
@@ -47,13 +48,38 @@ struct TrustAnchors: Sendable {
 }
 
 extension NIOSSLCertificate {
+    private func value(_ identifier: String) -> [UInt8]? {
+        _extensions.first { $0.objectIdentifier.description == identifier }.map { Array($0.data) }
+    }
+
+    /// It has neither basicConstraints nor subjectAltName. It may sign only if it is a root.
+    fileprivate var isUnmarked: Bool { value("2.5.29.19") == nil && value("2.5.29.17") == nil }
+
+    /// Whether the issuer is the subject, which swift-nio-ssl does not tell.
+    ///
+    ///     SEQUENCE { SEQUENCE { [0] version (optional), serial, algorithm, issuer, dates, subject
+    fileprivate var isSelfIssued: Bool {
+        guard let der = try? toDERBytes(), let whole = Self.contents(of: der[...]).first,
+            let signed = Self.contents(of: whole).first
+        else { return false }
+        let fields = Self.contents(of: signed).dropFirst(signed.first == 0xA0 ? 3 : 2).prefix(3)
+        return fields.count == 3 && fields.first == fields.last
+    }
+
+    /// Returns the content of each DER element in `bytes`.
+    private static func contents(of bytes: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
+        var (rest, found) = (bytes, [ArraySlice<UInt8>]())
+        while rest.popFirst() != nil, let first = rest.popFirst() {
+            let digits = rest.prefix(first < 0x80 ? 0 : min(Int(first - 0x80), 3))
+            let count = first < 0x80 ? Int(first) : digits.reduce(0) { $0 << 8 | Int($1) }
+            found.append(rest.dropFirst(digits.count).prefix(count))
+            rest = rest.dropFirst(digits.count + count)
+        }
+        return found
+    }
+
     /// BoringSSL reads neither basicConstraints nor extendedKeyUsage of an anchor.
     fileprivate var maySignForServers: Bool {
-        func value(_ identifier: String) -> [UInt8]? {
-            _extensions.first { $0.objectIdentifier.description == identifier }.map {
-                Array($0.data)
-            }
-        }
         // SEQUENCE { BOOLEAN TRUE, ... }
         guard value("2.5.29.19")?.dropFirst(2).starts(with: [1, 1, 0xFF]) == true else {
             return false
