@@ -91,6 +91,18 @@ import Testing
         try waitForWrite(running, "http://localhost", through("a.sock"))
     }
 
+    @Test func aMemberStartsWithoutItsLogFileAndItsMetricsPort() throws {
+        let member = try start(
+            "a", clients: socket("a.sock"),
+            [
+                "--listen-metrics-urls=\(socket("no/metrics"))", "--log-level=fatal",
+                "--log-outputs=\(folder.path("no/log"))",
+            ])
+        try waitForWrite(member, "http://localhost", through("a.sock"))
+        #expect(member.log.contains("Create its directory"))
+        #expect(member.log.contains("a port for metrics stays closed"))
+    }
+
     @Test func onePortServesHTTPAndHTTPS() throws {
         let ports = try FreePorts.take(2)
         let authority = try TestAuthority("one", in: folder.path("one"))

@@ -1,3 +1,4 @@
+import Addresses
 import Cluster
 import Testing
 
@@ -45,8 +46,18 @@ import Testing
         #expect(
             try faults("--listen-client-http-urls=http://localhost:2379")
                 == ["--listen-client-urls and --listen-client-http-urls both have localhost:2379"])
-        #expect(try faults("--listen-metrics-urls=http://localhost:4001").count == 1)
-        #expect(try faults("--listen-metrics-urls=https://localhost:2381").count == 1)
         #expect(try faults("--listen-metrics-urls=https://localhost:2381 --auto-tls") == [])
+    }
+
+    @Test(arguments: ["http://localhost:4001", "https://localhost:2381"])
+    func aMetricsURLThatCannotWorkIsAFaultOnlyInAFile(_ url: String) throws {
+        var configuration = try read("--listen-metrics-urls=\(url),http://localhost:1")
+        #expect(configuration.findings(Self.machine).faults.isEmpty)
+        #expect(configuration.ports.metricsURLs.map(\.description) == ["http://localhost:1"])
+        #expect(configuration.notes.contains { $0.text.contains("\(url) is unused") })
+        configuration.filePlaces = FilePlaces(path: "etcd.yml", lines: [:])
+        configuration.ports.metricsURLs = [try EndpointURL(url)]
+        configuration.dropUnusableMetricsURLs()
+        #expect(configuration.findings(Self.machine).faults.count == 1)
     }
 }

@@ -13,6 +13,10 @@ enum LogSetup {
         var sink = LogSink.standardError
         do throws(LogFileError) {
             if isCheck { try check(settings) } else { sink = try open(settings) }
+        } catch  where configuration.isLenient {
+            sink = LogSink([.stream(.standardError)], format: isCheck ? .text : settings.format)
+            problems.warnings.append(
+                .unusedSetting("\(error), so it goes to standard error. \(error.advice)"))
         } catch {
             problems.refuse(error.description, advice: error.advice)
         }

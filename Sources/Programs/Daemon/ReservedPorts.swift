@@ -42,8 +42,16 @@ struct ReservedPorts: Sendable {
         let peerURLs = configuration.listenPeerURLs.map { [$0] }
         peers = isProxy ? [] : try bind(peerURLs, loop, holdsClients: false)
         self.clients = try bind(configuration.listenClientURLs.byAddress, clients ?? loop)
-        metrics = isProxy ? [] : try bind(settings.metricsURLs.byAddress, loop)
         grpc = isProxy ? [] : try bind(settings.grpcURLs.byAddress, loop)
+        var metrics: [ReservedPort] = []
+        for urls in settings.metricsURLs.byAddress where !isProxy {
+            do throws(StartError) { metrics += try bind([urls], loop) } catch {
+                guard configuration.isLenient else { throw error }
+                let reason = error.notes.map(\.text).joined(separator: ". ")
+                Daemon.write([.unusedSetting("a port for metrics stays closed: \(reason)")])
+            }
+        }
+        self.metrics = metrics
     }
 
     /// Returns when other processes can bind the ports that a proxy does not have.

@@ -56,6 +56,9 @@ enum CommandLineScanner {
             values.set(flag.name, to: text, by: .commandLine)
             if let note = flag.noteOnUse() { values.notes.append(note) }
         } catch {
+            if LenientFlags.forgive(error, in: value, of: flag, by: .commandLine, &values) {
+                return
+            }
             faults.append(.badValue(value, flag: flag.name, error))
         }
     }

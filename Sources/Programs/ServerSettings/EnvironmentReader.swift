@@ -57,6 +57,9 @@ enum EnvironmentReader {
             values.notes += [.recognized(key, value)] + notes
             if let note = flag.noteOnUse() { values.notes.append(note) }
         } catch {
+            if LenientFlags.forgive(error, in: value, of: flag, by: .environment(key), &values) {
+                return
+            }
             faults.append(.badVariable(key, value: value, flag: flag.name, error))
         }
     }

@@ -47,10 +47,14 @@ extension ServerConfiguration {
         listenClientURLs + (proxy.mode == .off ? ports.metricsURLs : [])
     }
 
+    var hasClientPortCertificate: Bool {
+        (clientTLS.certificateFile != nil && clientTLS.keyFile != nil) || clientTLS.isAutomatic
+    }
+
     var portFindings: ConfigurationProblems {
         var findings = sharedAddressFindings
         if let url = ports.metricsURLs.first(where: { $0.scheme == .https }),
-            clientTLS.certificateFile == nil || clientTLS.keyFile == nil, !clientTLS.isAutomatic
+            !hasClientPortCertificate
         {
             findings.refuse(
                 "\(spelling("listen-metrics-urls")): \(url) needs a certificate",

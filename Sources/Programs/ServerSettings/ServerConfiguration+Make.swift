@@ -23,6 +23,7 @@ extension ServerConfiguration {
         configuration.filePlaces = values.filePlaces
         configuration.notes += configuration.log.notes
         configuration.readFeatureGates(arguments)
+        configuration.dropUnusableMetricsURLs()
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")

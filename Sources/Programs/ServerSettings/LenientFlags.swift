@@ -1,0 +1,47 @@
+internal import Addresses
+internal import TextFormats
+
+/// Earlier kvds ignored these flags of etcd 3, and started with any value. So a value that cannot
+/// be followed gets a warning, although etcd refuses it. In a configuration file it is a fault.
+enum LenientFlags {
+    private static let names = Set(
+        (FlagTable.logging + FlagTable.raftTuning).map(\.name)
+            + ["listen-metrics-urls", "socket-reuse-port", "self-signed-cert-validity"])
+
+    /// Sets a lenient flag with a malformed value to its default, so that it stays a sign of etcd
+    /// 3. Returns false for other flags.
+    static func forgive(
+        _ error: ValueError, in value: String, of flag: FlagDefinition,
+        by source: FlagValues.Source,
+        _ values: inout FlagValues
+    ) -> Bool {
+        guard names.contains(flag.name) else { return false }
+        values.set(flag.name, to: flag.defaultValue, by: source)
+        let name = values.variables[flag.name] ?? "--\(flag.name)"
+        let text = "invalid value \(GoText.quoted(value.withoutPassword)) for \(name) is unused: "
+        values.notes.append(
+            .unusedSetting(text + error.reason + (error.advice.map { ". \($0)" } ?? "")))
+        return true
+    }
+}
+
+extension ServerConfiguration {
+    /// Whether the member starts without a log file or a metrics port that it cannot open. See
+    /// `LenientFlags`.
+    package var isLenient: Bool { configurationFile == nil }
+
+    /// Drops the metrics URLs that lack a certificate, or have the address of another port.
+    mutating func dropUnusableMetricsURLs() {
+        guard isLenient else { return }
+        let others = listenClientURLs + ports.grpcURLs + listenPeerURLs
+        let taken = Set(others.filter { $0.port != 0 }.map(\.address))
+        for url in ports.metricsURLs {
+            let isTaken = taken.contains(url.address)
+            guard isTaken || (url.scheme == .https && !hasClientPortCertificate) else { continue }
+            ports.metricsURLs.removeAll { $0 == url }
+            let why = isTaken ? "another port has this address" : "it needs a certificate"
+            notes.append(
+                .unusedSetting("\(spelling("listen-metrics-urls")): \(url) is unused: \(why)"))
+        }
+    }
+}
