@@ -98,12 +98,11 @@ extension Store {
             switch position {
             case .blocked(let end):
                 throw StoreError(.notDirectory, cause: path[..<end], index: index)
-            case .missing(_, _, let end) where action == .set && update.isRefresh:
+            case .missing(_, let end) where action == .set && update.isRefresh:
                 throw StoreError(.keyNotFound, cause: path[..<end], index: index)
-            case .missing(let directory, let parentEnd, _):
+            case .missing(let gap, _):
                 let new = item(update.value)
-                (difference, changed) = Tree.add(
-                    new, at: path, below: directory, parentEnd: parentEnd)
+                (difference, changed) = Tree.add(new, at: path, in: gap)
                 return (new, nil)
             case .found where action == .create:
                 throw StoreError(.nodeExists, cause: path[...], index: index)

@@ -87,9 +87,18 @@ extension Tree {
     /// The slot of a path's item, or how much of the path exists.
     enum Position {
         case found(UnsafeMutablePointer<Item>)
-        /// `directory` is the last one that exists. Its path is `path[..<parentEnd]`.
-        case missing(directory: UnsafeMutablePointer<Item>, parentEnd: Int, end: Int)
+        /// There is no node at `path[..<end]`.
+        case missing(Gap, end: Int)
         case blocked(end: Int)
+    }
+
+    /// Where the first missing name of a path belongs.
+    struct Gap {
+        /// The last directory that exists. Its path is `path[..<parentEnd]`.
+        let directory: UnsafeMutablePointer<Item>
+        let parentEnd: Int
+        /// nil if the directory is empty.
+        let place: TreeNode.Place?
     }
 
     /// Calls `body` with the position of `path`, after making every node on the way unique. The
@@ -112,19 +121,21 @@ extension Tree {
             let parentEnd = components.end
             guard let name = components.next() else { return .found(slot) }
             guard slot.pointee.isDirectory else { return .blocked(end: parentEnd) }
-            let children = Self.children(of: slot)
-            guard children.pointee != nil, let next = Self.slot(of: name, in: children) else {
-                return .missing(directory: slot, parentEnd: parentEnd, end: components.end)
+            let place = Self.place(of: name, in: Self.children(of: slot))
+            guard let next = place?.slot else {
+                let gap = Gap(directory: slot, parentEnd: parentEnd, place: place)
+                return .missing(gap, end: components.end)
             }
             slot = next
         }
     }
 
     @inline(__always)
-    private static func slot(
+    private static func place(
         of name: UnsafeRawBufferPointer, in children: UnsafeMutablePointer<TreeNode?>
-    ) -> UnsafeMutablePointer<Item>? {
-        TreeNode.slot(
+    ) -> TreeNode.Place? {
+        guard children.pointee != nil else { return nil }
+        return TreeNode.place(
             of: name, in: UnsafeMutableRawPointer(children).assumingMemoryBound(to: TreeNode.self))
     }
 
@@ -138,13 +149,12 @@ extension Tree {
         return slot.pointee.childrenPointer
     }
 
-    /// Adds `item` at `path`, and the missing directories between `directory`, which is at
-    /// `path[..<parentEnd]`, and the item. These directories are permanent.
+    /// Adds `item` at `path`, and the missing directories between `gap` and the item. These
+    /// directories are permanent.
     ///
-    /// Returns the sum and the path of the node that was added to `directory`.
+    /// Returns the sum and the path of the node that fills the gap.
     static func add(
-        _ item: Item, at path: UnsafeRawBufferPointer, below directory: UnsafeMutablePointer<Item>,
-        parentEnd: Int
+        _ item: Item, at path: UnsafeRawBufferPointer, in gap: Gap
     ) -> (ContentSum, path: UnsafeRawBufferPointer) {
         let stamp = Item.Stamp(
             createdIndex: item.createdIndex, modifiedIndex: item.createdIndex)
@@ -153,7 +163,7 @@ extension Tree {
         // insertion.
         var end = path.count - item.nameCount - 1
         var (added, addedEnd) = (ContentSum.of(item, at: path), path.count)
-        while end > parentEnd {
+        while end > gap.parentEnd {
             var start = end
             while path[start - 1] != StorePath.slash { start -= 1 }
             let name = UnsafeRawBufferPointer(rebasing: path[start..<end])
@@ -165,7 +175,9 @@ extension Tree {
             bottom = parent
             end = start - 1
         }
-        TreeNode.insert(bottom, into: children(of: directory))
+        if gap.place?.insert(bottom) != true {
+            TreeNode.insert(bottom, into: children(of: gap.directory))
+        }
         return (added, UnsafeRawBufferPointer(rebasing: path[..<addedEnd]))
     }
 

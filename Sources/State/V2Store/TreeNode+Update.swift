@@ -2,11 +2,35 @@
 /// reference, and make the node unique before they change it. They recurse by the height of one
 /// directory's tree, which is 5 in practice and at most 31.
 extension TreeNode {
-    /// Makes every node on the way to `name` unique. Returns a pointer to its item, or nil if there
-    /// is none. The pointer is valid until the tree changes.
-    static func slot(
+    /// The place in a leaf where a name is or belongs. It is valid until the tree changes.
+    struct Place {
+        fileprivate let leaf: Unmanaged<TreeNode>
+        fileprivate let index: Int
+        fileprivate let isFound: Bool
+
+        /// A pointer to the item with the name, or nil if there is none.
+        @inline(__always)
+        var slot: UnsafeMutablePointer<Item>? {
+            isFound ? leaf._withUnsafeGuaranteedRef { $0.items + index } : nil
+        }
+
+        /// Adds the item with the missing name without a second search. Returns false if the leaf
+        /// is full.
+        @inline(__always)
+        func insert(_ item: Item) -> Bool {
+            assert(!isFound)
+            return leaf._withUnsafeGuaranteedRef {
+                guard !$0.isFull else { return false }
+                $0.insert(item, at: index)
+                return true
+            }
+        }
+    }
+
+    /// Makes every node on the way to `name` unique, and returns its place.
+    static func place(
         of name: UnsafeRawBufferPointer, in root: UnsafeMutablePointer<TreeNode>
-    ) -> UnsafeMutablePointer<Item>? {
+    ) -> Place {
         var pointer = root
         while true {
             makeUnique(pointer)
@@ -18,10 +42,8 @@ extension TreeNode {
                 pointer = child
                 continue
             }
-            return node._withUnsafeGuaranteedRef {
-                let (index, isFound) = $0.position(of: name)
-                return isFound ? $0.items + index : nil
-            }
+            let (index, isFound) = node._withUnsafeGuaranteedRef { $0.position(of: name) }
+            return Place(leaf: node, index: index, isFound: isFound)
         }
     }
 
