@@ -81,9 +81,9 @@ struct DroppedLevel: Sendable {
     }
 
     private let keysMax: Int
-    private var recent: [UInt64: Entry] = [:]
+    private var recent = KeyTable()
     /// The previous generation of keys. `recent` replaces it when `recent` is full.
-    private var older: [UInt64: Entry] = [:]
+    private var older = KeyTable()
     /// The highest indices of all keys, of those in `older`, and of the forgotten ones.
     private var last = Entry()
     private var lastOfOlder = Entry()
@@ -99,16 +99,16 @@ struct DroppedLevel: Sendable {
     init(entries: [UInt64: Entry], floor: Entry, keysMax: Int) {
         (self.keysMax, self.floor) = (keysMax, floor)
         if entries.count <= keysMax {
-            recent = entries
+            for (key, entry) in entries { recent.set(key, entry) }
         } else {
             let newestFirst = entries.sorted {
                 ($0.value.below, $0.key) > ($1.value.below, $1.key)
             }
             for (position, (key, entry)) in newestFirst.enumerated() {
                 switch position / keysMax {
-                case 0: recent[key] = entry
+                case 0: recent.set(key, entry)
                 case 1:
-                    older[key] = entry
+                    older.set(key, entry)
                     lastOfOlder = lastOfOlder.joined(entry)
                 default: self.floor = self.floor.joined(entry)
                 }
@@ -119,11 +119,12 @@ struct DroppedLevel: Sendable {
     }
 
     /// At most twice `keysMax`.
-    var keyCount: Int { older.count + recent.keys.count { older[$0] == nil } }
+    var keyCount: Int { older.count + recent.all.count { older[$0.key] == nil } }
 
     /// All entries, by the hashes of their keys.
     var entries: [UInt64: Entry] {
-        var entries = older.merging(recent) { _, new in new }
+        var entries = [UInt64: Entry](minimumCapacity: older.count + recent.count)
+        for (key, entry) in older.all + recent.all { entries[key] = entry }
         if let current { entries[current.key] = current.entry }
         return entries
     }
@@ -137,7 +138,7 @@ struct DroppedLevel: Sendable {
             current = (key, known.entry.joined(new))
             return
         }
-        if let known = current.take() { recent[known.key] = known.entry }
+        if let known = current.take() { recent.set(known.key, known.entry) }
         if let entry = recent[key] {
             current = (key, entry.joined(new))
             return
@@ -146,9 +147,9 @@ struct DroppedLevel: Sendable {
             floor = floor.joined(lastOfOlder)
             lastOfOlder = last
             swap(&recent, &older)
-            recent.removeAll(keepingCapacity: true)
+            recent.removeAll()
         }
-        recent[key] = (older[key] ?? floor).joined(new)
+        recent.set(key, (older[key] ?? floor).joined(new))
     }
 
     func entry(_ key: UInt64) -> Entry {
