@@ -1,5 +1,7 @@
 import Cluster
+import Logging
 import RaftModel
+import Synchronization
 import Testing
 
 @testable import MemberEngine
@@ -60,6 +62,38 @@ import Testing
         #expect(cluster.answer(ticket, on: leader)?.isApplied == true)
     }
 
+    @Test func theWaitForEachSnapshotIsCountedAndLoggedOnce() throws {
+        let lines = Lines()
+        let (cluster, leader) = try EngineCluster.started(size: 1) {
+            $0.snapshotSlackBytes = 1000
+            $0.serverLog = Logger(label: "test") { _ in Lines.Handler(lines: lines) }
+        }
+        cluster.keepsSnapshots = false
+        for round in 1...2 {
+            try #require(cluster[leader].wantSnapshot())
+            cluster.settle()
+            let index = try #require(cluster.members[leader].unsavedIndex)
+            for _ in 0..<200 where !cluster[leader].waitsForSnapshot {
+                _ = cluster.put("/k", "v", on: leader)
+                cluster.settle()
+            }
+            // No write waits yet, so this time does not count.
+            cluster.tick()
+            #expect(cluster[leader].snapshotWaits.snapshotCount == UInt64(round - 1))
+            _ = cluster.put("/k", "v", on: leader)
+            cluster.settle()
+            for _ in 0..<3 { cluster.tick() }
+            cluster[leader].snapshotSaved(index: index, stateBytes: 0)
+            cluster.settle()
+            cluster.tick()
+            #expect(cluster[leader].snapshotWaits.snapshotCount == UInt64(round))
+            #expect(cluster[leader].snapshotWaits.nanoseconds == Int64(round) * 300_000_000)
+            #expect(lines.count(startingWith: "writes are slowed down") == round)
+            let end = "writes no longer wait for a snapshot; they waited 300 ms"
+            #expect(lines.count(startingWith: end) == round)
+        }
+    }
+
     @Test func aGrowingStateIsSavedAtTwiceItsLastSize() {
         var policy = SnapshotPolicy()
         policy.saved(stateBytes: 100 << 20, keyBytes: 100 << 20)
@@ -68,5 +102,26 @@ import Testing
         #expect(!policy.isDue)
         policy.applied(entryBytes: 1 << 20)
         #expect(policy.isDue)
+    }
+}
+
+private final class Lines: Sendable {
+    struct Handler: LogHandler {
+        let lines: Lines
+        var metadata: Logger.Metadata = [:]
+        var logLevel = Logger.Level.notice
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+
+        func log(event: LogEvent) { lines.all.withLock { $0.append("\(event.message)") } }
+    }
+
+    private let all = Mutex<[String]>([])
+
+    func count(startingWith start: String) -> Int {
+        all.withLock { $0.count { $0.utf8.starts(with: start.utf8) } }
     }
 }

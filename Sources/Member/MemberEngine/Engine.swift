@@ -41,6 +41,7 @@ package final class Engine {
     /// Committed entries that wait for the next turn, because the first has used up this one's.
     private var unapplied: ArraySlice<Entry> = []
     private(set) var snapshots: Snapshots
+    package private(set) var snapshotWaits: SnapshotWaits
     private var trimmer: LogTrimmer
     /// The first pump has no limit, because a start must not serve a part of its log.
     private var turnBytesMax = Int.max
@@ -82,6 +83,7 @@ package final class Engine {
         snapshots = Snapshots(
             configuration, index: replayed?.snapshotIndex ?? restored.snapshot.index,
             stateBytes: snapshotStateBytes, replayed: replayed)
+        snapshotWaits = SnapshotWaits(configuration)
         trimmer = LogTrimmer(configuration)
         confChanges = ConfChanges(configuration)
         versions = VersionMonitor(configuration)
@@ -144,6 +146,7 @@ extension Engine {
             raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, now: now)
             drainRaft(spentBytes: resumedBytes)
             raft.hold = nil
+            snapshotWaits.observe(snapshots, hasWrites: queuedCount > 0, now: now)
             takeImageIfDue()
             effects.isHoldingBack = raft.isHoldingBack
             writeRun.pumped(isIdle: raft.appliedIndex == raft.lastIndex, now: now)

@@ -2,7 +2,8 @@ import MemberEngine
 import Metrics
 
 extension Engine {
-    /// Writes how much of the log waits in memory, and what followers got from the disk.
+    /// Writes how much of the log waits in memory, what followers got from the disk, and how
+    /// long snapshots held writes back.
     func writeFlowMetrics(_ page: inout MetricsPage) {
         page.gauge(
             "kvd_engine_queue_bytes", "Bytes of writes that no leader has taken yet.",
@@ -18,5 +19,12 @@ extension Engine {
         page.counter(
             "kvd_catch_up_failures_total", "Reads for followers that found the log damaged.",
             counters.failedLogReads)
+        page.counter(
+            "kvd_snapshot_write_waits_total", "Snapshots that writes had to wait for.",
+            snapshotWaits.snapshotCount)
+        page.family(
+            "kvd_snapshot_write_wait_seconds_total", .counter,
+            "Time in which writes waited for a snapshot, in seconds.")
+        page.sample([], Double(snapshotWaits.nanoseconds) / 1e9)
     }
 }
