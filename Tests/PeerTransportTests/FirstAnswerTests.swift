@@ -136,30 +136,20 @@ private final class FullBacklog: Sendable {
 
     init() throws {
         let listening = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-        var size = socklen_t(MemoryLayout<sockaddr_in>.size)
+        try #require(LoopbackAddress.with(port: 0) { bind(listening, $0, $1) } == 0)
+        try #require(listen(listening, 0) == 0)
+        let port = Sockets.port(of: listening)
         var sockets = [listening]
         var isFull = false
-        withUnsafeMutablePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
-                guard bind(listening, address, size) == 0, listen(listening, 0) == 0,
-                    getsockname(listening, address, &size) == 0
-                else { return }
-                for _ in 0..<64 where !isFull {
-                    let connecting = socket(
-                        AF_INET, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK, 0)
-                    sockets.append(connecting)
-                    _ = connect(connecting, address, size)
-                    var question = pollfd(fd: connecting, events: Int16(POLLOUT), revents: 0)
-                    // On loopback an accepted connection is open at once.
-                    isFull = poll(&question, 1, 100) == 0
-                }
-            }
+        for _ in 0..<64 where !isFull {
+            let connecting = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK, 0)
+            sockets.append(connecting)
+            _ = LoopbackAddress.with(port: port) { connect(connecting, $0, $1) }
+            var question = pollfd(fd: connecting, events: Int16(POLLOUT), revents: 0)
+            // On loopback an accepted connection is open at once.
+            isFull = poll(&question, 1, 100) == 0
         }
-        url = EndpointURL(
-            scheme: .http, host: "127.0.0.1", port: UInt16(bigEndian: address.sin_port))
+        url = EndpointURL(scheme: .http, host: "127.0.0.1", port: UInt16(port))
         self.sockets = sockets
         try #require(isFull)
     }
