@@ -98,6 +98,9 @@ package final class Engine {
         }
     }
 
+    /// Whether the cluster has no other member, not even a learner.
+    package var isAlone: Bool { membership.members.count + membership.learners.count < 2 }
+
     private var log: Logger { configuration.serverLog }
     private var clusterLog: ClusterEventLog { ClusterEventLog(configuration) }
 }
@@ -153,7 +156,7 @@ extension Engine {
             stampMessages()
             reads.answer(
                 applied: appliedIndex, storeIndex: indexForDelayedReads, into: &effects.answers)
-            if trimmer.isDue { trimmer.trim(&raft, isAlone: membership.listed.count < 2) }
+            if trimmer.isDue { trimmer.trim(&raft, isAlone: isAlone) }
         } else if stopReason == .removedFromCluster {
             drainRaftAfterRemoval()
         }
@@ -584,7 +587,7 @@ extension Engine {
     /// The image in the last `effects.snapshot` is durable.
     package func snapshotSaved(index: UInt64, stateBytes: Int) {
         guard snapshots.saved(index: index, stateBytes: stateBytes) else { return }
-        trimmer.trim(&raft, isAlone: membership.listed.count < 2)
+        trimmer.trim(&raft, isAlone: isAlone)
         if firstLogIndex > 1 { log.info("compacted raft log at \(firstLogIndex - 1)") }
     }
 

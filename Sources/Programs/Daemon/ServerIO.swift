@@ -53,7 +53,7 @@ final class ServerIO: MemberIO {
         guard let driver else { return }
         driver.turn()
         let sequence = polling.poll(
-            if: driver.engine.isLeader && parts?.clients.canSpareEngine == true)
+            if: driver.engine.isAlone && parts?.clients.canSpareEngine == true)
         if let sequence { driver.persisted(through: sequence) }
     }
 

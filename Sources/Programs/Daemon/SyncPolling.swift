@@ -7,6 +7,7 @@ import Synchronization
 ///
 /// The sync stays on the log's thread: on the engine's, a disk that stalls would take heartbeats,
 /// reads and `/health` with it. Polling ends after `window`, and slower disks are rarely polled.
+/// A member of a larger cluster does not poll, because it has to hear its peers meanwhile.
 struct SyncPolling {
     private static let window: Int64 = 500_000
     private static let streakMin = 16
