@@ -121,6 +121,7 @@ let swiftTargets: [Target] = [
             "Cluster", "HTTPServer", "MemberEngine", "Platform", "RaftModel", "StateMachine", log,
             nioCore,
         ]),
+    module("Sources/Network/GRPCServer", [nioCore]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
         "Sources/Network/PeerTransport",
