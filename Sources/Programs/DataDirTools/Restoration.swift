@@ -109,7 +109,7 @@ package struct Restoration {
         guard restorePoint == .end, archive == nil else {
             throw .usage(
                 "\(source) is one snapshot, of one moment. For --at-index, --at-time and --archive "
-                    + "give --from the data dir.")
+                    + "give the data dir as the source.")
         }
         let snapshot = try progress.readSnapshot(source, storage)
         let state = MemberState()

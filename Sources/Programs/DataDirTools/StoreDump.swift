@@ -9,12 +9,21 @@ package struct StoreDump {
     package var walDirectory: String?
     package var archive: String?
     package var restorePoint = RestorePoint.end
-    /// A path in the store, where `/1` is the clients' `/`.
+    /// A client's path, or a path in the store, where `/1` is the clients' `/`.
     package var path = ""
     package var showsValues = false
     package var isJSON = false
 
     package init() {}
+
+    private var storePath: [UInt8] {
+        let names = path.utf8.split(separator: UInt8(ascii: "/")).map { Array($0) }
+        let isStorePath = names.first.map { name in
+            ["0", "1", "2"].contains { name == Array($0.utf8) }
+        }
+        return (isStorePath == false ? Array("/1".utf8) : [])
+            + names.flatMap { [UInt8(ascii: "/")] + $0 }
+    }
 
     package func run(
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
@@ -44,7 +53,7 @@ package struct StoreDump {
                     + "\(ByteText.hex(state.contentHash, digits: 16))\(time)")
         }
         var listing = NodeListing()
-        (listing.prefix, listing.showsValues) = (Array(path.utf8), showsValues)
+        (listing.prefix, listing.showsValues) = (storePath, showsValues)
         (listing.isJSON, listing.wallOffset) = (isJSON, wallOffset)
         listing.write(image.store, to: output)
         return true

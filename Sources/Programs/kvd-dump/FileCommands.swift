@@ -9,14 +9,12 @@ struct VerifyCommand: ParsableCommand {
             and the mark. Exit status 1: something is damaged. INCOMPLETE marks the traces that \
             copying the dir of a running member leaves; they alone end with 0.
             """)
-    @Argument(help: "A data dir, its member dir, its wal dir, or one snapshot file.")
-    var path: String
-    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
-    var walDir: String?
+    @OptionGroup var files: SourceArguments
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
-            try Verification.run(path, wal: walDir, Console.storage, output, progress)
+            try Verification.run(
+                files.directory, wal: files.walDir, Console.storage, output, progress)
         }
     }
 }
@@ -25,7 +23,7 @@ struct StatCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stat",
         abstract: "Say whose files these are, how far they go, what a start does.")
-    @OptionGroup var files: DirectoryArguments
+    @OptionGroup var files: SourceArguments
     @Flag(help: "As one JSON object.")
     var json = false
 

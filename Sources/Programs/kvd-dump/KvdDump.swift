@@ -31,14 +31,6 @@ struct KvdDump: ParsableCommand {
     }
 }
 
-/// The files of a member.
-struct DirectoryArguments: ParsableArguments {
-    @Argument(help: "A data dir, its member dir, or its wal dir.")
-    var directory: String
-    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
-    var walDir: String?
-}
-
 struct LogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "wal", abstract: "Print the records of a write-ahead log.",
@@ -46,7 +38,7 @@ struct LogCommand: ParsableCommand {
             A line a record: segment/offset, type, size, crc, whether it is intact, and what it \
             says. Goes on behind damage. Ends with a summary.
             """)
-    @OptionGroup var files: DirectoryArguments
+    @OptionGroup var files: SourceArguments
     @Option(help: "Only entries and snapshots from this index on.")
     var fromIndex: UInt64?
     @Option(help: "Only entries and snapshots up to this index.")

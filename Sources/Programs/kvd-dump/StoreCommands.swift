@@ -4,8 +4,7 @@ internal import DataDirTools
 struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snap", abstract: "Say what a snapshot is of, and list its keys.")
-    @Argument(help: "A snapshot or backup file, or a data dir: all its snapshots.")
-    var path: String
+    @OptionGroup var files: SourceArguments
     @Flag(help: "List its keys: path, indices, size, expiration.")
     var keys = false
     @Flag(help: "One JSON object a line.")
@@ -14,7 +13,7 @@ struct SnapshotCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             try SnapshotDump.run(
-                path, keys: keys, isJSON: json, Console.storage, output, progress)
+                files.directory, keys: keys, isJSON: json, Console.storage, output, progress)
         }
     }
 }
@@ -23,12 +22,12 @@ struct StoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store", abstract: "List the store at the end of the committed log.",
         discussion: """
-            From the newest whole snapshot and the log behind it. Paths are the store's: a \
-            client's /a is /1/a, and /0 is the cluster's own.
+            From the newest whole snapshot and the log behind it. It prints the store's paths: a \
+            client's /a is /1/a, /0 is the cluster's own, and /2 has the users.
             """)
-    @OptionGroup var files: DirectoryArguments
+    @OptionGroup var files: SourceArguments
     @OptionGroup var point: RestorePointOptions
-    @Option(help: "Only this path and what is below it.")
+    @Option(help: "Only this path and what is below it: /app, or as the store has it, /1/app.")
     var path = ""
     @Flag(help: "Values too.")
     var values = false
@@ -54,12 +53,8 @@ struct BackupCommand: ParsableCommand {
             which may be in use. `kvd-dump verify FILE` checks the backup, `kvd-dump restore` \
             makes a new cluster of it.
             """)
-    @Option(help: "The member's data dir.")
-    var dataDir: String
-    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
-    var walDir: String?
-    @Option(name: .customLong("to"), help: "The file to write; it must not be there yet.")
-    var file: String
+    @OptionGroup var files: SourceArguments
+    @OptionGroup var target: TargetOption
     @OptionGroup var point: RestorePointOptions
     @Flag(help: "Say what was written as one JSON object.")
     var json = false
@@ -67,7 +62,8 @@ struct BackupCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var backup = Backup()
-            (backup.directory, backup.walDirectory, backup.file) = (dataDir, walDir, file)
+            (backup.directory, backup.walDirectory) = (files.directory, files.walDir)
+            backup.file = target.path
             (backup.archive, backup.restorePoint) = (point.archive, try point.value())
             backup.isJSON = json
             return try backup.run(Console.storage, output, progress)
@@ -79,17 +75,13 @@ struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Make the data dir of a new cluster's member.",
         discussion: """
-            Run it once for each member, with the same --from and --initial-cluster, then start \
+            Run it once for each member, with the same source and --initial-cluster, then start \
             kvd on each with that --data-dir and --name. The new cluster has its own ids: members \
             of the old one cannot join it by mistake. TTLs go on from the moment of the source.
             """)
-    @Option(name: .customLong("from"), help: "A backup or snapshot file, or a member's data dir.")
-    var source: String
-    @Option(help: "Where the source's log is, if --wal-dir put it elsewhere.")
-    var walDir: String?
+    @OptionGroup var files: SourceArguments
     @OptionGroup var point: RestorePointOptions
-    @Option(name: .customLong("to"), help: "The new data dir; it must not be there yet.")
-    var target: String
+    @OptionGroup var target: TargetOption
     @Option(help: "This member's name in --initial-cluster.")
     var name = "default"
     @Option(help: "All members of the new cluster: NAME=PEERURL,NAME=PEERURL,….")
@@ -100,9 +92,9 @@ struct RestoreCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var restoration = Restoration()
-            (restoration.source, restoration.walDirectory) = (source, walDir)
+            (restoration.source, restoration.walDirectory) = (files.directory, files.walDir)
             (restoration.archive, restoration.restorePoint) = (point.archive, try point.value())
-            (restoration.target, restoration.name) = (target, name)
+            (restoration.target, restoration.name) = (target.path, name)
             restoration.initialCluster = initialCluster
             restoration.token = initialClusterToken
             return try restoration.run(Console.storage, output, progress)
@@ -131,17 +123,14 @@ struct ExportCommand: ParsableCommand {
             Stop kvd first: what it writes later is not in the export. Then start etcd 2.3 on the \
             new dir with the flags that kvd had. Ids, members, term and vote stay.
             """)
-    @Option(help: "The member's data dir.")
-    var dataDir: String
-    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
-    var walDir: String?
-    @Option(name: .customLong("to-etcd"), help: "The new data dir; it must not be there yet.")
-    var target: String
+    @OptionGroup var files: SourceArguments
+    @OptionGroup var target: TargetOption
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var export = EtcdExport()
-            (export.directory, export.walDirectory, export.target) = (dataDir, walDir, target)
+            (export.directory, export.walDirectory) = (files.directory, files.walDir)
+            export.target = target.path
             return try export.run(Console.storage, output, progress)
         }
     }

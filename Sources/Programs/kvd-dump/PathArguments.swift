@@ -1,0 +1,44 @@
+internal import ArgumentParser
+
+/// The files that a command reads. Every command takes them as its one argument.
+struct SourceArguments: ParsableArguments {
+    @Argument(
+        help: ArgumentHelp(
+            "A data dir, its member dir or its wal dir. For verify, snap and restore also a "
+                + "snapshot or backup file.", valueName: "source"), completion: .file())
+    private var argument: String?
+    /// Scripts for kvd 0.1 name the source with these options.
+    @Option(name: [.customLong("data-dir"), .customLong("from")], help: .hidden)
+    private var options: [String] = []
+    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
+    var walDir: String?
+
+    var directory: String { argument ?? options.last ?? "" }
+
+    func validate() throws {
+        guard !directory.isEmpty else {
+            throw ValidationError("Give the data dir, or the file, to read.")
+        }
+        guard argument == nil || options.isEmpty else {
+            throw ValidationError("The source is given twice. The target is given with --to.")
+        }
+    }
+}
+
+/// The file or directory that a command writes.
+struct TargetOption: ParsableArguments {
+    @Option(
+        help: ArgumentHelp("What to write; it must not be there yet.", valueName: "target"),
+        completion: .file())
+    private var to: String?
+    @Option(help: .hidden)
+    private var toEtcd: String?
+
+    var path: String { to ?? toEtcd ?? "" }
+
+    func validate() throws {
+        guard !path.isEmpty, to == nil || toEtcd == nil else {
+            throw ValidationError("Give what to write, once, with --to.")
+        }
+    }
+}
