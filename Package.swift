@@ -97,6 +97,7 @@ let swiftTargets: [Target] = [
     module("Sources/State/StateMachine", ["Cluster", "ProtoWire", "RaftModel", "V2Store"]),
     module("Sources/State/V2Auth", ["CCrypt", "COpenSSL", "RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
+    module("Sources/State/V3Model", ["ProtoWire"]),
 
     module(
         "Sources/Member/MemberDriver",
