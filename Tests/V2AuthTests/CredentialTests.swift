@@ -1,3 +1,4 @@
+import Passwords
 import V2Auth
 import Testing
 

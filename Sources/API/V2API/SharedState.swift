@@ -2,7 +2,7 @@ internal import Cluster
 internal import Monitoring
 internal import NIOCore
 internal import Synchronization
-internal import V2Auth
+internal import Passwords
 
 /// The state of the v2 API that all event loops share.
 final class SharedState: Sendable {
@@ -14,7 +14,7 @@ final class SharedState: Sendable {
     let passwords: PasswordWorker
     /// The initial state of each loop's cache. It holds the fingerprint key, so fingerprints are
     /// the same on all loops.
-    nonisolated(unsafe) let credentials = CredentialCache()
+    let credentials = CredentialCache()
     private let servers = Mutex<[NIOLoopBoundBox<ClientServer>]>([])
 
     init(_ configuration: ClientServerConfiguration, _ monitor: NIOLoopBound<MemberMonitor>) {

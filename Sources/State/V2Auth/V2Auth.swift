@@ -24,8 +24,8 @@
 /// Names, keys and patterns are bytes throughout. Swift compares strings by canonical equivalence,
 /// which would make two names with different bytes equal.
 ///
-/// The directory and the cache belong to the client port's event loop. Only `PasswordHash` runs on
-/// other threads. Source: `docs/reference/client-api.md` §11.
+/// The directory and the cache belong to the client port's event loop. The target `Passwords` has
+/// the cache and the hashing. Source: `docs/reference/client-api.md` §11.
 package enum V2Auth {
     /// The root of the auth entries in the store.
     package static let root = Array("/2".utf8)

@@ -1,3 +1,4 @@
+internal import Passwords
 internal import V2Auth
 internal import MemberEngine
 

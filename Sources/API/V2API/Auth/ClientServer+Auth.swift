@@ -1,5 +1,6 @@
 internal import ClientPort
 internal import StateMachine
+internal import Passwords
 internal import V2Auth
 internal import Cluster
 internal import HTTPServer

@@ -11,7 +11,7 @@ internal import COpenSSL
 ///
 /// After ten failures in a row, each further attempt that needs hashing has to wait a second.
 /// Remembered results never wait. All three maps are bounded, see `BoundedMap`.
-package struct CredentialCache {
+package struct CredentialCache: Sendable {
     package struct Fingerprint: Hashable, Sendable {
         let bytes: [UInt8]
     }
@@ -100,42 +100,5 @@ package struct CredentialCache {
 
     private static func randomBytes() -> [UInt8] {
         (0..<32).map { _ in UInt8.random(in: .min ... .max) }
-    }
-}
-
-/// A dictionary that evicts approximately the least recently used entries.
-///
-/// Entries are in a young or an old half. Access moves an entry to the young half. When that is
-/// full, it becomes the old half, and the previous old half is dropped.
-struct BoundedMap<Key: Hashable, Value> {
-    private var young: [Key: Value] = [:]
-    private var old: [Key: Value] = [:]
-    private let halfMax: Int
-
-    init(entriesMax: Int) {
-        precondition(entriesMax >= 2, "there are two halves")
-        halfMax = entriesMax / 2
-    }
-
-    var count: Int { young.count + old.count }
-
-    subscript(key: Key) -> Value? {
-        mutating get {
-            if let value = young[key] { return value }
-            guard let value = old.removeValue(forKey: key) else { return nil }
-            insert(value, key)
-            return value
-        }
-        set {
-            old[key] = nil
-            if let newValue { insert(newValue, key) } else { young[key] = nil }
-        }
-    }
-
-    private mutating func insert(_ value: Value, _ key: Key) {
-        if young.count >= halfMax, young[key] == nil {
-            (old, young) = (young, [:])
-        }
-        young[key] = value
     }
 }

@@ -1,6 +1,7 @@
 internal import CCrypt
 
-/// Password hashes in etcd's format: bcrypt of cost 10, about 50 ms of CPU time.
+/// Password hashes in etcd's format: bcrypt. Cost 10 takes about 50 ms of CPU time, and each
+/// step doubles that.
 ///
 ///     $2a$10$ssssssssssssssssssssssHHHHHHHHHHHHHHHHHHHHHHHHHHHHHHH
 ///     version cost   salt: 16 bytes   hash: 23 bytes              (bcrypt's own base64)
@@ -8,10 +9,11 @@ internal import CCrypt
 /// As in etcd, only the first 72 bytes of a password count. Call this on threads that may block.
 package enum PasswordHash {
     /// bcrypt's limit. libcrypt refuses a text of 512 bytes or more instead of truncating it.
-    private static let passwordBytesMax = 72
-    private static let cost = 10
-    /// The highest cost to verify. A higher one would block all other checks for seconds. etcd
-    /// writes 10.
+    static let passwordBytesMax = 72
+    package static let usualCost = 10
+    package static let costs = 4...31
+    /// The highest cost to verify, unless this member writes a higher one. Such a hash would block
+    /// all other checks for seconds.
     private static let costMax = 14
     private static let bytesCount = 60
     private static let alphabet = Array(
@@ -19,27 +21,36 @@ package enum PasswordHash {
 
     /// Returns nil if the password contains a zero byte, which ends a C string, or if libcrypt has
     /// no bcrypt.
-    package static func make(_ password: [UInt8]) -> [UInt8]? {
+    ///
+    /// - Parameter salt: random unless given.
+    package static func make(
+        _ password: [UInt8], cost: Int = usualCost, salt: UInt128? = nil
+    ) -> [UInt8]? {
         guard !password.contains(0) else { return nil }
-        return bcrypt(password, setting: newSetting(), version: UInt8(ascii: "a"))
+        return bcrypt(password, setting: setting(cost, salt: salt), version: UInt8(ascii: "a"))
     }
 
     /// Whether `hash` is the hash of `password`.
     ///
-    /// - Parameter hash: nil if there is no such user. The check then takes equally long.
-    package static func matches(_ password: [UInt8], _ hash: [UInt8]?) -> Bool {
-        if !password.contains(0), let hash, let version = version(of: hash),
+    /// - Parameters:
+    ///   - hash: nil if there is no such user. The check then takes equally long.
+    ///   - cost: of the hashes that this member makes.
+    package static func matches(
+        _ password: [UInt8], _ hash: [UInt8]?, cost: Int = usualCost
+    ) -> Bool {
+        if !password.contains(0), let hash,
+            let version = version(of: hash, costMax: max(cost, costMax)),
             let found = bcrypt(password, setting: hash, version: version)
         {
             return ConstantTime.areEqual(found, hash)
         }
-        _ = bcrypt([], setting: newSetting(), version: UInt8(ascii: "a"))
+        _ = bcrypt([], setting: setting(cost, salt: nil), version: UInt8(ascii: "a"))
         return false
     }
 
     /// Returns the letter after `$2`, or nil if `hash` is not a bcrypt hash or costs more than
     /// `costMax`.
-    private static func version(of hash: [UInt8]) -> UInt8? {
+    private static func version(of hash: [UInt8], costMax: Int) -> UInt8? {
         let letters = Array("abxy".utf8)
         guard hash.count == bytesCount, hash.starts(with: "$2".utf8), letters.contains(hash[2]),
             hash[3] == UInt8(ascii: "$"), hash[6] == UInt8(ascii: "$"),
@@ -49,13 +60,13 @@ package enum PasswordHash {
         return hash[2]
     }
 
-    private static func newSetting() -> [UInt8] {
-        var source = SystemRandomNumberGenerator()
+    private static func setting(_ cost: Int, salt: UInt128?) -> [UInt8] {
+        let number = salt ?? .random(in: .min ... .max)
         var bits = UInt32(0)
         var bitsCount = 0
         var salt: [UInt8] = []
-        for _ in 0..<16 {
-            bits = bits << 8 | UInt32(UInt8.random(in: .min ... .max, using: &source))
+        for position in 0..<16 {
+            bits = bits << 8 | UInt32(UInt8(truncatingIfNeeded: number >> (8 * position)))
             bitsCount += 8
             while bitsCount >= 6 {
                 bitsCount -= 6
@@ -63,7 +74,7 @@ package enum PasswordHash {
             }
         }
         salt.append(alphabet[Int(bits << UInt32(6 - bitsCount)) & 63])
-        return Array("$2b$\(cost)$".utf8) + salt
+        return Array("$2b$\(cost < 10 ? "0" : "")\(cost)$".utf8) + salt
     }
 
     /// - Parameters:
@@ -88,9 +99,9 @@ package enum PasswordHash {
     }
 }
 
-enum ConstantTime {
+package enum ConstantTime {
     /// Compares in a time that depends on the lengths only.
-    static func areEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool {
+    package static func areEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool {
         guard one.count == other.count else { return false }
         var difference: UInt8 = 0
         for offset in one.indices { difference |= one[offset] ^ other[offset] }
