@@ -94,9 +94,11 @@ let swiftTargets: [Target] = [
             "Cluster", "ProtoWire", "RaftModel", "StateMachine", "Storage", "StorageIO",
             "TextFormats", "V2Store",
         ]),
+    module("Sources/State/Passwords", ["CCrypt", "COpenSSL"]),
     module("Sources/State/StateMachine", ["Cluster", "ProtoWire", "RaftModel", "V2Store"]),
-    module("Sources/State/V2Auth", ["CCrypt", "COpenSSL", "RaftModel", "TextFormats", "V2Store"]),
+    module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
+    module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
     module("Sources/State/V3Model", ["ProtoWire"]),
 
     module(
@@ -161,8 +163,8 @@ let swiftTargets: [Target] = [
         "Sources/API/V2API",
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
-            "Metrics", "Monitoring", "Platform", "RaftModel", "StateMachine", "TextFormats",
-            "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
+            "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
+            "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -227,10 +229,10 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/Fuzzing",
         [
-            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "PeerTransport",
-            "Platform", "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine",
-            "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2API", "V2Auth", "V2Store",
-            nioCore, nioEmbedded,
+            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "Passwords",
+            "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel", "ServerSettings",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2API",
+            "V2Auth", "V2Store", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -385,8 +387,9 @@ let swiftTargets: [Target] = [
             "Platform", "ProcessSupport", "Raft", "RaftModel", "StateMachine", "TextFormats",
             "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
         ]),
-    tests("V2AuthTests", ["RaftModel", "StateMachine", "V2Auth", "V2Store"]),
+    tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),
+    tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
 
     module(
         "Benchmarks/Parts",

@@ -11,7 +11,8 @@ package enum Base64Text {
 
     /// The digits for 62 and 63.
     private var signs: (UInt8, UInt8) {
-        self == .url ? (UInt8(ascii: "-"), UInt8(ascii: "_")) : (UInt8(ascii: "+"), UInt8(ascii: "/"))
+        self == .url
+            ? (UInt8(ascii: "-"), UInt8(ascii: "_")) : (UInt8(ascii: "+"), UInt8(ascii: "/"))
     }
 
     package func encode(_ bytes: [UInt8]) -> String {

@@ -42,7 +42,8 @@ package final class PasswordWorker: Sendable {
 
     private func carryOut(_ job: Job) -> Result {
         switch job {
-        case .check(let password, let hash): .isRight(PasswordHash.matches(password, hash, cost: cost))
+        case .check(let password, let hash):
+            .isRight(PasswordHash.matches(password, hash, cost: cost))
         case .hash(let password): .hash(PasswordHash.make(password, cost: cost))
         }
     }

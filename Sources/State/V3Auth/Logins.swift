@@ -1,0 +1,36 @@
+/// An `authenticate` entry of the log.
+package struct Login: Equatable, Sendable {
+    package let index: UInt64
+    package let username: String
+    /// The entry's `simple_token`, by which a member recognizes the client's token.
+    package let proof: String
+}
+
+/// The latest logins, in the order of the log. They are in no snapshot and no hash, so a member may
+/// lack some. The client of such a login is asked to log in again.
+///
+/// The logins are in chunks, so a new one copies little of a version that readers hold.
+struct Logins: Sendable {
+    static let chunkCountMax = 256
+    static let chunksCountMax = 256
+
+    private var chunks: [[Login]] = []
+
+    mutating func append(_ login: Login) {
+        if let last = chunks.indices.last, chunks[last].count < Self.chunkCountMax {
+            chunks[last].append(login)
+            return
+        }
+        if chunks.count == Self.chunksCountMax { chunks.removeFirst() }
+        chunks.append([login])
+    }
+
+    subscript(index: UInt64) -> Login? {
+        chunks.last { $0[0].index <= index }?.first { $0.index == index }
+    }
+
+    /// Searches the newest logins first.
+    func last(withProof proof: String) -> Login? {
+        chunks.joined().reversed().first { $0.proof == proof }
+    }
+}

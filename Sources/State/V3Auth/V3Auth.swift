@@ -1,0 +1,36 @@
+/// The users, roles and permissions of the v3 API, as a value without I/O.
+///
+///     AuthCommand ─▶ UserTable.apply ─┬─ Accounts   users and roles, and for each user the
+///                                     │             KeyCover of all its permissions
+///                                     └─ Logins     the simple tokens that were given out
+///
+///     V3Command or KeyRange, Caller ─▶ UserTable.authorize ─▶ nothing, or etcd's error
+///
+/// The checks are those of etcd 3.5.33. While auth is off, each is one test of a flag. The table
+/// does not find out who a caller is: `V3Identity` does, from a token or a certificate.
+package enum V3Auth {
+    /// The user that must exist while auth is on, and the role with all permissions.
+    package static let rootName = "root"
+}
+
+/// The name of a user or role. It compares bytes, where `String` would take two spellings of a
+/// letter as equal.
+struct Name: Hashable, Comparable, Sendable {
+    static let root = Name(V3Auth.rootName)
+
+    let text: String
+
+    init(_ text: String) { self.text = text }
+    init(_ bytes: [UInt8]) { text = String(decoding: bytes, as: UTF8.self) }
+
+    static func == (one: Name, other: Name) -> Bool { one.text.utf8.elementsEqual(other.text.utf8) }
+
+    static func < (one: Name, other: Name) -> Bool {
+        one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
+    }
+
+    func hash(into hasher: inout Hasher) {
+        var text = text
+        text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+    }
+}
