@@ -100,6 +100,7 @@ let swiftTargets: [Target] = [
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
     module("Sources/State/V3Model", ["ProtoWire"]),
+    module("Sources/State/V3Store", ["CKvd", "V3Model"]),
 
     module(
         "Sources/Member/MemberDriver",

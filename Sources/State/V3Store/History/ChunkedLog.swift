@@ -1,0 +1,83 @@
+/// A sequence of changes that grows at its end and is freed from its start. Positions count from
+/// the first change ever appended.
+///
+/// A copy costs O(1). The next append then copies only the open chunk; a full chunk also copies the
+/// open page, and a full page the list of pages.
+struct ChunkedLog {
+    static let chunkSize = 32
+    private static let chunksPerPage = 128
+
+    struct Chunk {
+        var changes: [Change] = []
+        /// The garbage of all changes from position 0 to this chunk's end.
+        var garbage = Garbage()
+    }
+
+    private var pages: [[Chunk]] = []
+    private var droppedPagesCount = 0
+    private var openPage: [Chunk] = []
+    private var openChunk = Chunk()
+    /// The position of the next change.
+    private(set) var end = 0
+
+    /// Returns the first position of the chunk after that of `position`.
+    static func chunkEnd(after position: Int) -> Int { (position / chunkSize + 1) * chunkSize }
+
+    subscript(position: Int) -> Change { chunk(at: position).changes[position % Self.chunkSize] }
+
+    func main(at position: Int) -> Int64 {
+        chunk(at: position).changes[position % Self.chunkSize].main
+    }
+
+    /// `position` may be `end`.
+    func chunk(at position: Int) -> Chunk {
+        let number = position / Self.chunkSize
+        if number == end / Self.chunkSize { return openChunk }
+        let (page, index) = locate(chunk: number)
+        return page == pages.count ? openPage[index] : pages[page][index]
+    }
+
+    mutating func append(_ change: Change) {
+        // A shared array is copied here once, and not again when it grows.
+        openChunk.changes.reserveCapacity(Self.chunkSize)
+        openChunk.changes.append(change)
+        openChunk.garbage.add(change)
+        end += 1
+        guard end % Self.chunkSize == 0 else { return }
+        openPage.append(openChunk)
+        openChunk.changes = []
+        guard openPage.count == Self.chunksPerPage else { return }
+        pages.append(openPage)
+        openPage = []
+    }
+
+    /// Modifies the changes at `positions`, which must be in one chunk.
+    mutating func modify(_ positions: Range<Int>, _ body: (inout Change) -> Void) {
+        modifyChunk(at: positions.lowerBound) { chunk in
+            for position in positions { body(&chunk.changes[position % Self.chunkSize]) }
+        }
+    }
+
+    /// Frees the changes at `positions`, which must be in one chunk and the first that are left.
+    mutating func free(_ positions: Range<Int>) {
+        guard positions.upperBound % Self.chunkSize == 0 else {
+            return modify(positions) { $0 = Change() }
+        }
+        modifyChunk(at: positions.lowerBound) { $0.changes = [] }
+        if positions.upperBound % (Self.chunkSize * Self.chunksPerPage) == 0 {
+            pages.removeFirst()
+            droppedPagesCount += 1
+        }
+    }
+
+    private mutating func modifyChunk(at position: Int, _ body: (inout Chunk) -> Void) {
+        let number = position / Self.chunkSize
+        if number == end / Self.chunkSize { return body(&openChunk) }
+        let (page, index) = locate(chunk: number)
+        if page == pages.count { body(&openPage[index]) } else { body(&pages[page][index]) }
+    }
+
+    private func locate(chunk number: Int) -> (page: Int, index: Int) {
+        (number / Self.chunksPerPage - droppedPagesCount, number % Self.chunksPerPage)
+    }
+}

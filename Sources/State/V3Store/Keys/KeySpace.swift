@@ -1,0 +1,89 @@
+internal import V3Model
+
+/// All versions of all keys. It keeps the tree, the history and their sum in step.
+struct KeySpace {
+    private var tree = Tree<Slot>()
+    private(set) var history = History()
+    /// The sum of all records ever written.
+    private var written = ContentSum()
+
+    var count: Int { tree.count }
+
+    /// The sum of the records that no compaction has dropped.
+    var content: ContentSum {
+        var sum = written
+        sum -= history.dropped
+        return sum
+    }
+
+    // MARK: - Reads
+
+    /// Returns the horizon of a read at `revision`. A revision of 0 or less means the newest.
+    func horizon(at revision: Int64) -> Int {
+        revision <= 0
+            ? history.end : history.position(after: max(revision, history.compactRevision))
+    }
+
+    func find(_ key: [UInt8], at revision: Int64 = 0) -> KeyValue? {
+        guard let slot = key.withKey(tree.find) else { return nil }
+        return history.version(of: slot, before: horizon(at: revision))?.kv
+    }
+
+    func keys(within bounds: Bounds, at revision: Int64 = 0, isDescending: Bool = false)
+        -> KeyCursor
+    {
+        let horizon = horizon(at: revision)
+        let slots = TreeCursor(tree, within: bounds, before: horizon, isDescending: isDescending)
+        return KeyCursor(slots: slots, history: history, horizon: horizon)
+    }
+
+    func count(within bounds: Bounds, at revision: Int64) -> Int {
+        let horizon = horizon(at: revision)
+        return tree.count(within: bounds, before: horizon) {
+            history.version(of: $0, before: horizon) != nil
+        }
+    }
+
+    // MARK: - Writes
+
+    /// Makes the version that `make` returns for the present one the newest of `key`.
+    mutating func write(
+        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, isDeletion: Bool,
+        _ make: (KeyValue?) -> KeyValue
+    ) -> (old: KeyValue?, new: KeyValue) {
+        let position = history.end
+        let (old, new) = tree.update(key) {
+            Slot(make($0?.live), sub: sub, isLive: !isDeletion, at: position, replacing: $0)
+        }
+        history.append(new, replacing: old, main: main)
+        written += .of(new.kv, sub: sub)
+        return (old?.live, new.kv)
+    }
+
+    /// Loads a record from before the compacted revision, and returns the version that it replaces.
+    /// The history must still be empty.
+    mutating func loadCompacted(_ kv: KeyValue, sub: UInt32, isDeletion: Bool) -> KeyValue? {
+        let old: Slot?
+        if isDeletion {
+            old = kv.withKey { tree.remove($0) }
+        } else {
+            old = tree.insert(Slot(kv, sub: sub, isLive: true, at: -1, replacing: nil))
+            written += .of(kv, sub: sub)
+        }
+        if let old { written -= .of(old.kv, sub: old.sub) }
+        return old?.kv
+    }
+
+    mutating func compact(at revision: Int64) { history.compact(at: revision) }
+
+    mutating func tidy(budget: inout Int) {
+        var deletions: [(kv: KeyValue, position: Int)] = []
+        while budget > 0, history.needsTidying {
+            budget -= history.tidy { deletions.append(($0, $1)) }
+            for (kv, position) in deletions where kv.withKey(tree.find)?.position == position {
+                kv.withKey { _ = tree.remove($0) }
+            }
+            deletions.removeAll(keepingCapacity: true)
+        }
+    }
+}

@@ -1,0 +1,96 @@
+internal import V3Model
+
+/// A lease as the log has granted it. Only the leader knows its deadline.
+package struct Lease: Equatable, Sendable {
+    /// etcd refuses longer leases.
+    package static let ttlMax: Int64 = 9_000_000_000
+
+    package var id: Int64
+    package var ttl: Int64
+    /// The seconds that were left at the last checkpoint, or 0 without one.
+    package var remainingTTL: Int64
+    /// Tells a lease from an earlier one with the same ID. It counts the grants of one store since
+    /// that was loaded, so it is in no hash, and members do not agree on it.
+    package var grantNumber: UInt64
+
+    package init(id: Int64, ttl: Int64, remainingTTL: Int64 = 0, grantNumber: UInt64 = 0) {
+        (self.id, self.ttl, self.remainingTTL) = (id, ttl, remainingTTL)
+        self.grantNumber = grantNumber
+    }
+
+    fileprivate var hash: UInt64 {
+        ContentSum.hash(of: [id, ttl, remainingTTL].lazy.map(UInt64.init(bitPattern:)))
+    }
+}
+
+extension Lease: TreeElement {
+    func withKey<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R {
+        withUnsafeBytes(of: id.bigEndian, body)
+    }
+}
+
+/// The leases, and the keys whose newest version names each of them.
+struct LeaseTable {
+    /// The lease's ID in big-endian order, and then the key.
+    private struct Attachment: TreeElement {
+        let bytes: [UInt8]
+
+        init(_ key: UnsafeRawBufferPointer, to id: Int64) {
+            bytes = [UInt8](unsafeUninitializedCapacity: 8 + key.count) { memory, count in
+                let raw = UnsafeMutableRawBufferPointer(memory)
+                raw.storeBytes(of: id.bigEndian, as: Int64.self)
+                UnsafeMutableRawBufferPointer(rebasing: raw[8...]).copyMemory(from: key)
+                count = 8 + key.count
+            }
+        }
+
+        func withKey<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R { bytes.withKey(body) }
+    }
+
+    private var leases = Tree<Lease>()
+    /// A file of etcd can have keys whose lease is missing, so this does not depend on `leases`.
+    private var attachments = Tree<Attachment>()
+    private var grantsCount: UInt64 = 0
+    private(set) var hash: UInt64 = 0
+
+    var count: Int { leases.count }
+    /// In the order of their IDs as unsigned numbers, which is that of etcd's bucket.
+    var all: TreeCursor<Lease> { TreeCursor(leases, within: .all) }
+
+    subscript(id: Int64) -> Lease? { withUnsafeBytes(of: id.bigEndian, leases.find) }
+
+    /// Returns the keys in byte order.
+    func keys(of id: Int64) -> [[UInt8]] {
+        let range = KeyRange(prefix: withUnsafeBytes(of: id.bigEndian) { Array($0) })
+        return TreeCursor(attachments, within: Bounds(range)).map { Array($0.bytes[8...]) }
+    }
+
+    /// The ID must not be in use.
+    mutating func grant(_ lease: Lease) {
+        grantsCount += 1
+        var lease = lease
+        lease.grantNumber = grantsCount
+        store(lease)
+    }
+
+    mutating func checkpoint(_ checkpoint: LeaseCheckpoint) {
+        guard var lease = self[checkpoint.id] else { return }
+        lease.remainingTTL = checkpoint.remainingTTL
+        store(lease)
+    }
+
+    mutating func remove(_ id: Int64) {
+        hash &-= withUnsafeBytes(of: id.bigEndian) { leases.remove($0)?.hash } ?? 0
+    }
+
+    /// The ID 0 stands for no lease.
+    mutating func move(_ key: UnsafeRawBufferPointer, from old: Int64, to new: Int64) {
+        guard old != new else { return }
+        if old != 0 { Attachment(key, to: old).withKey { _ = attachments.remove($0) } }
+        if new != 0 { attachments.insert(Attachment(key, to: new)) }
+    }
+
+    private mutating func store(_ lease: Lease) {
+        hash &+= lease.hash &- (leases.insert(lease)?.hash ?? 0)
+    }
+}

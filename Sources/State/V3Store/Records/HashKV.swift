@@ -1,0 +1,30 @@
+internal import CKvd
+package import V3Model
+
+extension RevisionView {
+    /// Returns etcd's HashKV at `revision`, or at the newest for 0 or less. It reads all records.
+    ///
+    /// The CRC-32C runs over the bucket's name, and then over key and value of each record. Up to
+    /// the compacted revision it takes only the versions that still hold at `revision`.
+    package func hashKV(at revision: Int64) throws(V3Error) -> UInt32 {
+        let revision = revision > 0 ? revision : self.revision
+        try checkIsKept(revision)
+        // If no key exists at the revision, etcd takes all versions that the compaction has kept.
+        let hasKeys = space.count(within: .all, at: revision) > 0
+        let records = RecordCursor(
+            self, keysAt: hasKeys ? revision : compactRevision, changesFrom: compactRevision + 1)
+        var crc = Array("key".utf8).withUnsafeBytes { kvd_crc32c(0, $0.baseAddress, $0.count) }
+        func add(_ bytes: UnsafeRawBufferPointer) {
+            crc = kvd_crc32c(crc, bytes.baseAddress, bytes.count)
+        }
+        for record in records {
+            guard record.main <= revision else { break }
+            withUnsafeBytes(of: record.main.bigEndian, add)
+            withUnsafeBytes(of: UInt8(ascii: "_"), add)
+            withUnsafeBytes(of: record.sub.bigEndian, add)
+            if record.isDeletion { withUnsafeBytes(of: UInt8(ascii: "t"), add) }
+            record.kv.bytes.withUnsafeBytes(add)
+        }
+        return crc
+    }
+}

@@ -1,0 +1,71 @@
+package import V3Model
+
+/// An entry of etcd's bucket `key`: one put or deletion.
+package struct Record: Equatable, Sendable {
+    package var main: Int64
+    /// Counts the changes of one revision from 0.
+    package var sub: Int64
+    /// For a deletion it has the key alone.
+    package var kv: KeyValue
+    package var isDeletion: Bool
+
+    package init(main: Int64, sub: Int64, kv: KeyValue, isDeletion: Bool = false) {
+        (self.main, self.sub, self.kv, self.isDeletion) = (main, sub, kv, isDeletion)
+    }
+
+    init(_ change: Change) {
+        let kv =
+            change.isDeletion ? change.kv.withKey { KeyValue(deletionOf: $0, at: 0) } : change.kv
+        self.init(main: change.main, sub: Int64(change.sub), kv: kv, isDeletion: change.isDeletion)
+    }
+}
+
+/// Yields records in order of revision: first old versions of keys, and then changes.
+///
+/// The first call of `next` sorts the old versions, which takes 24 bytes for each. So a cursor can
+/// be made on any thread, but should be read on one that may block.
+package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
+    private struct OldVersion {
+        let kv: KeyValue
+        let main: Int64
+        let sub: UInt32
+    }
+
+    private var keys: KeyCursor?
+    /// The next one is the last.
+    private var oldVersions: [OldVersion] = []
+    private var changes: ChangeCursor
+    private let firstRevision: Int64
+
+    /// Yields the versions at `keysRevision` that are below `firstRevision`, and then all changes
+    /// from `firstRevision` on.
+    init(_ view: RevisionView, keysAt keysRevision: Int64, changesFrom firstRevision: Int64) {
+        if firstRevision > 1 { keys = view.space.keys(within: .all, at: keysRevision) }
+        changes = view.changes(from: firstRevision)
+        self.firstRevision = firstRevision
+    }
+
+    package mutating func next() -> Record? {
+        if let keys = keys.take() { sortOldVersions(of: keys) }
+        guard let old = oldVersions.popLast() else { return changes.nextChange().map(Record.init) }
+        if oldVersions.isEmpty { oldVersions = [] }
+        return Record(main: old.main, sub: Int64(old.sub), kv: old.kv)
+    }
+
+    private mutating func sortOldVersions(of keys: KeyCursor) {
+        var keys = keys
+        while let version = keys.nextVersion() {
+            let main = version.kv.modRevision
+            guard main < firstRevision else { continue }
+            oldVersions.append(OldVersion(kv: version.kv, main: main, sub: version.sub))
+        }
+        oldVersions.sort { ($0.main, $0.sub) > ($1.main, $1.sub) }
+    }
+}
+
+extension RevisionView {
+    /// Returns what etcd's bucket `key` holds once its compaction has finished.
+    package func records() -> RecordCursor {
+        RecordCursor(self, keysAt: compactRevision, changesFrom: compactRevision)
+    }
+}

@@ -1,0 +1,88 @@
+package import V3Model
+
+/// One immutable version of the store. Any thread may read it.
+package struct RevisionView: Sendable {
+    var space = KeySpace()
+    var leaseTable = LeaseTable()
+    var alarmTable = AlarmTable()
+    package internal(set) var revision: Int64 = 1
+
+    package init() {}
+
+    /// It is -1 before the first compaction.
+    package var compactRevision: Int64 { space.history.compactRevision }
+    package var keyCount: Int { space.count }
+    /// The number of events from the compacted revision on.
+    package var eventCount: Int { space.history.end - space.history.start }
+    /// The size of the keys and their history, which the quota limits.
+    package var bytesCount: Int { space.content.bytesCount }
+    package var alarms: [AlarmMember] { alarmTable.all }
+    package var leaseCount: Int { leaseTable.count }
+    /// In the order of their IDs as unsigned numbers.
+    package var leases: some Sequence<Lease> & Sendable { leaseTable.all }
+
+    /// Covers the records, both revisions, the leases and the alarms. It costs O(1).
+    package var contentHash: UInt64 {
+        ContentSum.hash(of: [
+            space.content.hash, UInt64(bitPattern: revision), UInt64(bitPattern: compactRevision),
+            leaseTable.hash, alarmTable.hash,
+        ])
+    }
+
+    package func hasAlarm(_ type: AlarmType) -> Bool { alarmTable.contains(type) }
+
+    package func lease(_ id: Int64) -> Lease? { leaseTable[id] }
+
+    /// Returns the keys in byte order.
+    package func keys(ofLease id: Int64) -> [[UInt8]] { leaseTable.keys(of: id) }
+
+    /// Throws what `range` would throw for a read at `revision`.
+    package func checkRead(at revision: Int64) throws(V3Error) {
+        if hasAlarm(.corrupt) { throw .corrupt }
+        if revision > 0 { try checkIsKept(revision) }
+    }
+
+    package func range(_ request: RangeRequest) throws(V3Error) -> RangeResponse {
+        try checkRead(at: request.revision)
+        return RangeQuery(request).response(in: self)
+    }
+
+    /// Runs a transaction that has no write in any branch.
+    package func read(_ request: TxnRequest) throws(V3Error) -> TxnResponse {
+        guard request.isReadOnly else { throw .invalidArgument("the transaction is not read-only") }
+        try checkRead(at: 0)
+        var (step, view) = (Step(revision), self)
+        return try step.run(request, in: &view)
+    }
+
+    /// Returns the key at `revision`, which is taken as by `keys(in:at:)`.
+    package func find(_ key: [UInt8], at revision: Int64 = 0) -> KeyValue? {
+        space.find(key, at: revision)
+    }
+
+    /// A `revision` of 0 or less means the newest. One that `checkRead` refuses is taken for the
+    /// nearest that can be read.
+    package func keys(in range: KeyRange, at revision: Int64, isDescending: Bool = false)
+        -> KeyCursor
+    {
+        space.keys(within: Bounds(range), at: revision, isDescending: isDescending)
+    }
+
+    /// Costs O(log n), times the number of keys in the range that were created or deleted after
+    /// `revision`. It takes `revision` as `keys(in:at:)` does.
+    package func count(in range: KeyRange, at revision: Int64) -> Int {
+        space.count(within: Bounds(range), at: revision)
+    }
+
+    /// Starts at `revision`, or at the compacted revision if that is later.
+    package func changes(from revision: Int64) -> ChangeCursor {
+        ChangeCursor(space.history, at: space.history.position(after: max(revision, 1) - 1))
+    }
+
+    var header: ResponseHeader { ResponseHeader(revision: revision) }
+
+    func checkIsKept(_ revision: Int64) throws(V3Error) {
+        if revision > self.revision { throw .futureRevision }
+        if revision < compactRevision { throw .compacted }
+    }
+}

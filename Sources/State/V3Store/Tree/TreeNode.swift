@@ -1,0 +1,286 @@
+import CKvd
+
+struct TreeNodeHeader {
+    var count = 0
+    let isLeaf: Bool
+    /// All keys that can ever belong below this node share this many bytes. The number follows from
+    /// the separators around the node, so a search need not compare these bytes.
+    var prefixCount: Int
+    /// Keys below `children[i]` are < `separators[i]`, and those below `children[i + 1]` are not.
+    /// Copies of a node share this array, because only a split or a join changes it.
+    var separators: [[UInt8]] = []
+}
+
+/// One node of a B+tree.
+///
+///     leaf    | object | header | heads: width x u64 | elements: width           |
+///     inner   | object | header | heads: width x u64 | children | their censuses |
+///
+/// `heads[i]` is the word that follows the prefix in the key of element i, or in separator i. A
+/// search compares heads, which are side by side. It reads a key only if its head is equal.
+///
+/// Versions of a tree share nodes. Call `makeUnique` before changing one.
+final class TreeNode<Element: TreeElement>: ManagedBuffer<TreeNodeHeader, UInt64> {
+    /// Leaves are narrow because most writes copy one, and a copy touches each element's object.
+    static func width(isLeaf: Bool) -> Int { isLeaf ? 16 : 32 }
+
+    static func make(isLeaf: Bool, prefixCount: Int) -> TreeNode {
+        let stride = isLeaf ? MemoryLayout<Element>.stride : 8 + MemoryLayout<Census>.stride
+        let words = width(isLeaf: isLeaf) * (1 + (stride + 7) / 8)
+        let buffer = create(minimumCapacity: words) { _ in
+            TreeNodeHeader(isLeaf: isLeaf, prefixCount: prefixCount)
+        }
+        return unsafeDowncast(buffer, to: TreeNode.self)
+    }
+
+    deinit {
+        prefetchReferences()
+        if isLeaf {
+            elements.deinitialize(count: count)
+        } else {
+            children.deinitialize(count: count)
+        }
+    }
+}
+
+extension TreeNode {
+    /// Unlike `header`, this is not checked for exclusive access.
+    @inline(__always)
+    private var fields: UnsafeMutablePointer<TreeNodeHeader> {
+        withUnsafeMutablePointerToHeader { $0 }
+    }
+
+    @inline(__always) var count: Int { fields.pointee.count }
+    @inline(__always) var isLeaf: Bool { fields.pointee.isLeaf }
+    @inline(__always) var width: Int { Self.width(isLeaf: isLeaf) }
+    @inline(__always) var isFull: Bool { count == width }
+    @inline(__always) private var prefixCount: Int { fields.pointee.prefixCount }
+    @inline(__always) private var headCount: Int { isLeaf ? count : count - 1 }
+
+    @inline(__always)
+    private var heads: UnsafeMutablePointer<UInt64> { withUnsafeMutablePointerToElements { $0 } }
+
+    @inline(__always)
+    var elements: UnsafeMutablePointer<Element> { region(1) }
+    @inline(__always)
+    var children: UnsafeMutablePointer<TreeNode> { region(1) }
+    @inline(__always)
+    var censuses: UnsafeMutablePointer<Census> { region(2) }
+
+    @inline(__always)
+    private func region<T>(_ number: Int) -> UnsafeMutablePointer<T> {
+        UnsafeMutableRawPointer(heads + number * width).assumingMemoryBound(to: T.self)
+    }
+
+    var census: Census {
+        var sum = Census()
+        for index in 0..<count { sum.add(isLeaf ? elements[index].census : censuses[index]) }
+        return sum
+    }
+
+    /// Replaces `node` by a copy if another version shares it.
+    @inline(__always)
+    static func makeUnique(_ node: inout TreeNode) {
+        if !isKnownUniquelyReferenced(&node) { node = node.copied() }
+    }
+
+    private func copied() -> TreeNode {
+        prefetchReferences()
+        let copy = Self.make(isLeaf: isLeaf, prefixCount: prefixCount)
+        copy.fields.pointee = fields.pointee
+        copy.heads.update(from: heads, count: headCount)
+        if isLeaf {
+            for index in 0..<count { (copy.elements + index).initialize(to: elements[index]) }
+        } else {
+            for index in 0..<count { (copy.children + index).initialize(to: children[index]) }
+            copy.censuses.initialize(from: censuses, count: count)
+        }
+        return copy
+    }
+
+    /// Retains and releases are atomic, so each would wait for its own cache miss.
+    @inline(__always)
+    private func prefetchReferences() {
+        guard isLeaf else { return kvd_prefetch_each(children, count) }
+        for index in 0..<count { kvd_prefetch_each(elements + index, 1) }
+    }
+}
+
+// MARK: - Search
+
+extension TreeNode {
+    @inline(__always)
+    private func withKey<R>(at index: Int, _ body: (UnsafeRawBufferPointer) -> R) -> R {
+        isLeaf ? elements[index].withKey(body) : fields.pointee.separators[index].withKey(body)
+    }
+
+    /// Returns the first element or separator that is not before `key`, and whether it is `key`.
+    /// A search from the root must lead `key` to this node.
+    @inline(__always)
+    func search(_ key: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
+        let (heads, prefixCount) = (heads, prefixCount)
+        let head = ByteOrder.word(key, at: prefixCount)
+        var (low, high) = (0, 0)
+        for index in 0..<headCount {
+            low &+= heads[index] < head ? 1 : 0
+            high &+= heads[index] <= head ? 1 : 0
+        }
+        while low < high {
+            let middle = (low + high) / 2
+            let order = withKey(at: middle) { ByteOrder.compare($0, key, from: prefixCount) }
+            if order == 0 { return (middle, true) }
+            if order < 0 { low = middle + 1 } else { high = middle }
+        }
+        return (low, false)
+    }
+
+    @inline(__always)
+    func childIndex(for key: UnsafeRawBufferPointer) -> Int {
+        let (index, isFound) = search(key)
+        return isFound ? index + 1 : index
+    }
+
+    /// Returns the elements within `bounds`, or the children that can have such elements.
+    func indices(within bounds: Bounds) -> Range<Int> {
+        let start = bounds.lower?.withKey { isLeaf ? search($0).index : childIndex(for: $0) }
+        let end = bounds.upper?.withKey { isLeaf ? search($0).index : childIndex(for: $0) + 1 }
+        return (start ?? 0)..<(end ?? count)
+    }
+}
+
+extension Bounds {
+    /// Returns the bounds that cut through the child at `index`, one of the node's `indices`.
+    @inline(__always)
+    func forChild(at index: Int, of indices: Range<Int>) -> Bounds {
+        Bounds(
+            lower: index == indices.lowerBound ? lower : nil,
+            upper: index == indices.upperBound - 1 ? upper : nil)
+    }
+}
+
+// MARK: - Changes of a node that is not shared
+
+extension TreeNode {
+    /// Makes an inner node with one child.
+    static func make(above child: TreeNode) -> TreeNode {
+        let node = make(isLeaf: false, prefixCount: 0)
+        node.children.initialize(to: child)
+        node.censuses.initialize(to: child.census)
+        node.fields.pointee.count = 1
+        return node
+    }
+
+    func insert(_ element: Element, at index: Int) {
+        heads.insert(element.withKey { ByteOrder.word($0, at: prefixCount) }, at: index, of: count)
+        elements.insert(element, at: index, of: count)
+        fields.pointee.count += 1
+    }
+
+    func removeElement(at index: Int) {
+        heads.remove(at: index, of: count)
+        elements.remove(at: index, of: count)
+        fields.pointee.count -= 1
+    }
+
+    /// Splits a full child. A child that grows at its end stays nearly full, so that keys which
+    /// come in their order fill their nodes.
+    func splitChild(at index: Int, growsAtEnd: Bool) {
+        let left = children[index]
+        let right = Self.make(isLeaf: left.isLeaf, prefixCount: left.prefixCount)
+        left.moveTail(from: growsAtEnd ? left.count - 2 : left.count / 2, to: right)
+        let separator = left.takeSeparator(before: right)
+        let head = separator.withKey { ByteOrder.word($0, at: prefixCount) }
+        heads.insert(head, at: index, of: count - 1)
+        fields.pointee.separators.insert(separator, at: index)
+        children.insert(right, at: index + 1, of: count)
+        censuses[index] = left.census
+        censuses.insert(right.census, at: index + 1, of: count)
+        fields.pointee.count += 1
+        let leftPrefixCount = prefixCount(ofChildAt: index)
+        if leftPrefixCount > left.prefixCount { left.setPrefixCount(leftPrefixCount) }
+        let rightPrefixCount = prefixCount(ofChildAt: index + 1)
+        if rightPrefixCount > right.prefixCount { right.setPrefixCount(rightPrefixCount) }
+    }
+
+    /// Joins the child at `index` with a neighbour if the result has room to grow.
+    func joinChildIfSmall(at index: Int) {
+        let size = children[index].count
+        let limit = size <= 1 ? children[index].width - 1 : children[index].width * 3 / 4
+        if index > 0, size + children[index - 1].count <= limit {
+            joinChildren(at: index - 1)
+        } else if index + 1 < count, size + children[index + 1].count <= limit {
+            joinChildren(at: index)
+        }
+    }
+
+    private func joinChildren(at index: Int) {
+        Self.makeUnique(&children[index])
+        Self.makeUnique(&children[index + 1])
+        let (left, right) = (children[index], children[index + 1])
+        let separator = fields.pointee.separators.remove(at: index)
+        if !left.isLeaf {
+            left.fields.pointee.separators += [separator] + right.fields.pointee.separators
+        }
+        right.moveTail(from: 0, to: left)
+        left.setPrefixCount(min(left.prefixCount, right.prefixCount))
+        heads.remove(at: index, of: count - 1)
+        children.remove(at: index + 1, of: count)
+        censuses.remove(at: index + 1, of: count)
+        censuses[index] = left.census
+        fields.pointee.count -= 1
+    }
+
+    /// Moves the elements or children from `start` on to the end of `other`, with their heads.
+    private func moveTail(from start: Int, to other: TreeNode) {
+        let (moved, end) = (count - start, other.count)
+        (other.heads + end).update(from: heads + start, count: headCount - start)
+        if isLeaf {
+            (other.elements + end).moveInitialize(from: elements + start, count: moved)
+        } else {
+            (other.children + end).moveInitialize(from: children + start, count: moved)
+            (other.censuses + end).moveInitialize(from: censuses + start, count: moved)
+        }
+        other.fields.pointee.count += moved
+        fields.pointee.count = start
+    }
+
+    /// Returns the separator between the halves of a split, and gives `right` its own ones.
+    private func takeSeparator(before right: TreeNode) -> [UInt8] {
+        if isLeaf {
+            let shared = ByteOrder.sharedPrefixCount(elements[count - 1], right.elements[0])
+            return right.elements[0].withKey { Array($0[...shared]) }
+        }
+        let all = fields.pointee.separators
+        right.fields.pointee.separators = Array(all[count...])
+        fields.pointee.separators = Array(all[..<(count - 1)])
+        return all[count - 1]
+    }
+
+    private func prefixCount(ofChildAt index: Int) -> Int {
+        guard index > 0, index < count - 1 else { return prefixCount }
+        let separators = fields.pointee.separators
+        return ByteOrder.sharedPrefixCount(separators[index - 1], separators[index])
+    }
+
+    private func setPrefixCount(_ prefixCount: Int) {
+        if isLeaf { prefetchReferences() }
+        fields.pointee.prefixCount = prefixCount
+        for index in 0..<headCount {
+            heads[index] = withKey(at: index) { ByteOrder.word($0, at: prefixCount) }
+        }
+    }
+}
+
+extension UnsafeMutablePointer {
+    @inline(__always)
+    fileprivate func insert(_ value: Pointee, at index: Int, of count: Int) {
+        (self + index + 1).moveInitialize(from: self + index, count: count - index)
+        (self + index).initialize(to: value)
+    }
+
+    @inline(__always)
+    fileprivate func remove(at index: Int, of count: Int) {
+        (self + index).deinitialize(count: 1)
+        (self + index).moveInitialize(from: self + index + 1, count: count - index - 1)
+    }
+}
