@@ -1,0 +1,59 @@
+package import ClientPort
+package import NIOCore
+
+/// Serves gRPC on the connections of one event loop.
+package final class GRPCService {
+    /// The first bytes of each HTTP/2 connection.
+    package static let preface = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
+
+    /// The most that is read from one connection in a turn.
+    private static let readBytesMax = 32 << 10
+    /// The kernel would queue megabytes of a large response ahead of a watch's next event.
+    private static let kernelUnsentBytesMax = 256 << 10
+
+    private let loop: ClientLoop
+    private let settings: GRPCSettings
+    private let methods: MethodTable
+    private let memory: CallMemory
+
+    /// - Parameter methods: by path, such as `/etcdserverpb.KV/Put`. The health service is added.
+    package init(loop: ClientLoop, settings: GRPCSettings, methods: [String: Method]) {
+        (self.loop, self.settings, self.methods) = (loop, settings, MethodTable(methods))
+        memory = CallMemory(bytesMax: settings.memoryBytesMax)
+    }
+
+    /// Serves a connection whose TLS handshake, if any, is complete.
+    package func accept(_ channel: any Channel, isSecure: Bool) throws {
+        try channel.syncOptions?.setOption(
+            .recvAllocator,
+            value: AdaptiveRecvByteBufferAllocator(
+                minimum: 512, initial: 2048, maximum: Self.readBytesMax))
+        if channel.localAddress?.port != nil {
+            // The option only shortens delays, and sandboxed kernels lack it.
+            try? channel.syncOptions?.setOption(
+                .tcpOption(.unsentLowWater), value: Self.kernelUnsentBytesMax)
+        }
+        let session = GRPCSession(
+            methods, settings, memory, isSecure: isSecure,
+            commonName: isSecure ? settings.commonName?(channel) : nil)
+        try channel.pipeline.syncOperations.addHandler(
+            GRPCConnection(loop, session, isSecure: isSecure))
+    }
+
+    /// Reports to the client that the port is full, and closes the channel.
+    package func refuse(_ channel: any Channel) throws {
+        let text =
+            "\(loop.counts.limit) connections are open, the most this member takes "
+            + "(--max-connections); try again later, or another one"
+        try channel.pipeline.syncOperations.addHandler(
+            GRPCRefusal(CallStatus(code: 14, message: text)))
+    }
+
+    /// Must be called about once a second.
+    package func releaseUnusedMemory() { memory.releaseSpares() }
+}
+
+extension NIOBSDSocket.Option {
+    /// Linux's `TCP_NOTSENT_LOWAT`.
+    fileprivate static let unsentLowWater = NIOBSDSocket.Option(rawValue: 25)
+}
