@@ -65,6 +65,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
+    systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
     .target(
         name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
@@ -125,7 +126,12 @@ let swiftTargets: [Target] = [
             "Cluster", "HTTPServer", "MemberEngine", "Platform", "RaftModel", "StateMachine", log,
             nioCore,
         ]),
-    module("Sources/Network/GRPCServer", [nioCore]),
+    module(
+        "Sources/Network/GRPCServer",
+        [
+            "CGzip", "CNghttp2", "ClientPort", "HTTPServer", "MemberEngine", "Platform",
+            "ProtoWire", deque, nioCore,
+        ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
         "Sources/Network/PeerTransport",
@@ -219,6 +225,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/BenchSuite",
         ["BlockingHTTP", "CEpoll", "LoadGenerator", "Platform", "Processes", histogram]),
+    module("Sources/Proof/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
     module("Sources/Proof/BlockingHTTP"),
     module(
         "Sources/Proof/Chaos",
@@ -302,6 +309,13 @@ let swiftTargets: [Target] = [
     tests(
         "FuzzingTests",
         ["FixtureSupport", "Fuzzing", "ProcessSupport", "Processes", "StorageIO", "kvd-fuzz"]),
+    tests(
+        "GRPCServerTests",
+        [
+            "BlockingGRPC", "ClientPort", "Cluster", "GRPCServer", "HTTPServer", "MemberEngine",
+            "Platform", "ProcessSupport", "Raft", "RaftModel", "StateMachine", "V3Model", nioCore,
+            nioPosix,
+        ]),
     tests(
         "KVClientTests",
         ["BlockingHTTP", "CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
