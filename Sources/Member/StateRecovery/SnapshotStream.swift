@@ -54,5 +54,6 @@ extension SnapshotHeader {
             contentHash: image.contentHash, nodeCount: UInt64(image.nodeCount),
             eventCount: UInt64(image.eventCount), clusterTime: image.clusterTime,
             createdAt: createdAt)
+        hasV3 = image.v3.isOn
     }
 }

@@ -10,7 +10,7 @@ package enum Applied {
     case unfinished
     /// The change for Raft, or nil if it was refused.
     case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
-    /// The entry is not of the v2 API. The member must stop, because its state would differ from
+    /// The entry is of neither API. The member must stop, because its state would differ from
     /// that of other members.
     case unknown(problem: String)
 

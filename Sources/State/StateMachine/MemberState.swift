@@ -2,11 +2,13 @@ package import Cluster
 package import V2Store
 import ProtoWire
 package import RaftModel
+import V3Model
 
 /// The state machine of a member. To be used by one thread. See `StateMachine`.
 package final class MemberState {
     /// For the v2 API and for tools. The engine uses the members of this class only.
     package let v2Store: Store
+    package let v3 = V3State()
     /// Agrees with `/0` of the store.
     package private(set) var membership = Membership()
     package private(set) var clusterVersion: SemanticVersion?
@@ -23,10 +25,13 @@ package final class MemberState {
     /// Whether the store has a part of the entry after `appliedIndex`: see `Applied.unfinished`.
     package private(set) var isWithinEntry = false
     private var endedWatches: [WatcherID] = []
+    private var replacedV3: V3View?
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
 
-    package var readView: ReadView { ReadView(v2Tree: v2Store.tree, authRevision: authRevision) }
+    package var readView: ReadView {
+        ReadView(v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision)
+    }
 
     /// See `ReadView.storeIndex`.
     package var storeIndex: UInt64 { v2Store.currentIndex }
@@ -53,8 +58,8 @@ package final class MemberState {
         HistoryBounds(oldestIndex: v2Store.history.oldestIndex, bytesMax: historyBytesMax)
     }
 
-    /// The hash of the store's content and index.
-    package var contentHash: UInt64 { v2Store.contentHash }
+    /// The hash of both stores' content, and of v2's index.
+    package var contentHash: UInt64 { v2Store.contentHash ^ v3.view.contentHash }
 
     /// The cluster's time in Unix nanoseconds, given this machine's clocks.
     package func clusterTime(monotonic: Int64, wall: Int64) -> Int64 {
@@ -84,13 +89,13 @@ package final class MemberState {
     /// Whether an unknown entry is a request of the v3 API that etcd 3 wrote. It leaves the v2
     /// store as it is. The log alone decides this, so that members agree that join later.
     private func isOfEtcd3(_ entry: Entry) -> Bool {
-        guard entry.kind == .normal else { return false }
+        guard entry.kind == .normal, !v3.isOn else { return false }
         if let clusterVersion { return ClusterVersion.isOfEtcd3(clusterVersion) }
-        // etcd 3 serves clients before it has set the version. Field 100 is its requests' header.
+        // etcd 3 serves clients before it has set the version.
         return entry.data.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {
-                if field.number == 100 { return true }
+                if field.number == V3Entry.headerField { return true }
             }
             return false
         }
@@ -98,6 +103,7 @@ package final class MemberState {
 
     /// Moves the events for watchers since the last call into `changes`.
     package func moveChanges(into changes: inout StateChanges) {
+        v3.moveChanges(into: &changes)
         if v2Store.hasNotifications { changes.v2Notifications += v2Store.takeNotifications() }
         guard !endedWatches.isEmpty else { return }
         changes.v2EndedWatches += exchange(&endedWatches, with: [])
@@ -106,13 +112,19 @@ package final class MemberState {
 
     /// Returns the keys that were removed since the last call, or nil if they were few.
     package func collectGarbage() -> Garbage? {
-        v2Store.hasRemovedContent ? Garbage(v2Content: v2Store.takeRemovedContent()) : nil
+        guard v2Store.hasRemovedContent || replacedV3 != nil else { return nil }
+        return Garbage(v2Content: v2Store.takeRemovedContent(), v3: replacedV3.take())
     }
 
     // MARK: Commands
 
     private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
         guard !entry.data.isEmpty else { return .nothing }
+        if v3.isOn, V3Entry.isMeant(by: entry.data) { return applyV3(entry) }
+        if let id = V3Switch.id(in: entry.data) {
+            v3.switchOn()
+            return .command(Applied.Outcome(id: id))
+        }
         return entry.data.withUnsafeBytes { bytes in
             let view: RequestView
             do throws(WireError) { view = try RequestView.decode(bytes) } catch {
@@ -125,6 +137,25 @@ package final class MemberState {
                 return applySync(view, term: entry.term, monotonic: monotonic)
             }
             return .command(apply(command, view, monotonic: monotonic, wall: wall))
+        }
+    }
+
+    private func applyV3(_ entry: Entry) -> Applied {
+        guard entry.index > v3.skipsThrough else { return .nothing }
+        return entry.data.withUnsafeBytes { bytes in
+            let request: V3Entry
+            do throws(MessageError) { request = try V3Entry.decode(bytes) } catch {
+                return .unknown(problem: "\(error)")
+            }
+            switch request.command {
+            case .other:
+                guard let field = V3Entry.unknownField(in: bytes) else { return .nothing }
+                return .unknown(problem: "its field \(field) is no command of the v3 API")
+            case .auth: authRevision += 1
+            default: break
+            }
+            let result = v3.apply(request, index: entry.index)
+            return .command(Applied.Outcome(id: request.header.id, result: .v3(result)))
         }
     }
 
@@ -257,7 +288,7 @@ package final class MemberState {
         StateImage(
             store: v2Store.image, term: appliedTerm, index: appliedIndex,
             confState: confState ?? ConfState(members: membership.ids),
-            clusterTime: clock.synced ?? 0)
+            clusterTime: clock.synced ?? 0, v3: v3.view)
     }
 
     /// Replaces the whole state. Watches that miss events end with the next `moveChanges`.
@@ -267,6 +298,8 @@ package final class MemberState {
     ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
+        if v3.isOn { replacedV3 = v3.view }
+        v3.restore(image.v3)
         (appliedIndex, appliedTerm) = (image.index, image.term)
         isWithinEntry = false
         let facts = ClusterFacts(v2Store.tree)

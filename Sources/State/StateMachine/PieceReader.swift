@@ -19,6 +19,10 @@ struct PieceReader {
     /// Whether a number or size is invalid.
     var isBad: Bool { problem == .bad }
 
+    var rest: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: bytes[offset...]) }
+
+    mutating func skip(_ count: Int) { offset += count }
+
     mutating func fail() { note(.bad) }
 
     /// Keeps the first problem, because what follows it is meaningless.

@@ -47,6 +47,8 @@ package struct ReplayedLog: Sendable {
         }
         (end.index, end.term) = (entry.index, entry.term)
         dataBytes += entry.data.count
+        state.v3.dropChanges()
+        while state.v3.tidy() {}
         return true
     }
 

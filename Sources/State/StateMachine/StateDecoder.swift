@@ -6,11 +6,15 @@ package import RaftModel
 /// Throws on invalid bytes and never traps. Takes memory for the state and one incomplete part.
 package struct StateDecoder: ~Copyable {
     fileprivate enum Stage {
-        case magic, tree, events, end, done
+        case magic, start, v3, tree, events, end, done
     }
 
     private var builder: StoreImageBuilder?
     private var stage = Stage.magic
+    private var v3 = V3View.off
+    private var v3Reader: V3PartReader?
+    private var v3Comparison: V3Comparison?
+    private let earlierV3: V3View?
     private var statistics = StoreStatistics()
     private var storeIndex: UInt64 = 0
     private var counted: (nodes: UInt64, events: UInt64) = (0, 0)
@@ -24,6 +28,7 @@ package struct StateDecoder: ~Copyable {
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package init(sharing earlier: ReadView? = nil) {
         builder = StoreImageBuilder(sharing: earlier?.v2Tree)
+        earlierV3 = earlier?.v3
     }
 
     /// Returns a decoder that keeps nothing, and throws if the stream differs from `image`. End it
@@ -31,6 +36,7 @@ package struct StateDecoder: ~Copyable {
     package static func comparing(with image: StateImage) -> StateDecoder {
         var decoder = StateDecoder()
         decoder.builder = .comparing(with: image.store)
+        decoder.v3Comparison = V3Comparison(with: image.v3)
         return decoder
     }
 
@@ -83,11 +89,14 @@ package struct StateDecoder: ~Copyable {
         let place = reader.offset
         guard stage != .magic else { return try magic(&reader) }
         guard stage != .done else { throw error(.trailingBytes, place) }
+        if stage == .start, let v3Comparison { return try compareV3(&reader, v3Comparison) }
         let raw = reader.byte()
         guard let part = StateFormat.Part(rawValue: raw) else {
             throw error(.unknownPart(raw), place)
         }
+        if stage == .start, part.stage == .tree { stage = .tree }
         guard part.stage == stage else { throw error(.outOfOrder, place) }
+        guard stage != .start, stage != .v3 else { return try readV3(part, &reader, place) }
         do throws(StoreImageError) {
             switch part {
             case .file: try file(&reader)
@@ -100,6 +109,7 @@ package struct StateDecoder: ~Copyable {
             case .dropped: readDropped(&reader)
             case .statistics: readStatistics(&reader)
             case .end: readEnd(&reader)
+            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends: break
             }
         } catch {
             throw self.error(.store(error), place)
@@ -112,7 +122,34 @@ package struct StateDecoder: ~Copyable {
             if reader.isShort { return }
             guard found == byte else { throw error(.notAState) }
         }
-        stage = .tree
+        stage = .start
+    }
+
+    private mutating func readV3(
+        _ part: StateFormat.Part, _ reader: inout PieceReader, _ place: Int
+    ) throws(StateError) {
+        guard part != .v3Begins else {
+            let compactRevision = reader.zigzag()
+            guard reader.isFine else { return }
+            v3Reader = V3PartReader(compactRevision: compactRevision, sharing: earlierV3)
+            return stage = .v3
+        }
+        do {
+            guard let view = try v3Reader?.read(part, &reader) else { return }
+            (v3, v3Reader, stage) = (view, nil, .tree)
+        } catch {
+            throw self.error(.v3("\(error)"), place)
+        }
+    }
+
+    private mutating func compareV3(
+        _ reader: inout PieceReader, _ comparison: V3Comparison
+    ) throws(StateError) {
+        guard let count = comparison.match(reader.rest) else {
+            throw error(.v3("it differs from the state in memory"), reader.offset)
+        }
+        reader.skip(count)
+        if comparison.isComplete { stage = .tree }
     }
 
     private mutating func file(_ reader: inout PieceReader) throws(StoreImageError) {
@@ -237,13 +274,13 @@ package struct StateDecoder: ~Copyable {
         index: UInt64, term: UInt64, confState: ConfState, clusterTime: Int64
     ) throws(StateError) -> StateImage {
         try checkEnd()
-        let (offset, storeIndex, statistics) = (offset, storeIndex, statistics)
+        let (offset, storeIndex, statistics, v3) = (offset, storeIndex, statistics, v3)
         let builder = takeBuilder()
         do throws(StoreImageError) {
             let store = try builder.finish(currentIndex: storeIndex, statistics: statistics)
             return StateImage(
                 store: store, term: term, index: index, confState: confState,
-                clusterTime: clusterTime)
+                clusterTime: clusterTime, v3: v3)
         } catch {
             throw StateError(code: .store(error), offsetBytes: offset)
         }
@@ -280,6 +317,8 @@ extension StateFormat.Part {
         case .file, .directory, .close, .treeEnds: .tree
         case .event, .dropped, .statistics: .events
         case .end: .end
+        case .v3Begins: .start
+        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends: .v3
         }
     }
 }

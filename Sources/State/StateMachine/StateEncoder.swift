@@ -16,11 +16,13 @@ package struct StateEncoder: ~Copyable {
     private var sources: EventSources
     private var bytes = PieceWriter()
     private var isStarted = false
+    private var v3: V3PartWriter?
 
     package init(_ image: StateImage) {
         self.image = image
         stage = .tree(image.store.walk())
         sources = EventSources(image.store)
+        if image.v3.isOn { v3 = V3PartWriter(image.v3) }
     }
 
     /// Calls `body` with the next piece. Returns false at the end.
@@ -38,6 +40,10 @@ package struct StateEncoder: ~Copyable {
 
     /// Writes one part. Returns false at the end.
     private mutating func step() -> Bool {
+        if let hasMore = v3?.writeNext(to: &bytes) {
+            if !hasMore { v3 = nil }
+            return true
+        }
         switch stage {
         case .tree(var walk):
             // Moves the walk out of the enum, so that changing it does not copy it.

@@ -12,6 +12,7 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
         /// The counts at the end differ from the decoded parts.
         case counts
         case store(StoreImageError)
+        case v3(String)
     }
 
     package let code: Code
@@ -36,6 +37,7 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
         case .trailingBytes: "something follows its end"
         case .counts: "it has not the nodes and events that it says"
         case .store(let error): error.finding
+        case .v3(let problem): "in its v3 part, \(problem)"
         }
     }
 }

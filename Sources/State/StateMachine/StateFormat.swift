@@ -1,4 +1,5 @@
 import V2Store
+import V3Store
 
 /// The content of a snapshot: a stream of parts. Each begins with a byte for its kind.
 ///
@@ -16,6 +17,15 @@ import V2Store
 /// and a key consist of three numbers: the index of the last event at or below it, and the
 /// differences to the last events of the key itself and of its removal. A key begins with its hash
 /// of eight bytes.
+///
+/// Once v3 is on, its parts stand between the magic and the tree:
+///
+///     9 v3 begins   compact revision
+///     10 version    revision, sub, `KeyValue`          in order of revision, back to the
+///     11 deletion   revision, sub, `KeyValue`          compaction; the revision is the difference
+///     12 lease      id, TTL, remaining TTL             to the last one
+///     13 alarm, 14 user, 15 role   etcd's message
+///     16 v3 ends    revision, `skipsThrough`, whether auth is on, auth revision
 ///
 /// Numbers are varints. Those that may be negative are zigzagged. Names, keys and values are their
 /// size as a varint and their bytes. `modified` is the difference to `created`.
@@ -40,6 +50,7 @@ enum StateFormat {
     enum Part: UInt8 {
         case file = 1
         case directory, close, treeEnds, event, statistics, end, dropped
+        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends
     }
 
     enum Source: UInt8 {
@@ -62,12 +73,12 @@ extension Tree {
 
 extension MemberState {
     /// The size of the keys in a snapshot before compression, roughly. Takes constant time.
-    package var keyBytes: Int { v2Store.tree.encodedBytes }
+    package var keyBytes: Int { v2Store.tree.encodedBytes + v3.view.keys.bytesCount }
 }
 
 extension StateImage {
     /// See `MemberState.keyBytes`.
-    package var keyBytes: Int { store.tree.encodedBytes }
+    package var keyBytes: Int { store.tree.encodedBytes + v3.keys.bytesCount }
 
     /// A generous estimate of the size of the encoded state.
     package var encodedBytesEstimate: Int { keyBytes + store.history.bytesCount }

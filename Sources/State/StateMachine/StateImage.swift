@@ -5,6 +5,7 @@ package import RaftModel
 /// member continues.
 package struct StateImage: Sendable {
     package var store: StoreImage
+    package var v3: V3View
     /// The term of the last applied entry.
     package var term: UInt64
     package var index: UInt64
@@ -13,14 +14,15 @@ package struct StateImage: Sendable {
     package var clusterTime: Int64
 
     package init(
-        store: StoreImage, term: UInt64, index: UInt64, confState: ConfState, clusterTime: Int64
+        store: StoreImage, term: UInt64, index: UInt64, confState: ConfState, clusterTime: Int64,
+        v3: V3View = .off
     ) {
-        self.store = store
+        (self.store, self.v3) = (store, v3)
         (self.term, self.index) = (term, index)
         (self.confState, self.clusterTime) = (confState, clusterTime)
     }
 
-    package var contentHash: UInt64 { store.contentHash }
+    package var contentHash: UInt64 { store.contentHash ^ v3.contentHash }
     package var storeIndex: UInt64 { store.currentIndex }
     package var nodeCount: Int { store.nodeCount }
     package var eventCount: Int { store.eventCount }

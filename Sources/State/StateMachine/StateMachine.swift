@@ -1,7 +1,8 @@
 /// Applies committed entries to a member's state, and encodes that state for snapshots.
 ///
 ///     committed entry ─▶ MemberState.apply ─▶ Applied      the result, for the waiting client
-///                          ├─ Store          the keys
+///                          ├─ Store          the keys of v2
+///                          ├─ V3State        the keys, leases and users of v3
 ///                          ├─ Membership     the members, which are also in the store, below /0
 ///                          └─ ClusterClock   the time by which keys expire
 ///

@@ -30,7 +30,9 @@ enum SnapshotFormat {
     /// "kvd snap" and "kvd tail" as bytes.
     static let headerMagic = Array("kvd snap".utf8)
     static let trailerMagic = Array("kvd tail".utf8)
-    static let version: UInt32 = 1
+    /// Version 2 has the same layout. It marks a state with v3 parts, which an older kvd must
+    /// refuse and not take for damage.
+    static let versions: ClosedRange<UInt32> = 1...2
     static let trailerBytes = 40
     /// The frame's two words, and a header without members.
     static let headerBytesMin = 104 + 4
@@ -80,6 +82,8 @@ public struct SnapshotHeader: Equatable, Sendable {
     public var clusterTime: Int64
     /// The wall time of this state in Unix nanoseconds. A start counts an outage from it.
     public var createdAt: Int64
+    /// Whether the state has v3 parts.
+    package var hasV3 = false
 
     public init(
         member: MemberID, cluster: ClusterID, term: UInt64, index: UInt64, confState: ConfState,
@@ -105,7 +109,7 @@ public struct SnapshotHeader: Equatable, Sendable {
         bytes.add(SnapshotFormat.headerFrame)
         bytes.add(UInt32(sizeBytes - 8))
         bytes.all += SnapshotFormat.headerMagic
-        bytes.add(SnapshotFormat.version)
+        bytes.add(hasV3 ? SnapshotFormat.versions.upperBound : SnapshotFormat.versions.lowerBound)
         bytes.add(UInt32(confState.members.count))
         for word in [
             cluster.rawValue, member.rawValue, term, index, storeIndex, contentHash, nodeCount,
@@ -131,18 +135,21 @@ public struct SnapshotHeader: Equatable, Sendable {
         let bytes = UnsafeRawBufferPointer(rebasing: file[..<size])
         let body = UnsafeRawBufferPointer(rebasing: bytes[..<(size - 4)])
         guard CRC32C.of(body) == bytes.u32(size - 4) else { throw .headerChecksum }
-        guard bytes.u32(16) == SnapshotFormat.version else { throw .version(bytes.u32(16)) }
+        let version = bytes.u32(16)
+        guard SnapshotFormat.versions.contains(version) else { throw .version(version) }
         let count = Int(bytes.u32(20))
         // Terms and indices must leave room to grow without overflow.
         guard max(bytes.u64(40), bytes.u64(48)) <= UInt64(Int64.max) else { throw .notASnapshot }
         guard SnapshotFormat.headerBytesMin + count * 8 == size else { throw .notASnapshot }
         let voters = (0..<count).map { MemberID(bytes.u64(104 + 8 * $0)) }
-        return SnapshotHeader(
+        var header = SnapshotHeader(
             member: MemberID(bytes.u64(32)), cluster: ClusterID(bytes.u64(24)),
             term: bytes.u64(40), index: bytes.u64(48), confState: ConfState(members: voters),
             storeIndex: bytes.u64(56), contentHash: bytes.u64(64), nodeCount: bytes.u64(72),
             eventCount: bytes.u64(80), clusterTime: Int64(bitPattern: bytes.u64(88)),
             createdAt: Int64(bitPattern: bytes.u64(96)))
+        header.hasV3 = version == SnapshotFormat.versions.upperBound
+        return header
     }
 }
 

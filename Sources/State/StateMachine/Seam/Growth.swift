@@ -1,5 +1,6 @@
 import RaftModel
 import V2Store
+package import V3Model
 
 /// What a command does to the memory of the store.
 package enum Growth: Sendable {
@@ -16,6 +17,8 @@ extension MemberState {
     package func growth(by proposal: Proposal) -> Growth {
         switch proposal.command {
         case .v2(let request): growth(by: request)
+        case .v3(let entry): entry.command.takesSpace ? .addition : .none
+        case .v3Switch: .none
         }
     }
 
@@ -32,5 +35,26 @@ extension MemberState {
         }
         if request.refresh == true { return .none }
         return request.value.count <= node.valueBytesCount ? .replacement : .addition
+    }
+}
+
+extension V3Command {
+    /// Whether it can add a version or a lease. Even a replacement does, until a compaction.
+    package var takesSpace: Bool {
+        switch self {
+        case .put, .leaseGrant: true
+        case .txn(let txn): Self.hasPut(txn)
+        default: false
+        }
+    }
+
+    private static func hasPut(_ txn: TxnRequest) -> Bool {
+        [txn.success, txn.failure].joined().contains { operation in
+            switch operation {
+            case .put: true
+            case .txn(let nested): hasPut(nested)
+            default: false
+            }
+        }
     }
 }

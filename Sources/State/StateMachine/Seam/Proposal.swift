@@ -1,4 +1,5 @@
 package import RaftModel
+package import V3Model
 
 /// A client's command on its way into the log. It has no id and no expiration yet.
 ///
@@ -6,6 +7,9 @@ package import RaftModel
 package struct Proposal {
     package enum Command {
         case v2(RequestView)
+        indirect case v3(V3Entry)
+        /// See `V3Switch`.
+        case v3Switch
     }
 
     let command: Command
@@ -16,6 +20,10 @@ package struct Proposal {
         (self.command, self.timeToLive) = (command, timeToLive)
     }
 
+    /// Whether it needs v3 to be on.
+    package var isV3: Bool { if case .v3 = command { true } else { false } }
+    package var switchesV3On: Bool { if case .v3Switch = command { true } else { false } }
+
     /// Returns the data of the log entry. This is the only copy of the client's bytes.
     ///
     /// - Parameter expiration: in the cluster's time, if there is a time to live.
@@ -25,6 +33,10 @@ package struct Proposal {
             request.id = id
             if let expiration { request.expiration = expiration }
             return request.encoded()
+        case .v3(var entry):
+            entry.header.id = id
+            return entry.encoded()
+        case .v3Switch: return V3Switch.entryData(id: id)
         }
     }
 
@@ -43,6 +55,8 @@ package struct Proposal {
         switch command {
         case .v2(let request):
             DetachedProposal(command: .v2(request.encoded()), timeToLive: timeToLive)
+        case .v3(let entry): DetachedProposal(command: .v3(entry), timeToLive: nil)
+        case .v3Switch: DetachedProposal(command: .v3Switch, timeToLive: nil)
         }
     }
 }
@@ -51,6 +65,8 @@ package struct Proposal {
 package struct DetachedProposal: Sendable {
     fileprivate enum Command {
         case v2([UInt8])
+        indirect case v3(V3Entry)
+        case v3Switch
     }
 
     fileprivate let command: Command
@@ -65,6 +81,8 @@ package struct DetachedProposal: Sendable {
                 }
                 body(Proposal(.v2(request), timeToLive: timeToLive))
             }
+        case .v3(let entry): body(Proposal(.v3(entry)))
+        case .v3Switch: body(Proposal(.v3Switch))
         }
     }
 }

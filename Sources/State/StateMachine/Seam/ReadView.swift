@@ -3,6 +3,7 @@ package import V2Store
 /// An immutable version of the keys, made in O(1). Any thread can read it.
 package struct ReadView: Sendable {
     package let v2Tree: Tree
+    package let v3: V3View
     /// Changes when users, roles or the auth switch may have changed.
     package let authRevision: UInt64
 

@@ -1,4 +1,5 @@
 package import V2Store
+package import V3Store
 
 /// The effects of applied entries and snapshots on watches, in the order of their delivery.
 package struct StateChanges: Sendable {
@@ -8,19 +9,26 @@ package struct StateChanges: Sendable {
     package var v2EndedWatches: [WatcherID] = []
     /// The bounds of the history that those watches are told of. Valid only if there are any.
     package var v2History: (oldestIndex: UInt64, storeIndex: UInt64) = (0, 0)
+    /// The v3 keys before each compaction of the turn, and then at its end. Empty if no revision
+    /// was added. Watchers read their events from these.
+    package var v3Keys: [RevisionView] = []
 
     package init() {}
 
-    package var isEmpty: Bool { v2Notifications.isEmpty && v2EndedWatches.isEmpty }
+    package var isEmpty: Bool {
+        v2Notifications.isEmpty && v2EndedWatches.isEmpty && v3Keys.isEmpty
+    }
 
     /// Keeps the memory for the next turn.
     package mutating func removeAll() {
         v2Notifications.removeAll(keepingCapacity: true)
         v2EndedWatches.removeAll()
+        v3Keys.removeAll(keepingCapacity: true)
     }
 }
 
 /// Removed keys that take long to free. Their owner releases them on a thread that can block.
 package struct Garbage: Sendable {
     let v2Content: RemovedContent
+    let v3: V3View?
 }

@@ -30,6 +30,7 @@ internal import V2Store
 extension StateChanges {
     /// Appends each change to the element of its watch's thread, and keeps the order.
     package func distribute(to threads: inout [StateChanges]) {
+        if !v3Keys.isEmpty { for thread in threads.indices { threads[thread].v3Keys = v3Keys } }
         for notification in v2Notifications {
             let thread = WatchID(rawValue: notification.watcher.rawValue).thread
             threads[thread].v2Notifications.append(notification)

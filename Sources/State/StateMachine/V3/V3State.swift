@@ -1,0 +1,95 @@
+package import V3Auth
+internal import V3Model
+package import V3Store
+
+/// The v3 part of a member's state: keys, leases, alarms and users. To be used by one thread.
+package final class V3State {
+    package let store = RevisionStore()
+    package private(set) var users = UserTable()
+    /// See `V3View.isOn`.
+    package private(set) var isOn = false
+    /// See `V3View.skipsThrough`.
+    package private(set) var skipsThrough: UInt64 = 0
+    /// Dropped before each change, so that the store need not copy what only this refers to.
+    private var newest: V3View? = .off
+    private var reportedRevision: Int64 = 1
+    /// The keys before each compaction since the last `takeChanges`.
+    private var beforeCompactions: [RevisionView] = []
+    private var isReplaced = false
+
+    /// A replay takes no changes, and must not keep a version for each of its compactions.
+    private static let keptVersionsMax = 4
+    /// The versions that one call of `tidy` frees, in about a millisecond.
+    private static let tidyCount = 1000
+
+    package var view: V3View {
+        if let newest { return newest }
+        let view = V3View(keys: store.view, users: users, isOn: isOn, skipsThrough: skipsThrough)
+        newest = view
+        return view
+    }
+
+    func switchOn() { (isOn, newest) = (true, nil) }
+
+    func apply(_ entry: V3Entry, index: UInt64) -> Result<V3Result, V3Error> {
+        newest = nil
+        do throws(V3Error) {
+            try users.authorize(entry.command, by: entry.header.caller) {
+                store.view.keys(ofLease: $0)
+            }
+            return .success(try apply(entry.command, index: index))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private func apply(_ command: V3Command, index: UInt64) throws(V3Error) -> V3Result {
+        switch command {
+        case .auth(let command): try users.apply(command, index: index)
+        case .other: break
+        case .compaction:
+            keepForWatchers()
+            return try store.apply(command)
+        default: return try store.apply(command)
+        }
+        return .done(revision: store.view.revision)
+    }
+
+    /// A watcher that is up to date must get the changes that the same turn compacts.
+    private func keepForWatchers() {
+        let keys = store.view
+        guard keys.revision > beforeCompactions.last?.revision ?? reportedRevision,
+            beforeCompactions.count < Self.keptVersionsMax
+        else { return }
+        beforeCompactions.append(keys)
+    }
+
+    /// Frees some of what compactions have dropped. Returns whether more is left.
+    package func tidy() -> Bool {
+        guard isOn, store.needsTidying else { return false }
+        newest = nil
+        var budget = Self.tidyCount
+        store.tidy(budget: &budget)
+        return store.needsTidying
+    }
+
+    /// Lets go of the versions for watchers, while there are none.
+    func dropChanges() { beforeCompactions.removeAll() }
+
+    func moveChanges(into changes: inout StateChanges) {
+        guard isOn, isReplaced || view.keys.revision != reportedRevision else { return }
+        // The version of an earlier call in this turn is needless, unless a compaction followed it.
+        if changes.v3Keys.last?.compactRevision == view.keys.compactRevision {
+            changes.v3Keys.removeLast()
+        }
+        changes.v3Keys += exchange(&beforeCompactions, with: [])
+        changes.v3Keys.append(view.keys)
+        (reportedRevision, isReplaced) = (view.keys.revision, false)
+    }
+
+    package func restore(_ view: V3View) {
+        store.restore(view.keys)
+        (users, isOn, skipsThrough) = (view.users, view.isOn, view.skipsThrough)
+        (newest, isReplaced) = (view, true)
+    }
+}
