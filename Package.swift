@@ -96,7 +96,9 @@ let swiftTargets: [Target] = [
             "TextFormats", "V2Store",
         ]),
     module("Sources/State/Passwords", ["CCrypt", "COpenSSL"]),
-    module("Sources/State/StateMachine", ["Cluster", "ProtoWire", "RaftModel", "V2Store"]),
+    module(
+        "Sources/State/StateMachine",
+        ["Cluster", "ProtoWire", "RaftModel", "V2Store", "V3Auth", "V3Model", "V3Store"]),
     module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
@@ -173,6 +175,12 @@ let swiftTargets: [Target] = [
             "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
             "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
         ]),
+    module(
+        "Sources/API/V3API",
+        [
+            "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Platform", "ProtoWire",
+            "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", nioCore, nioPosix,
+        ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
@@ -184,10 +192,10 @@ let swiftTargets: [Target] = [
         "Sources/Programs/Daemon",
         [
             "Addresses", "ClientPort", "Cluster", "DataDirTools", "Discovery", "EtcdFiles",
-            "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics", "Monitoring",
-            "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings", "Sockets",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats", "V2API",
-            log, nioCore, nioPosix,
+            "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
+            "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
+            "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
+            "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -331,7 +339,8 @@ let swiftTargets: [Target] = [
         "MemberEngineTests",
         [
             "Cluster", "EtcdFiles", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft",
-            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
+            "V3Model", "V3Store", log,
         ]),
     tests("MetricsTests", ["Metrics"]),
     tests(
@@ -371,7 +380,7 @@ let swiftTargets: [Target] = [
         "StateMachineTests",
         [
             "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
-            "Storage", "StorageIO", "TextFormats", "V2Store",
+            "Storage", "StorageIO", "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
         ]),
     tests(
         "StateRecoveryTests",
@@ -405,6 +414,7 @@ let swiftTargets: [Target] = [
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
+    tests("V3ModelTests", ["Platform", "V3Model"]),
 
     module(
         "Benchmarks/Parts",

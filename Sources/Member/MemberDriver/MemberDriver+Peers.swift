@@ -21,6 +21,7 @@ extension MemberDriver {
         self.abilities[member] = abilities
         engine.setIsKvd(member, abilities.isKvd)
         engine.setOrdersProposals(member, abilities.ordersProposals)
+        engine.setSupportsV3(member, abilities.supportsV3)
         engine.setToleratesExpirySteps(member, abilities.toleratesExpirySteps)
         if !abilities.isKvd, knownKvds.remove(member) != nil {
             log.warning(

@@ -96,7 +96,9 @@ extension MemberDriver {
     /// An interrupted transfer continues with the same file, if that is new enough.
     func send(_ wanted: [Raft.SnapshotWanted]) {
         for wanted in wanted {
-            let takesFiles = abilities[wanted.member]?.takesSnapshotFiles ?? false
+            // etcd's form has no room for the v3 state.
+            let takesFiles =
+                engine.state.v3.isOn || abilities[wanted.member]?.takesSnapshotFiles ?? false
             if takesFiles, let offer = offers[wanted.member], offer.isWorthRepeating,
                 offer.file.metadata.index >= wanted.indexMin
             {

@@ -76,7 +76,7 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
             "the cluster runs version \(version), which this kvd does not speak. Start a newer kvd"
         case .unknownCommand(let index, let problem):
             """
-            entry \(index) of the log is no command of the v2 API (\(problem)). It was written by \
+            entry \(index) of the log is no command of this kvd (\(problem)). It was written by \
             another version; look at it with kvd-dump wal, and start the server that wrote it
             """
         }

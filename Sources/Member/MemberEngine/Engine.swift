@@ -48,6 +48,7 @@ package final class Engine {
     private var hashes = ContentHashes()
     private var confChanges: ConfChanges
     private var learners = Learners()
+    private var v3Support = V3Support()
     private(set) var publication = Publication()
     private var versions: VersionMonitor
     private(set) var leaders: LeaderTracker
@@ -149,6 +150,7 @@ extension Engine {
             raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, now: now)
             drainRaft(spentBytes: resumedBytes)
             raft.hold = nil
+            if state.v3.tidy() { effects.hasEntriesToApply = true }
             snapshotWaits.observe(snapshots, hasWrites: queuedCount > 0, now: now)
             takeImageIfDue()
             effects.isHoldingBack = raft.isHoldingBack
@@ -311,6 +313,10 @@ extension Engine {
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
         if let refusal = memory.refusal(of: proposal, in: state) { return refuse(ticket, refusal) }
+        assert(!proposal.isV3 || state.v3.isOn, "its API switches v3 on first")
+        if proposal.switchesV3On, let refusal = v3Support.refusal(membership, own: memberID) {
+            return refuse(ticket, refusal)
+        }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuse(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
@@ -512,6 +518,11 @@ extension Engine {
     /// Records whether a member keeps the right time while a leader lets keys expire in steps.
     package func setToleratesExpirySteps(_ member: MemberID, _ isTolerant: Bool) {
         expirySteps.setIsTolerated(by: member, isTolerant)
+    }
+
+    /// Records whether a member can apply v3 entries.
+    package func setSupportsV3(_ member: MemberID, _ isSupported: Bool) {
+        v3Support.set(isSupported, by: member)
     }
 
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.

@@ -41,6 +41,10 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case stateIsVoid
     /// A read requested a later index than this member reached in time.
     case behind(wanted: UInt64, at: UInt64)
+    /// v3 cannot be switched on, because that member is an older kvd or an etcd.
+    case memberLacksV3(String)
+    /// v3 cannot be switched on, because that member has not announced its features.
+    case memberUnheard(String)
 
     /// The `cause` of the error 300 that clients see, with etcd's texts where it has one.
     package var description: String {
@@ -74,6 +78,16 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
             etcdserver: request timed out: minIndex=\(wanted), and this member is at \(index); \
             ask another member, or use quorum=true
+            """
+        case .memberLacksV3(let member):
+            """
+            etcdserver: member \(member) is too old for the v3 API; upgrade it to this kvd, or \
+            remove it
+            """
+        case .memberUnheard(let member):
+            """
+            etcdserver: the first v3 write needs all members, and member \(member) does not \
+            answer; start it, or remove it
             """
         }
     }

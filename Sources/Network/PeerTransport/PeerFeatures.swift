@@ -31,8 +31,11 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     /// Appends ordered proposals in their term and order only, and passes none of them on.
     package static let orderedProposals = PeerFeatures(rawValue: 1 << 7)
 
+    /// Applies v3 entries, and reads snapshots with v3 parts.
+    package static let v3 = PeerFeatures(rawValue: 1 << 13)
+
     /// Everything that this version supports.
-    package static let supported = baseline.union([.orderedProposals, .expirySteps])
+    package static let supported = baseline.union([.orderedProposals, .expirySteps, .v3])
 
     /// A member with these features counts as a kvd. The set never grows, so that all released
     /// versions recognize each other as kvds.
@@ -47,6 +50,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
         ("prevote", .preVote), ("checkquorum", .checkQuorum), ("readindex", .readIndex),
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
         ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
+        ("v3", .v3),
     ]
 
     /// Reads the header's value. nil, for a missing header, gives no features.

@@ -126,6 +126,7 @@ extension RunningMember: PeerTransportDelegate {
             ordersProposals: features.contains(.orderedProposals))
         // An etcd has no features, and goes by its own clock.
         abilities.toleratesExpirySteps = features.isEmpty || features.contains(.expirySteps)
+        abilities.supportsV3 = features.contains(.v3)
         driver.learnt(abilities, of: peer)
     }
 

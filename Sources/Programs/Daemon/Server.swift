@@ -3,6 +3,7 @@ import Sockets
 import ClientPort
 import Monitoring
 import V2API
+import V3API
 import Cluster
 import MemberEngine
 import Logging
@@ -173,6 +174,8 @@ final class Server: Sendable {
         let router = seed.configuration.makeRouter()
         let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
         port.add(v2)
+        let v3 = V3Member(engine.configuration, settings: seed.configuration.v3Settings)
+        port.add(V3Protocol(v3, transport: seed.configuration.grpcSettings))
         return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
     }
 

@@ -30,7 +30,7 @@ extension FlagTable {
             v3Only,
             """
             quota-backend-bytes backend-batch-interval backend-batch-limit
-            backend-bbolt-freelist-type max-txn-ops max-concurrent-streams grpc-keepalive-min-time
+            backend-bbolt-freelist-type max-concurrent-streams grpc-keepalive-min-time
             grpc-keepalive-interval grpc-keepalive-timeout auto-compaction-retention
             auto-compaction-mode auth-token auth-token-ttl bcrypt-cost client-cert-file
             client-key-file experimental-backend-bbolt-freelist-type

@@ -224,6 +224,7 @@ enum FlagTable {
             "max-watchers", anyNumber, default: "0", .own, since: "kvd 0.1",
             "Watches at a time; 0: one for each connection."),
         MemoryFlag.definition,
+        V3Limits.definition,
         .init(
             "ui", .choice(["off", "read", "write"]), default: "read", .own, since: "kvd 0.1",
             "The page /ui/: none, one that shows keys and members, or one that also changes keys."),

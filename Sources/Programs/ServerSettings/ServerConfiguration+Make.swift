@@ -57,6 +57,7 @@ extension ServerConfiguration {
         historyEventsCount = Int(clamping: arguments.historyEvents)
         historyBytesMax = Int(clamping: arguments.historyBytes)
         requestBytesMax = Int(clamping: arguments.maxRequestBytes)
+        v3Limits = V3Limits(arguments, setFlags: setFlags)
         keyBytesMax = Int(clamping: arguments.maxKeyBytes)
         connectionsMax = Self.limit(arguments.maxConnections)
         clientThreads = Self.limit(arguments.clientThreads)

@@ -40,6 +40,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// The number of events kept for late watchers.
     package var historyEventsCount: Int
     package var historyBytesMax: Int
+    package var v3Limits = V3Limits()
     /// `--max-request-bytes` as given. The limit is `formBytesMax`.
     package var requestBytesMax: Int
     package var keyBytesMax: Int

@@ -39,6 +39,11 @@ package final class ClientLoop {
         prefaces.append(clientProtocol.preface)
     }
 
+    /// Returns the service of another protocol on this loop.
+    package func service<Service: LoopService>(_ type: Service.Type) -> Service? {
+        services.lazy.compactMap { $0 as? Service }.first
+    }
+
     // MARK: - Connections
 
     func accept(_ channel: any Channel, isSecure: Bool) throws {
@@ -76,6 +81,9 @@ package final class ClientLoop {
         return slots.add(connection)
     }
 
+    /// Gives a slot to a receiver of outcomes that is no connection. It keeps the slot for good.
+    package func add(receiver: any PortConnection) -> Ticket { slots.add(receiver) }
+
     /// Frees a connection's slot.
     ///
     /// - Parameter next: the first ticket that the connection has not used.
@@ -105,6 +113,9 @@ package final class ClientLoop {
 
     /// Must be called before a request that had to wait is handled again.
     package func resumeRequest() { engine.beginRequest(now: now) }
+
+    /// Loads the engine's newest state for work that is no client's request.
+    package func refresh() { engine.refresh() }
 
     /// Polls for the next request if the connection is the only active one. See `BusyPolling`.
     package func pollForNextRequest(slot: UInt32) {

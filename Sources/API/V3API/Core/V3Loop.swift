@@ -1,0 +1,200 @@
+package import ClientPort
+internal import Cluster
+package import GRPCServer
+internal import MemberEngine
+internal import NIOCore
+internal import NIOPosix
+internal import Platform
+internal import RaftModel
+internal import StateMachine
+internal import V3Auth
+internal import V3Model
+internal import V3Store
+
+/// The v3 API on one event loop: its services, and their way to the engine.
+package final class V3Loop {
+    private static var serviceTypes: [any V3Service.Type] {
+        [
+            // One on each line.
+        ]
+    }
+    private static let tickInterval = TimeAmount.milliseconds(100)
+    /// The elements of all lists in one request. The default limits allow 33,000 operations.
+    private static let partsMax = 1 << 17
+
+    package let loop: ClientLoop
+    package let member: V3Member
+    /// By their paths, such as `/etcdserverpb.KV/Put`.
+    package private(set) var methods: [String: Method] = [:]
+    let engine: EngineAccess
+    private var services: [any V3Service] = []
+    private let waiters: Waiters
+    private lazy var firstWrite = FirstWrite(self)
+    private var ticker: RepeatedTask?
+
+    init(_ loop: ClientLoop, _ member: V3Member) {
+        (self.loop, self.member, engine) = (loop, member, loop.engine)
+        waiters = Waiters(on: loop)
+        services = Self.serviceTypes.map { $0.init(self) }
+        for service in services { methods.merge(service.methods) { first, _ in first } }
+        let (bound, interval) = (NIOLoopBound(self, eventLoop: loop.eventLoop), Self.tickInterval)
+        ticker = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+            bound.value.tick()
+        }
+    }
+
+    /// Returns another service of this loop.
+    func service<Service: V3Service>(_ type: Service.Type) -> Service? {
+        services.lazy.compactMap { $0 as? Service }.first
+    }
+
+    // MARK: - State
+
+    var view: V3View { engine.view.v3 }
+
+    var isLearner: Bool {
+        let membership = engine.membership
+        return membership[member.memberID]?.isEtcdLearner
+            ?? (membership.learner(member.memberID) != nil)
+    }
+
+    func header(revision: Int64) -> ResponseHeader {
+        ResponseHeader(
+            clusterID: member.clusterID.rawValue, memberID: member.memberID.rawValue,
+            revision: revision, raftTerm: engine.appliedAt.raftTerm)
+    }
+
+    // MARK: - Calls
+
+    /// Returns a method that admits a call, decodes its request and identifies its user.
+    ///
+    /// - Parameter onLearner: whether a learner serves it.
+    func unary<Request: WireMessage>(
+        onLearner: Bool = false,
+        _ body: @escaping (any Call, Request, Caller) throws(V3Error) -> Void
+    ) -> Method {
+        .unary { [unowned self] call, bytes in
+            let request: Request
+            do throws(V3Error) {
+                try admit(call, onLearner: onLearner)
+                request = try decode(bytes)
+            } catch {
+                return call.finish(error)
+            }
+            identify(call) { caller in
+                call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
+            }
+        }
+    }
+
+    func admit(_ call: any Call, onLearner: Bool = false) throws(V3Error) {
+        if call.metadata.requiresLeader, engine.leader == .none { throw .noLeader }
+        if !onLearner, isLearner { throw .notForLearner }
+    }
+
+    func decode<Request: WireMessage>(_ bytes: UnsafeRawBufferPointer) throws(V3Error) -> Request {
+        do { return try Request.decode(bytes, partsMax: Self.partsMax) } catch {
+            throw V3Error(error)
+        }
+    }
+
+    // MARK: - The engine
+
+    /// Returns a ticket whose outcome goes to `then`.
+    func ticket(_ then: @escaping (Outcome) -> Void) -> Ticket { waiters.add(then) }
+
+    /// Forgets a ticket that will get no outcome.
+    func cancel(_ ticket: Ticket) { waiters.remove(ticket) }
+
+    /// Proposes a client's command. Any error ends the call.
+    func propose(
+        _ command: V3Command, by caller: Caller, for call: (any Call)?,
+        then: @escaping (V3Result) throws(V3Error) -> Void
+    ) {
+        call?.mayCommit = true
+        submit(command, by: caller) { result in
+            do throws(V3Error) { try then(result.get()) } catch { call?.finish(error) }
+        }
+    }
+
+    func submit(
+        _ command: V3Command, by caller: Caller,
+        then: @escaping (Result<V3Result, V3Error>) -> Void
+    ) {
+        let entry = V3Entry(command, by: caller)
+        guard entry.encodedSize <= member.settings.requestBytesMax else {
+            return then(.failure(.requestTooLarge))
+        }
+        guard !view.isOn else { return submit(entry, then) }
+        firstWrite.wait { [self] error in
+            if let error { then(.failure(error)) } else { submit(entry, then) }
+        }
+    }
+
+    private func submit(_ entry: V3Entry, _ then: @escaping (Result<V3Result, V3Error>) -> Void) {
+        let ticket = ticket { outcome in
+            switch outcome {
+            case .applied(.v3(let result), _): then(result)
+            case .refused(let refusal): then(.failure(V3Error(refusal)))
+            default: then(.failure(.timedOut))
+            }
+        }
+        engine.propose(Proposal(.v3(entry)), ticket: ticket)
+    }
+
+    /// Calls `then` with a version that has every acknowledged write, or, if `isSerializable`, with
+    /// this member's newest. Any error ends the call.
+    func read(
+        isSerializable: Bool, for call: any Call, then: @escaping (V3View) throws(V3Error) -> Void
+    ) {
+        if isSerializable, engine.isReadable() {
+            return call.attempt { () throws(V3Error) in try then(view) }
+        }
+        let ticket = ticket { [self] outcome in
+            guard call.isOpen else { return }
+            if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
+            call.attempt { () throws(V3Error) in try then(view) }
+        }
+        guard isSerializable else { return engine.readLinearizably(ticket: ticket) }
+        engine.whenReadable(ticket: ticket)
+    }
+
+    // MARK: - Other threads and times
+
+    /// Runs `work` on a thread that may block, and then `then` on this loop. The caller limits how
+    /// much of it is under way.
+    func offload<Value: Sendable>(
+        _ work: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
+    ) {
+        NIOThreadPool.singleton.runIfActive(eventLoop: loop.eventLoop, work).assumeIsolated()
+            .whenSuccess { [self] value in resume { then(value) } }
+    }
+
+    func schedule(in delay: TimeAmount, _ task: @escaping () -> Void) {
+        loop.eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in resume(task) }
+    }
+
+    /// Runs a task that no socket and no delivery has started, as a batch of its own.
+    private func resume(_ task: () -> Void) {
+        loop.resumeRequest()
+        task()
+        loop.flush()
+    }
+
+    // MARK: - From the loop
+
+    func deliver(_ changes: StateChanges) {
+        guard !changes.v3Keys.isEmpty else { return }
+        for service in services { service.deliver(changes) }
+        loop.flush()
+    }
+
+    private func tick() {
+        let now = MachineClock.monotonicNanoseconds
+        loop.refresh()
+        for service in services { service.tick(now: now) }
+        loop.flush()
+    }
+
+    func stopTicking() { ticker.take()?.cancel() }
+}

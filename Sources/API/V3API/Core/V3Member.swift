@@ -1,0 +1,15 @@
+package import MemberEngine
+package import RaftModel
+
+/// The facts about this member that the services of all event loops share.
+package final class V3Member: Sendable {
+    package let memberID: MemberID
+    package let clusterID: ClusterID
+    package let configuration: EngineConfiguration
+    package let settings: V3Settings
+
+    package init(_ configuration: EngineConfiguration, settings: V3Settings) {
+        (memberID, clusterID) = (configuration.member, configuration.cluster)
+        (self.configuration, self.settings) = (configuration, settings)
+    }
+}

@@ -1,0 +1,9 @@
+/// The flags that concern the v3 API.
+package struct V3Settings: Sendable {
+    /// `--max-request-bytes`: the size of a write's entry in the log.
+    package var requestBytesMax = 3 << 19
+    /// `--max-txn-ops`
+    package var operationsMax = 128
+
+    package init() {}
+}
