@@ -313,7 +313,7 @@ final class KeyClients: Workload {
         case .write:
             switch refusal {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
-                .stateIsVoid:
+                .stateIsVoid, .memberLacksV3, .memberUnheard:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:
