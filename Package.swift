@@ -179,7 +179,7 @@ let swiftTargets: [Target] = [
         "Sources/API/V3API",
         [
             "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Platform", "ProtoWire",
-            "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", nioCore, nioPosix,
+            "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", deque, nioCore, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -413,6 +413,7 @@ let swiftTargets: [Target] = [
         ]),
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),
+    tests("V3APITests", ["BlockingGRPC", "Platform", "ProcessSupport", "V3API", "V3Model"]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 

@@ -9,6 +9,7 @@ extension ServerConfiguration {
         var settings = V3Settings()
         settings.requestBytesMax = v3Limits.requestBytesMax
         settings.operationsMax = v3Limits.operationsMax
+        (settings.watchersMax, settings.progressInterval) = (watchersMax, v3Limits.progressInterval)
         return settings
     }
 

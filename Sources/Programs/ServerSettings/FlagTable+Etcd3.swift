@@ -1,7 +1,9 @@
 /// Flags that etcd 3 added, apart from those of TLS and of the ports. `Fixtures/cli/etcd3.tsv`
 /// lists all flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
-    static let ofEtcd3 = v2Switches + logging + raftTuning + refused + withoutEffect + superseded
+    static let ofEtcd3 =
+        v2Switches + logging + raftTuning + WatchProgress.definitions + refused + withoutEffect
+        + superseded
 
     private static let v2Switches: [FlagDefinition] = [
         .init(
@@ -40,11 +42,11 @@ extension FlagTable {
             experimental-distributed-tracing-sampling-rate
             experimental-distributed-tracing-service-name experimental-downgrade-check-time
             experimental-max-learners experimental-warning-unary-request-duration
-            experimental-watch-progress-notify-interval bootstrap-defrag-threshold-megabytes
+            bootstrap-defrag-threshold-megabytes
             compaction-batch-limit compaction-sleep-interval distributed-tracing-address
             distributed-tracing-instance-id distributed-tracing-sampling-rate
             distributed-tracing-service-name downgrade-check-time max-learners
-            warning-unary-request-duration watch-progress-notify-interval
+            warning-unary-request-duration
             """,
             booleans: """
                 enable-grpc-gateway experimental-enable-distributed-tracing

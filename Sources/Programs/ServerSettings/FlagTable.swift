@@ -222,7 +222,8 @@ enum FlagTable {
                 + "on up to two processors, and one less than the processors on others."),
         .init(
             "max-watchers", anyNumber, default: "0", .own, since: "kvd 0.1",
-            "Watches at a time; 0: one for each connection."),
+            "Watches at a time, of v2 and of v3 each; 0: one for each v2 connection, "
+                + "and a million of v3."),
         MemoryFlag.definition,
         V3Limits.definition,
         .init(

@@ -102,6 +102,8 @@ struct ServerArguments: ParsableArguments {
     @Option var maxConnections: UInt64
     @Option var clientThreads: UInt64
     @Option var maxWatchers: UInt64
+    @Option var watchProgressNotifyInterval: String = ""
+    @Option var experimentalWatchProgressNotifyInterval: String = ""
     @Option var maxMemoryBytes: UInt64
     @Option var ui: WebPage.Mode
     @Option var snapshotBytes: UInt64

@@ -4,6 +4,7 @@ package struct V3Limits: Equatable, Sendable {
     package var requestBytesMax = 3 << 19
     /// `--max-txn-ops`
     package var operationsMax = 128
+    package var progressInterval = WatchProgress.intervalByDefault
 
     /// The peer port takes no larger entry.
     private static let requestBytesRange = 1...1 << 27
@@ -16,6 +17,7 @@ package struct V3Limits: Equatable, Sendable {
 
     init(_ arguments: ServerArguments, setFlags: Set<String>) {
         operationsMax = Int(clamping: arguments.maxTxnOps)
+        progressInterval = WatchProgress.interval(arguments, setFlags: setFlags)
         guard setFlags.contains("max-request-bytes") else { return }
         let (wanted, range) = (Int(clamping: arguments.maxRequestBytes), Self.requestBytesRange)
         requestBytesMax = min(max(wanted, range.lowerBound), range.upperBound)

@@ -16,6 +16,11 @@ package final class V3Loop {
     private static var serviceTypes: [any V3Service.Type] {
         [
             // One on each line.
+            LongReads.self,
+            LeaderRequirement.self,
+            KVService.self,
+            WatchService.self,
+            LockService.self,
         ]
     }
     private static let tickInterval = TimeAmount.milliseconds(100)

@@ -7,9 +7,11 @@ package final class V3Member: Sendable {
     package let clusterID: ClusterID
     package let configuration: EngineConfiguration
     package let settings: V3Settings
+    let watchQuota: WatchQuota
 
     package init(_ configuration: EngineConfiguration, settings: V3Settings) {
         (memberID, clusterID) = (configuration.member, configuration.cluster)
         (self.configuration, self.settings) = (configuration, settings)
+        watchQuota = WatchQuota(countMax: settings.watchersMax)
     }
 }

@@ -4,6 +4,10 @@ package struct V3Settings: Sendable {
     package var requestBytesMax = 3 << 19
     /// `--max-txn-ops`
     package var operationsMax = 128
+    /// `--max-watchers`; nil for the default.
+    package var watchersMax: Int?
+    /// `--watch-progress-notify-interval`
+    package var progressInterval = Duration.seconds(600)
 
     package init() {}
 }

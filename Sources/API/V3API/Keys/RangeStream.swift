@@ -1,0 +1,80 @@
+internal import ClientPort
+internal import GRPCServer
+internal import StateMachine
+internal import V3Auth
+internal import V3Model
+internal import V3Store
+
+/// One call of `RangeStream`: a range of one version in several messages, as the client takes them.
+/// Only the last message has the header, `more` and `count`.
+final class RangeStream: ServerStream {
+    private static let messageBytes = 64 << 10
+    private static let messagesPerTurn = 4
+
+    private let call: any Call
+    private let v3: V3Loop
+    /// nil before the read and after the last message.
+    private var rest: (last: RangeResponse, keys: KeyList.Reader)?
+    private var isScheduled = false
+
+    init(_ call: any Call, _ v3: V3Loop) { (self.call, self.v3) = (call, v3) }
+
+    func start(_ request: RangeRequest, by caller: Caller) throws(V3Error) {
+        try RequestCheck.check(request)
+        var request = request
+        // etcd takes a target without an order for no sorting here.
+        if request.sortOrder == .none { request.sortTarget = .key }
+        guard request.sortTarget == .key, request.sortOrder != .descend else {
+            throw V3Error(code: 12, message: "RangeStream does not support custom sort orders")
+        }
+        guard !request.hasFilters else {
+            throw V3Error(code: 12, message: "RangeStream does not support revision filters")
+        }
+        v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
+            try view.users.authorize(reading: request.range, by: caller)
+            let (keys, request) = (view.keys, request)
+            v3.walk(keysCount: keys.cost(ofCounting: request), for: call) { () throws(V3Error) in
+                try keys.list(request)
+            } then: { [self] response, list in
+                var last = response
+                last.header = v3.header(revision: keys.revision)
+                rest = (last, list.makeReader())
+                sendSome()
+            }
+        }
+    }
+
+    func becameWritable() { scheduleTurn() }
+
+    func ended() { rest = nil }
+
+    private func sendSome() {
+        for _ in 0..<Self.messagesPerTurn where call.isWritable { sendMessage() }
+        if call.isWritable { scheduleTurn() }
+    }
+
+    private func sendMessage() {
+        guard var (last, keys) = rest.take() else { return }
+        var (kvs, bytes) = ([KeyValue](), 0)
+        while bytes < Self.messageBytes, let kv = keys.next() {
+            kvs.append(kv)
+            bytes += kv.bytes.count
+        }
+        guard keys.countLeft > 0 else {
+            last.kvs = kvs
+            return call.reply(RangeStreamResponse(rangeResponse: last))
+        }
+        rest = (last, keys)
+        call.send(RangeStreamResponse(rangeResponse: RangeResponse(kvs: kvs)))
+    }
+
+    private func scheduleTurn() {
+        guard rest != nil, !isScheduled else { return }
+        isScheduled = true
+        v3.loop.afterReadingSockets { [self] in
+            isScheduled = false
+            sendSome()
+            v3.loop.flush()
+        }
+    }
+}

@@ -1,0 +1,182 @@
+internal import GRPCServer
+internal import StateMachine
+internal import V3Auth
+internal import V3Model
+internal import V3Store
+
+/// The differences between `Lock` and `Campaign`.
+protocol ContenderRequest: WireMessage {
+    associatedtype Response: WireMessage
+
+    var name: [UInt8] { get }
+    var lease: Int64 { get set }
+    /// The value that the key must have; nil if any will do.
+    var proclaimed: [UInt8]? { get }
+    /// The error if the key is deleted before its turn.
+    static var lost: V3Error { get }
+
+    func response(header: ResponseHeader, key: [UInt8], createdAt: Int64) -> Response
+}
+
+extension LockRequest: ContenderRequest {
+    var proclaimed: [UInt8]? { nil }
+    static var lost: V3Error { .lockSessionExpired }
+
+    func response(header: ResponseHeader, key: [UInt8], createdAt: Int64) -> LockResponse {
+        LockResponse(header: header, key: key)
+    }
+}
+
+extension CampaignRequest: ContenderRequest {
+    var proclaimed: [UInt8]? { value }
+    static var lost: V3Error { .notElected }
+
+    func response(header: ResponseHeader, key: [UInt8], createdAt: Int64) -> CampaignResponse {
+        CampaignResponse(
+            header: header, leader: LeaderKey(name: name, key: key, rev: createdAt, lease: lease))
+    }
+}
+
+/// One call of `Lock` or `Campaign`.
+///
+///     grant a lease, if it has none ─▶ create its key ─▶ is an older key left? ─no─▶ respond
+///                                                          ▲           │ yes
+///                                                          └── wait for the deletion of the
+///                                                              youngest of them
+///
+/// So a release wakes one contender. A call that its client gives up deletes its key.
+final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
+    /// The TTL in seconds of the lease for a request without one, as in etcd.
+    private static var defaultTTL: Int64 { 60 }
+
+    let backlog = Backlog()
+    private let call: any Call
+    private let v3: V3Loop
+    private let hub: WatchHub
+    private var request = Request()
+    private var caller = Caller()
+    /// The create revision of the key while it stands in the queue.
+    private var createdAt: Int64?
+    private var hasWaited = false
+    private var isStopped = false
+    private var watchers: [Watcher] = []
+
+    init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub) {
+        (self.call, self.v3, self.hub) = (call, v3, hub)
+    }
+
+    private var queue: LockQueue { LockQueue(name: request.name) }
+    private var key: [UInt8] { queue.key(of: request.lease) }
+
+    // MARK: - The call
+
+    func start(_ request: Request, by caller: Caller) throws(V3Error) {
+        (self.request, self.caller) = (request, caller)
+        do { try v3.view.users.authorize(reading: queue.range, by: caller) } catch {
+            throw error.ofLockService
+        }
+        call.mayCommit = true
+        guard request.lease == 0 else { return enqueue() }
+        self.request.lease = .random(in: 1 ... .max)
+        let grant = LeaseGrantRequest(ttl: Self.defaultTTL, id: self.request.lease)
+        v3.submit(.leaseGrant(grant), by: caller) { [self] result in
+            if case .failure(let error) = result { return call.finish(error.ofLockService) }
+            if call.isOpen { enqueue() }
+        }
+    }
+
+    func becameWritable() {}
+
+    /// The key keeps its place, because the client repeats the call on another member.
+    func willStop() { isStopped = true }
+
+    func ended() {
+        stopWatching()
+        guard let createdAt = createdAt.take(), !isStopped else { return }
+        v3.submit(checking: TxnRequest(deleting: key, createdAt: createdAt), by: caller) { _ in }
+    }
+
+    // MARK: - Steps
+
+    private func enqueue() {
+        let put = PutRequest(key: key, value: request.proclaimed ?? [], lease: request.lease)
+        var txn = TxnRequest(if: key, createdAt: 0, then: .put(put))
+        txn.failure = [.range(RangeRequest(key: key, keysOnly: true))]
+        if let value = request.proclaimed {
+            let differs = Compare(
+                result: .notEqual, target: .value, key: key, operand: .value(value))
+            txn.failure.append(.txn(TxnRequest(compare: [differs], success: [.put(put)])))
+        }
+        v3.submit(checking: txn, by: caller) { [self] result in
+            switch result {
+            case .failure(let error): call.finish(error.ofLockService)
+            case .success(let response): didEnqueue(response)
+            }
+        }
+    }
+
+    private func didEnqueue(_ response: TxnResponse) {
+        call.mayCommit = false
+        var revision = response.header.revision
+        if case .range(let existing) = response.responses.first, let kv = existing.kvs.first {
+            revision = kv.createRevision
+        }
+        // An earlier call may hold the lock with this key. Only a key that waits may be deleted.
+        if response.succeeded { createdAt = revision }
+        guard call.isOpen else { return ended() }
+        look(from: revision)
+    }
+
+    /// Any version with the key will do: no older key can appear later.
+    private func look(from revision: Int64) {
+        let view = v3.view.keys
+        guard view.find(key)?.createRevision == revision else { return finishLost() }
+        queue.findLast(before: revision, in: view, for: call, on: v3) { [self] older in
+            guard let older else { return respond(createdAt: revision, at: view.revision) }
+            (createdAt, hasWaited) = (revision, true)
+            watchers = [Array(older.key), key].map {
+                let filter = EventFilter(span: KeySpan(key: $0), wantsPuts: false)
+                return Watcher(filter, from: view.revision + 1, for: self)
+            }
+            watchers.forEach(hub.add)
+        }
+    }
+
+    /// After a wait this member may be behind, and the key's lease may have ended meanwhile.
+    private func respond(createdAt revision: Int64, at storeRevision: Int64) {
+        guard !hasWaited else {
+            return v3.read(isSerializable: false, for: call) { [self] view in
+                guard view.keys.find(key)?.createRevision == revision else { return finishLost() }
+                hasWaited = false
+                respond(createdAt: revision, at: view.keys.revision)
+            }
+        }
+        createdAt = nil
+        let header = v3.header(revision: storeRevision)
+        call.reply(request.response(header: header, key: key, createdAt: revision))
+    }
+
+    private func finishLost() {
+        createdAt = nil
+        call.finish(Request.lost)
+    }
+
+    // MARK: - Waiting
+
+    var isWritable: Bool { true }
+
+    func receive(_ batch: EventBatch, for watcher: Watcher, revision: Int64) { wake() }
+
+    func lose(_ watcher: Watcher, compactRevision: Int64) { wake() }
+
+    private func wake() {
+        guard !watchers.isEmpty, let createdAt else { return }
+        stopWatching()
+        look(from: createdAt)
+    }
+
+    private func stopWatching() {
+        watchers.forEach(hub.remove)
+        watchers = []
+    }
+}

@@ -1,0 +1,145 @@
+internal import DequeModule
+internal import V3Model
+internal import V3Store
+
+/// Reads the history once for a group of watchers, in rounds:
+///
+///     collect: match events to watchers, up to a revision's end ─▶ hand out their batches ─┐
+///        ▲─────────────────────────────────────────────────────────────────────────────────┘
+///
+/// Both halves can pause at any point. Between two rounds a feed holds no event and no version of
+/// the store.
+final class ChangeFeed {
+    /// The first half of a round.
+    private struct Scan {
+        let view: RevisionView
+        var cursor: ChangeCursor
+        /// The revision of the last event that was read.
+        var revision: Int64
+        /// Events and matches so far.
+        var size = 0
+        var hasFullBatch = false
+
+        var isLongEnough: Bool { hasFullBatch || size >= 1 << 17 }
+    }
+
+    /// An event adds this to the size of a round, and a match adds 1.
+    private static let eventSize = 32
+
+    /// The first revision of the next round, or of the one that is being collected.
+    private(set) var position: Int64
+    /// Every watcher was handed all its events up to this revision.
+    private(set) var completed: Int64
+    /// The revision of the version that the last round read.
+    private(set) var storeRevision: Int64 = 0
+    private let index = RangeIndex<Watcher>()
+    private var scan: Scan?
+    /// The watchers that have a batch. Some may have left.
+    private var matched = Deque<Watcher>()
+
+    init(position: Int64) { (self.position, completed) = (position, position - 1) }
+
+    var isEmpty: Bool { index.isEmpty }
+    var isCollecting: Bool { scan != nil }
+    var isBetweenRounds: Bool { scan == nil && matched.isEmpty }
+    /// A watcher can join if it needs nothing below this revision.
+    var firstUnread: Int64 { scan.map { $0.revision + 1 } ?? position }
+
+    // MARK: - Watchers
+
+    func add(_ watcher: Watcher) {
+        watcher.feed = self
+        index.insert(watcher, for: watcher.filter.span, serial: watcher.serial)
+    }
+
+    func remove(_ watcher: Watcher) {
+        (watcher.feed, watcher.batch) = (nil, nil)
+        index.remove(watcher.filter.span, serial: watcher.serial)
+    }
+
+    /// Moves a feed that has no watchers, or that has not read anything yet.
+    func move(to revision: Int64) {
+        (position, completed, scan) = (revision, revision - 1, nil)
+        matched.removeAll()
+    }
+
+    /// Removes all watchers, which then know their next revision. Call it between rounds.
+    func dissolve() -> [Watcher] {
+        let watchers = index.elements
+        index.removeAll()
+        for watcher in watchers {
+            (watcher.feed, watcher.next) = (nil, max(watcher.next, position))
+        }
+        return watchers
+    }
+
+    /// Removes and returns the watchers that need events below `revision`. Call it between rounds.
+    func skipCompacted(below revision: Int64) -> [Watcher] {
+        guard position < revision else { return [] }
+        let lost = index.elements.filter { $0.next < revision }
+        for watcher in lost { remove(watcher) }
+        move(to: revision)
+        return lost
+    }
+
+    // MARK: - Rounds
+
+    /// Begins a round. `view` must have the history from `position` on.
+    func beginRound(in view: RevisionView) {
+        guard view.revision >= position else { return }
+        scan = Scan(view: view, cursor: view.changes(from: position), revision: position - 1)
+        storeRevision = view.revision
+    }
+
+    /// Collects until the round has all its events or the turn is over.
+    func collect(during turn: inout Turn) {
+        guard var scan = scan.take() else { return }
+        while let revision = scan.cursor.nextRevision, let event = scan.cursor.next() {
+            if revision != scan.revision, scan.isLongEnough { return endScan(before: revision) }
+            scan.revision = revision
+            turn.count(steps: 1 + match(event, &scan))
+            guard !turn.isOver else {
+                self.scan = scan
+                return
+            }
+        }
+        endScan(before: scan.view.revision + 1)
+    }
+
+    /// Returns the number of watchers of the event's key.
+    private func match(_ event: WatchEvent, _ scan: inout Scan) -> Int {
+        let (revision, view) = (scan.revision, scan.view)
+        var (count, hasFullBatch) = (0, scan.hasFullBatch)
+        event.kv.withKey { key in
+            index.forEach(containing: key) { watcher in
+                count += 1
+                guard revision >= watcher.next, let wanted = watcher.filter.apply(to: event) else {
+                    return
+                }
+                if watcher.batch == nil {
+                    watcher.batch = EventBatch(revision: revision)
+                    matched.append(watcher)
+                }
+                watcher.batch?.append(
+                    wanted, revision: revision, of: view,
+                    fragmentBytesMax: watcher.fragmentBytesMax)
+                if watcher.batch?.isFull == true { hasFullBatch = true }
+            }
+        }
+        scan.size += Self.eventSize + count
+        scan.hasFullBatch = hasFullBatch
+        return count
+    }
+
+    private func endScan(before revision: Int64) {
+        position = revision
+        if matched.isEmpty { completed = position - 1 }
+    }
+
+    /// Hands out one batch of a round that is collected.
+    func handOut(_ body: (Watcher, EventBatch) -> Void) {
+        guard let watcher = matched.popFirst() else { return }
+        if watcher.feed === self, let batch = watcher.batch.take() { body(watcher, batch) }
+        if matched.isEmpty { completed = position - 1 }
+    }
+}

@@ -1,0 +1,93 @@
+internal import GRPCServer
+internal import NIOCore
+internal import ProtoWire
+internal import V3Model
+internal import V3Store
+
+/// The events of whole revisions that one watcher gets in one response, or in its fragments.
+///
+/// One revision may delete a million keys. A batch only measures so many events, and reads them
+/// from the history again while they are sent.
+struct EventBatch {
+    /// `WatchResponse.events`
+    private static let field = 11
+    private static let keptMax = 512
+    private static let bytesWanted = 256 << 10
+
+    let firstRevision: Int64
+    private(set) var lastRevision: Int64
+    /// nil if there are too many.
+    private(set) var events: [WatchEvent]? = []
+    /// The version that has the events, if they are not kept.
+    private var history: RevisionView?
+    /// The encoded size of the events in each fragment but the last.
+    private var fullFragments: [Int] = []
+    /// The encoded size of the events in the last fragment.
+    private var lastBytes = 0
+
+    init(revision: Int64) { (firstRevision, lastRevision) = (revision, revision) }
+
+    /// Whether the batch is worth a response of its own, and should get no further revision.
+    var isFull: Bool { isLarge || (events?.count ?? 0) >= Self.keptMax / 2 }
+
+    /// Whether the response should be written as the client takes it.
+    private var isLarge: Bool {
+        events == nil || lastBytes >= Self.bytesWanted || !fullFragments.isEmpty
+    }
+
+    mutating func append(
+        _ event: WatchEvent, revision: Int64, of view: RevisionView, fragmentBytesMax: Int
+    ) {
+        lastRevision = revision
+        let size = WireSize.bytesField(Self.field, count: event.encodedSize)
+        if lastBytes > 0, size > fragmentBytesMax - lastBytes {
+            fullFragments.append(lastBytes)
+            lastBytes = 0
+        }
+        lastBytes += size
+        if events?.count == Self.keptMax { (events, history) = (nil, view) }
+        events?.append(event)
+    }
+
+    /// Sends all fragments at once, because clients join them only if nothing comes between them.
+    ///
+    /// - Parameter response: has no events.
+    func send(as response: WatchResponse, filter: EventFilter, on call: any Call) {
+        var response = response
+        guard isLarge else {
+            response.events = events ?? []
+            return call.send(response)
+        }
+        let next = makeReader(filter)
+        for (number, eventBytes) in (fullFragments + [lastBytes]).enumerated() {
+            response.fragment = number < fullFragments.count
+            var (head, left) = (response.encoded(), eventBytes)
+            call.send(size: head.count + eventBytes) { (buffer: inout ByteBuffer) in
+                buffer.writeBytes(head)
+                head = []
+                let start = buffer.writerIndex
+                while buffer.writerIndex - start < min(left, LargeResponse.pieceBytes) {
+                    guard let event = next() else { return false }
+                    buffer.write(event, field: Self.field)
+                }
+                left -= buffer.writerIndex - start
+                return left > 0
+            }
+        }
+    }
+
+    /// Returns a function that gives the events one by one. Only their sizes tell their end.
+    private func makeReader(_ filter: EventFilter) -> () -> WatchEvent? {
+        guard var cursor = history?.changes(from: firstRevision) else {
+            var kept = (events ?? []).makeIterator()
+            return { kept.next() }
+        }
+        return {
+            while let event = cursor.next() {
+                guard event.kv.withKey({ filter.span.contains($0) }) else { continue }
+                if let wanted = filter.apply(to: event) { return wanted }
+            }
+            return nil
+        }
+    }
+}

@@ -1,0 +1,237 @@
+internal import ClientPort
+internal import DequeModule
+internal import Platform
+internal import V3Store
+
+/// The watchers of one receiver that are behind.
+final class Backlog {
+    fileprivate(set) var watchersCount = 0
+    /// The feed that has not read anything yet, so that further watchers can join it.
+    fileprivate var forming: ChangeFeed?
+    /// The feeds that wait for the receiver to become writable.
+    fileprivate var blocked: [ChangeFeed] = []
+}
+
+/// Gives the watchers of one event loop their events, each once and in order.
+///
+///                            its receiver is not writable
+///     live feed: all watchers ──────────────────────────▶ a feed of its receiver, which reads
+///     that have caught up     ◀────────────────────────── the history while that is writable
+///                            it has reached the live feed
+///
+/// No event waits in a queue. So a slow client costs no memory, until a compaction ends its watch.
+/// All work is done in turns, between which the event loop serves its sockets.
+final class WatchHub {
+    private struct CatchUp {
+        let feed: ChangeFeed
+        let receiver: any WatchReceiver
+    }
+
+    /// The live feed can be behind by this many compactions. One more costs it the oldest events.
+    private static let versionsMax = 16
+    private static let liveTurnNanoseconds: ClosedRange<Int64> = 500_000...10_000_000
+    private static let catchUpTurnNanoseconds: ClosedRange<Int64> = 100_000...2_000_000
+
+    private let loop: ClientLoop
+    private let newest: () -> RevisionView
+    private let live = ChangeFeed(position: 1)
+    /// The versions that the live feed has yet to read. Each but the last precedes a compaction.
+    private var versions = Deque<RevisionView>()
+    private var catchUps = Deque<CatchUp>()
+    private var serial: UInt64 = 0
+    /// The time at which the next turn was scheduled; nil if none is.
+    private var scheduledAt: Int64?
+    private var roundObservers: [() -> Void] = []
+
+    /// - Parameter newest: gives the store. It may be ahead of the deliveries, but not behind.
+    init(_ loop: ClientLoop, newest: @escaping () -> RevisionView) {
+        (self.loop, self.newest) = (loop, newest)
+    }
+
+    /// The live watchers were handed all their events up to this revision.
+    var completed: Int64 { live.completed }
+
+    func isLive(_ watcher: Watcher) -> Bool { watcher.feed === live }
+
+    /// Calls `body` once, when `completed` may have grown.
+    func afterNextRound(_ body: @escaping () -> Void) { roundObservers.append(body) }
+
+    // MARK: - Watchers
+
+    /// The receiver gets nothing before this returns.
+    func add(_ watcher: Watcher) {
+        serial += 1
+        watcher.serial = serial
+        guard watcher.next < firstLiveRevision() else { return live.add(watcher) }
+        putBehind(watcher)
+    }
+
+    /// Does nothing if the watcher has lost its history or was removed.
+    func remove(_ watcher: Watcher) {
+        guard let feed = watcher.feed else { return }
+        feed.remove(watcher)
+        guard feed !== live else { return }
+        let backlog = watcher.receiver.backlog
+        backlog.watchersCount -= 1
+        guard feed.isEmpty else { return }
+        feed.move(to: feed.position)
+        if backlog.forming === feed { backlog.forming = nil }
+        if let place = backlog.blocked.lastIndex(where: { $0 === feed }) {
+            backlog.blocked.remove(at: place)
+        }
+    }
+
+    /// The receiver is writable again.
+    func resume(_ receiver: any WatchReceiver) {
+        let backlog = receiver.backlog
+        guard !backlog.blocked.isEmpty else { return }
+        for feed in backlog.blocked { catchUps.append(CatchUp(feed: feed, receiver: receiver)) }
+        backlog.blocked = []
+        scheduleTurn()
+    }
+
+    private func firstLiveRevision() -> Int64 {
+        if live.isEmpty { skipLive(through: newest().revision) }
+        return live.firstUnread
+    }
+
+    private func skipLive(through revision: Int64) {
+        versions.removeAll(keepingCapacity: true)
+        live.move(to: revision + 1)
+    }
+
+    private func putBehind(_ watcher: Watcher) {
+        let backlog = watcher.receiver.backlog
+        let feed = backlog.forming ?? ChangeFeed(position: watcher.next)
+        if backlog.forming == nil {
+            backlog.forming = feed
+            catchUps.append(CatchUp(feed: feed, receiver: watcher.receiver))
+            scheduleTurn()
+        }
+        feed.move(to: min(feed.position, watcher.next))
+        feed.add(watcher)
+        backlog.watchersCount += 1
+    }
+
+    // MARK: - Turns
+
+    /// - Parameter views: the version before each compaction, and then the newest.
+    func deliver(_ views: [RevisionView]) {
+        guard !views.isEmpty, !live.isEmpty else { return }
+        for view in views {
+            let isCovered = versions.last?.compactRevision == view.compactRevision
+            if isCovered || view.compactRevision < live.position { _ = versions.popLast() }
+            if versions.count == Self.versionsMax { versions.removeFirst() }
+            versions.append(view)
+        }
+        guard scheduledAt == nil || live.isBetweenRounds else { return }
+        runLive(nanoseconds: Self.liveTurnNanoseconds.lowerBound)
+        endTurn()
+    }
+
+    private func scheduleTurn() {
+        guard scheduledAt == nil else { return }
+        scheduledAt = MachineClock.monotonicNanoseconds
+        loop.afterReadingSockets { [self] in runTurn() }
+    }
+
+    /// A turn grows with the time that the event loop spent on other work. So watchers keep up with
+    /// any rate of writes, and those that are behind take a fifth of a busy loop.
+    private func runTurn() {
+        let waited = scheduledAt.take().map { MachineClock.monotonicNanoseconds - $0 } ?? 0
+        runLive(nanoseconds: Self.liveTurnNanoseconds.nearest(to: waited))
+        var turn = Turn(nanoseconds: Self.catchUpTurnNanoseconds.nearest(to: waited / 4))
+        while !turn.isOver, let next = catchUps.popFirst() {
+            turn.count(steps: 1)
+            if run(next, &turn) { catchUps.append(next) }
+        }
+        endTurn()
+    }
+
+    private func endTurn() {
+        if !live.isBetweenRounds || !versions.isEmpty || !catchUps.isEmpty { scheduleTurn() }
+        loop.flush()
+    }
+
+    private func runLive(nanoseconds: Int64) {
+        var turn = Turn(nanoseconds: nanoseconds)
+        while !turn.isOver, !live.isBetweenRounds || beginLiveRound() {
+            live.collect(during: &turn)
+            while !turn.isOver, !live.isBetweenRounds {
+                live.handOut(sendLive)
+                turn.countResponse()
+            }
+            if live.isBetweenRounds { notifyObservers() }
+        }
+    }
+
+    /// Returns false if the live feed has read everything.
+    private func beginLiveRound() -> Bool {
+        while let view = versions.first, view.revision < live.position || live.isEmpty {
+            versions.removeFirst()
+        }
+        guard let view = versions.first else { return false }
+        for watcher in live.skipCompacted(below: view.compactRevision) {
+            watcher.receiver.lose(watcher, compactRevision: view.compactRevision)
+        }
+        live.beginRound(in: view)
+        return true
+    }
+
+    private func sendLive(_ watcher: Watcher, _ batch: EventBatch) {
+        guard watcher.receiver.isWritable else {
+            live.remove(watcher)
+            watcher.next = batch.firstRevision
+            return putBehind(watcher)
+        }
+        watcher.next = batch.lastRevision + 1
+        watcher.receiver.receive(batch, for: watcher, revision: batch.lastRevision)
+    }
+
+    private func notifyObservers() {
+        guard !roundObservers.isEmpty else { return }
+        let observers = roundObservers
+        roundObservers = []
+        for observer in observers { observer() }
+    }
+
+    /// Continues a round of watchers that are behind. Returns whether they need another turn.
+    private func run(_ catchUp: CatchUp, _ turn: inout Turn) -> Bool {
+        let (feed, receiver) = (catchUp.feed, catchUp.receiver)
+        if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp) }
+        feed.collect(during: &turn)
+        while !turn.isOver, !feed.isBetweenRounds, receiver.isWritable {
+            feed.handOut { receiver.receive($1, for: $0, revision: feed.storeRevision) }
+            turn.countResponse()
+        }
+        guard !feed.isEmpty else { return false }
+        if feed.isBetweenRounds, feed.position >= firstLiveRevision() {
+            if receiver.backlog.forming === feed { receiver.backlog.forming = nil }
+            for watcher in feed.dissolve() {
+                receiver.backlog.watchersCount -= 1
+                live.add(watcher)
+            }
+            return false
+        }
+        if receiver.isWritable || feed.isCollecting { return true }
+        receiver.backlog.blocked.append(feed)
+        return false
+    }
+
+    private func beginRound(of catchUp: CatchUp) {
+        let (feed, backlog, view) = (catchUp.feed, catchUp.receiver.backlog, newest())
+        if backlog.forming === feed { backlog.forming = nil }
+        let lost = feed.skipCompacted(below: view.compactRevision)
+        backlog.watchersCount -= lost.count
+        for watcher in lost {
+            catchUp.receiver.lose(watcher, compactRevision: view.compactRevision)
+        }
+        if !feed.isEmpty { feed.beginRound(in: view) }
+    }
+}
+
+extension ClosedRange {
+    fileprivate func nearest(to value: Bound) -> Bound {
+        Swift.min(Swift.max(value, lowerBound), upperBound)
+    }
+}

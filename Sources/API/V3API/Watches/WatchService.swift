@@ -1,0 +1,20 @@
+internal import ClientPort
+internal import GRPCServer
+internal import StateMachine
+
+/// etcd's service `Watch`.
+final class WatchService: V3Service {
+    private unowned let v3: V3Loop
+    private let hub: WatchHub
+
+    init(_ v3: V3Loop) {
+        self.v3 = v3
+        hub = WatchHub(v3.loop) { [engine = v3.engine] in engine.view.v3.keys }
+    }
+
+    var methods: [String: Method] {
+        ["/etcdserverpb.Watch/Watch": v3.streaming { [v3, hub] in WatchStream($0, v3, hub) }]
+    }
+
+    func deliver(_ changes: StateChanges) { hub.deliver(changes.v3Keys) }
+}

@@ -1,0 +1,236 @@
+import BlockingGRPC
+import Foundation
+import ProcessSupport
+import Testing
+import V3Model
+
+@Suite(.serialized) struct WatchTests {
+    @Test func idsSkipThoseInUseAndRefusalsTakeNone() throws {
+        let watches = try KeysCluster(["--max-watchers", "3"]).keys.watches()
+        #expect(try watches.create(WatchCreateRequest(key: [1], watchID: 1)).watchID == 1)
+        let refusals = [
+            (WatchCreateRequest(key: [1], watchID: 1), "duplicate watch ID"),
+            (WatchCreateRequest(key: [1], rangeEnd: [1]), "range is empty"),
+            (WatchCreateRequest(key: [1], startRevision: -1), "has been compacted"),
+            (WatchCreateRequest(key: [1], watchID: -1), "stands for all"),
+        ]
+        for (request, reason) in refusals {
+            let response = try watches.create(request)
+            #expect(
+                response.watchID == -1 && response.canceled
+                    && response.cancelReason.contains(reason))
+        }
+        #expect(
+            try (0..<2).map { _ in try watches.create(WatchCreateRequest()).watchID } == [0, 2])
+        #expect(try watches.create(WatchCreateRequest()).cancelReason.contains("--max-watchers"))
+        try watches.cancel(77)
+        try watches.cancel(0)
+        let canceled = try watches.next()
+        #expect(canceled.canceled && canceled.watchID == 0)
+        #expect(try watches.create(WatchCreateRequest()).watchID == 3)
+
+        watches.stream.cancel()
+        let next = try watches.client.watches()
+        try waitUntil("room for a watcher") { try !next.create(WatchCreateRequest()).canceled }
+    }
+
+    @Test func filtersApplyAndEventsGoOnAfterTheLastRequest() throws {
+        let keys = try KeysCluster().keys
+        let watches = try keys.watches()
+        try watches.create(WatchCreateRequest(key: [97], filters: [.noPut], prevKv: true))
+        try watches.create(WatchCreateRequest(key: [97], startRevision: 4, filters: [.noDelete]))
+        watches.stream.closeSending()
+        try keys.put("a", [1])
+        try keys.delete(prefix: "a")
+        let deletion = try watches.next()
+        #expect(deletion.watchID == 0 && deletion.header.revision == 3)
+        #expect(deletion.events.map(\.kv) == [KeyValue(key: [97], modRevision: 3)])
+        #expect(deletion.events.first?.prevKv?.value == [1])
+        try keys.put("a", [2])
+        let put = try watches.next()
+        #expect(put.watchID == 1 && put.events.map(\.kv.value) == [[2]])
+    }
+
+    @Test func historyLastsOverARestartUntilItIsCompacted() throws {
+        let server = try KeysCluster()
+        try server.keys.put("a")
+        try server.keys.compact(server.keys.delete(prefix: "a").header.revision)
+        try server.keys.put("a")
+        try server.restart()
+        let watches = try server.keys.watches()
+        try watches.create(WatchCreateRequest(prefix: "a", from: 3, prevKv: true))
+        let events = try watches.events(2)
+        #expect(events.map(\.kind) == [.delete, .put] && events.allSatisfy { $0.prevKv == nil })
+
+        try watches.create(WatchCreateRequest(prefix: "a", from: 2))
+        let lost = try watches.next()
+        #expect(lost.canceled && lost.watchID == 1 && lost.compactRevision == 3)
+        // The lost watcher keeps its ID and holds back progress until it is cancelled.
+        try watches.requestProgress()
+        #expect(try watches.create(WatchCreateRequest(key: [1], watchID: 1)).canceled)
+        try watches.cancel(1)
+        #expect(try watches.next().canceled)
+        try watches.requestProgress()
+        #expect(try watches.next().watchID == -1)
+    }
+
+    @Test func aProgressRequestNeedsWatchersThatHaveStarted() throws {
+        let keys = try KeysCluster().keys
+        let watches = try keys.watches()
+        try watches.requestProgress()
+        try watches.expectSilence()
+        try watches.create(WatchCreateRequest(prefix: "idle", from: 3))
+        try keys.put("other")
+        try watches.requestProgress()
+        try watches.expectSilence()
+        try keys.put("other")
+        try watches.requestProgress()
+        let progress = try watches.next()
+        #expect(progress == WatchResponse(header: progress.header, watchID: -1))
+        #expect(progress.header.revision == 3)
+    }
+
+    @Test(arguments: ["--", "--experimental-"])
+    func idleWatchersGetNoticesOfTheStoresRevision(spelling: String) throws {
+        let keys = try KeysCluster([spelling + "watch-progress-notify-interval=100ms"]).keys
+        let watches = try keys.watches()
+        let revision = try keys.put("other")
+        try watches.create(WatchCreateRequest(key: [1]))
+        try watches.create(WatchCreateRequest(key: [1], startRevision: 99, progressNotify: true))
+        try watches.create(WatchCreateRequest(key: [1], progressNotify: true))
+        var notice = try watches.next()
+        #expect(notice.header.revision == revision)
+        try keys.put("other")
+        while notice.header.revision == revision {
+            #expect(notice == WatchResponse(header: notice.header, watchID: 2))
+            notice = try watches.next()
+        }
+        #expect(notice.header.revision == revision + 1)
+    }
+
+    @Test(arguments: [false, true])
+    func aLargeRevisionIsOneResponseOrConsecutiveFragments(isFromHistory: Bool) throws {
+        let keys = try KeysCluster(["--max-request-bytes", "200000"]).keys
+        try keys.fill("k", count: 1500, valueBytes: 1000)
+        let watches = try keys.watches()
+        let revision = try keys.put("k-") + 1
+        if isFromHistory { try keys.delete(prefix: "k") }
+        var request = WatchCreateRequest(prefix: "k1", from: revision, prevKv: true)
+        try watches.stream.send(WatchRequest.create(request))
+        request.fragment = true
+        try watches.stream.send(WatchRequest.create(request))
+        var (responses, createdCount) = ([WatchResponse](), 0)
+        while responses.count(where: { !$0.fragment }) < 2 {
+            let response = try watches.next()
+            guard response.created else {
+                responses.append(response)
+                continue
+            }
+            createdCount += 1
+            if createdCount == 2, !isFromHistory { try keys.delete(prefix: "k") }
+        }
+        let (whole, fragments) = (
+            responses.filter { $0.watchID == 0 }, responses.filter { $0.watchID == 1 }
+        )
+        #expect(responses == whole + fragments || responses == fragments + whole)
+        #expect(
+            whole.map { $0.events.map(\.kv.name) } == [(0..<1500).map { KeysClient.name("k", $0) }])
+        #expect(fragments.map(\.fragment) == [true, true, false])
+        #expect(fragments.flatMap(\.events) == whole.first?.events)
+        #expect(fragments.allSatisfy { $0.encodedSize < 200_000 + (512 << 10) })
+    }
+
+    /// The reader pauses, so its watchers fall behind and catch up again and again.
+    @Test(arguments: ["1", "2"])
+    func noEventIsLostSplitOrOvertakenByProgress(threads: String) throws {
+        let server = try KeysCluster([
+            "--client-threads", threads, "--watch-progress-notify-interval", "100ms",
+        ])
+        let watches = try server.connect().watches()
+        let value = [UInt8](repeating: 1, count: 8000)
+        var (written, reached, progressCount) = (Int64(1), [Int64: Int64](), 0)
+        func read() throws {
+            let response = try watches.next()
+            let revision = response.header.revision
+            if response.created {
+                reached[response.watchID] = 1
+            } else if response.watchID == -1 {
+                #expect(reached.values.allSatisfy { $0 == revision })
+                progressCount += 1
+            } else if let last = response.events.last?.kv.modRevision {
+                let first = try #require(reached[response.watchID]) + 1
+                reached[response.watchID] = last
+                #expect(
+                    response.events.map(\.kv.modRevision) == (first...last).flatMap { [$0, $0] })
+            } else {
+                #expect(reached[response.watchID] == revision)
+            }
+        }
+        for round in 1...6 {
+            var request = WatchCreateRequest(prefix: "k", from: 1)
+            request.progressNotify = true
+            try watches.stream.send(WatchRequest.create(request))
+            for number in 0..<60 {
+                let puts = [[107, 1], [107, 2]].map {
+                    RequestOp.put(PutRequest(key: $0, value: value))
+                }
+                written = try server.keys.txn(TxnRequest(success: puts)).header.revision
+                if number % 3 == 0 { try watches.requestProgress() }
+            }
+            while reached.count < round || reached.values.contains(where: { $0 < written }) {
+                try read()
+            }
+        }
+        let before = progressCount
+        try waitUntil("a progress response") {
+            try watches.requestProgress()
+            try read()
+            return progressCount > before
+        }
+    }
+
+    @Test func aReaderThatStallsPastACompactionIsToldSoWithoutAGap() throws {
+        let server = try KeysCluster()
+        let watches = try server.connect().watches()
+        try watches.create(WatchCreateRequest(prefix: "k"))
+        let value = [UInt8](repeating: 1, count: 1 << 20)
+        let last = try (0..<40).map { _ in try server.keys.put("k", value) }.max() ?? 0
+        try server.keys.compact(last)
+        var (response, revisions) = (try watches.next(), [Int64]())
+        while !response.canceled, revisions.count < 39 {
+            revisions += response.events.map(\.kv.modRevision)
+            response = try watches.next()
+        }
+        #expect(response.compactRevision == last)
+        #expect(revisions == revisions.indices.map { Int64($0) + 2 })
+    }
+
+    @Test func aMemberThatWasPausedGoesOnWithItsWatchers() throws {
+        let server = try KeysCluster(
+            size: 3, ["--snapshot-count", "20", "--snapshot-bytes", "65536"])
+        try server.keys.put("first")
+        let member = try #require(server.cluster.members[2])
+        let watches = try server.connect(2).watches()
+        try watches.create(WatchCreateRequest(prefix: "k", from: 3))
+        member.kill(SIGSTOP)
+        try waitUntil("a write without the paused member") {
+            (try? server.keys.put("other")) != nil
+        }
+        let value = [UInt8](repeating: 1, count: 1 << 20)
+        let revisions = try (0..<30).map { _ in try server.keys.put("k", value) }
+        member.kill(SIGCONT)
+        #expect(try watches.events(30).map(\.kv.modRevision) == revisions)
+    }
+
+    @Test func aStreamThatRequiresALeaderEndsWithoutOne() throws {
+        let server = try KeysCluster(size: 2)
+        let (patient, strict) = (try server.keys.watches(), try server.connect())
+        strict.grpc.metadata["hasleader"] = "true"
+        let watches = try strict.watches()
+        try watches.create(WatchCreateRequest(key: [1]))
+        server.cluster.killNine(1)
+        #expect(throws: V3Error.noLeader) { try watches.next() }
+        #expect(throws: V3Error.noLeader) { try strict.watches().next() }
+        #expect(try !patient.create(WatchCreateRequest(key: [1])).canceled)
+    }
+}
