@@ -92,11 +92,13 @@ package final class ClientPort {
 
     /// Returns a function that sets up an accepted connection on its event loop, which must be one
     /// of this port's. Its parameters are the channel, and whether the channel speaks TLS.
-    package func connectionSetup() -> @Sendable (any Channel, Bool) throws -> Void {
+    package func connectionSetup(for choice: ProtocolChoice = .all)
+        -> @Sendable (any Channel, Bool) throws -> Void
+    {
         { [loops] channel, isSecure in
             let loop = loops.first { $0.eventLoop === channel.eventLoop }
             guard let loop else { return channel.close(promise: nil) }
-            try loop.value.accept(channel, isSecure: isSecure)
+            try loop.value.accept(channel, isSecure: isSecure, choice)
         }
     }
 

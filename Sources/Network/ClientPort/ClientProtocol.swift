@@ -72,3 +72,11 @@ package protocol PortConnection: AnyObject {
     /// Closes the connection at once, and drops unsent output.
     func cut()
 }
+
+/// The protocols of a `ClientPort` that one of its listeners serves.
+package enum ProtocolChoice: Sendable {
+    case all
+    /// The protocol without a preface, which is HTTP/1.
+    case first
+    case others
+}

@@ -46,7 +46,7 @@ package final class GRPCService {
             "\(loop.counts.limit) connections are open, the most this member takes "
             + "(--max-connections); try again later, or another one"
         try channel.pipeline.syncOperations.addHandler(
-            GRPCRefusal(CallStatus(code: 14, message: text)))
+            GRPCRefusal(CallStatus(code: 14, message: text), isAlone: true))
     }
 
     /// Must be called about once a second.

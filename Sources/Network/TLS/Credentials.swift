@@ -66,6 +66,8 @@ struct Credentials: Sendable {
             configuration.certificateVerification = .noHostnameVerification
             configuration.trustRoots = trust
         }
+        // HTTP/2 serves only gRPC. Its clients offer nothing else, and all others get HTTP/1.1.
+        if files.port == .client { configuration.applicationProtocols = ["http/1.1", "h2"] }
         return bounded(configuration, files)
     }
 

@@ -1,6 +1,7 @@
 import Addresses
 import Sockets
 import V2API
+import GRPCServer
 import Logging
 import NIOCore
 import NIOPosix
@@ -18,6 +19,11 @@ final class ProxyHost: Sendable {
     private let running: NIOLoopBound<Running>
     private let manager: ServiceManager?
     private let ended = EndLatch()
+
+    private static let noGRPC = CallStatus(
+        code: 12,
+        message: "this kvd is a proxy (--proxy), which passes on HTTP/1 but not gRPC; "
+            + "give the client the URLs of the members")
 
     private final class Running {
         let server: ProxyServer
@@ -76,6 +82,7 @@ final class ProxyHost: Sendable {
         for port in ports {
             let listener = port.listener
             try port.serve(secure: secure) { channel, _ in
+                try channel.pipeline.syncOperations.addHandler(GRPCRefusal(noGRPC, isAlone: false))
                 try running.value.server.initialize(channel)
             }
             for url in port.urls { log.info("proxy: listening for client requests on \(url)") }

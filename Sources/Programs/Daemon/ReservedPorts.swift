@@ -18,7 +18,7 @@ struct ReservedPorts: Sendable {
     let peers: [ReservedPort]
     let clients: [ReservedPort]
     let metrics: [ReservedPort]
-    /// The ports that etcd keeps for gRPC. See `PortSettings.grpcURLs`.
+    /// The ports that serve only gRPC. See `PortSettings.grpcURLs`.
     let grpc: [ReservedPort]
 
     /// - Parameters:
@@ -42,7 +42,7 @@ struct ReservedPorts: Sendable {
         let peerURLs = configuration.listenPeerURLs.map { [$0] }
         peers = isProxy ? [] : try bind(peerURLs, loop, holdsClients: false)
         self.clients = try bind(configuration.listenClientURLs.byAddress, clients ?? loop)
-        grpc = isProxy ? [] : try bind(settings.grpcURLs.byAddress, loop)
+        grpc = isProxy ? [] : try bind(settings.grpcURLs.byAddress, clients ?? loop)
         var metrics: [ReservedPort] = []
         for urls in settings.metricsURLs.byAddress where !isProxy {
             do throws(StartError) { metrics += try bind([urls], loop) } catch {
@@ -141,7 +141,9 @@ extension [EndpointURL] {
 extension ServerConfiguration {
     /// The descriptors of connections that do not count as those of clients.
     var uncountedConnectionsMax: Int {
-        let shared = (listenClientURLs + ports.metricsURLs).byAddress.count { $0.count > 1 }
+        let shared = (listenClientURLs + ports.grpcURLs + ports.metricsURLs).byAddress.count {
+            $0.count > 1
+        }
         return shared * SchemeSelector.undecidedMax
             + (ports.metricsURLs.isEmpty ? 0 : MetricsPort.connectionsMax)
     }

@@ -257,7 +257,11 @@ final class Server: Sendable {
                 loop.submit { try running.value.parts.peers.adopt(listener) }.wait())
             log.info("listening for peers on \(listener.url)")
         }
-        let accept = try loop.submit { running.value.parts.clients.connectionSetup() }.wait()
+        let choice: ProtocolChoice = ports.grpc.isEmpty ? .all : .first
+        let (accept, acceptGRPC) = try loop.submit {
+            let clients = running.value.parts.clients
+            return (clients.connectionSetup(for: choice), clients.connectionSetup(for: .others))
+        }.wait()
         let listeners = (ports.clients + ports.metrics + ports.grpc).map(\.listener)
         try loop.submit { running.value.listeners = listeners }.wait()
         for port in ports.metrics {
@@ -266,21 +270,25 @@ final class Server: Sendable {
             }
             for url in port.urls { log.info("listening for metrics on \(url)") }
         }
-        for port in ports.grpc { try port.serve { refuseGRPC($0, on: port.listener.url) } }
+        for port in ports.grpc { try serveGRPC(on: port, security, acceptGRPC) }
         for port in ports.clients {
             try port.serve(secure: security.acceptClient, accept)
             for url in port.urls { log.info("listening for client requests on \(url)") }
         }
     }
 
-    /// etcd closes the connections of HTTP clients there, too.
-    private static func refuseGRPC(_ channel: any Channel, on url: EndpointURL) {
-        Logger(label: "etcdmain").warning(
-            """
-            closed a connection to \(url): with --listen-client-http-urls that URL is for gRPC, \
-            which kvd does not serve
-            """)
-        channel.close(promise: nil)
+    private static func serveGRPC(
+        on port: ReservedPort, _ security: ServerSecurity,
+        _ accept: @escaping @Sendable (any Channel, Bool) throws -> Void
+    ) throws {
+        let log = Logger(label: "etcdmain")
+        // Released versions start without a certificate for this port.
+        guard port.listener.url.scheme != .https || security.acceptClient != nil else {
+            log.warning("\(port.listener.url) serves nothing: set --cert-file and --key-file")
+            return try port.serve { $0.close(promise: nil) }
+        }
+        try port.serve(secure: security.acceptClient, accept)
+        for url in port.urls { log.info("listening for gRPC requests on \(url)") }
     }
 
     private static func startScrubbing(

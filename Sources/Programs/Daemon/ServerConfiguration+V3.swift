@@ -1,4 +1,5 @@
 import GRPCServer
+import Platform
 import ServerSettings
 import TLS
 import V3API
@@ -17,6 +18,14 @@ extension ServerConfiguration {
         var settings = GRPCSettings()
         // The margin lets a request that is a little too large get etcd's own error.
         settings.messageBytesMax = v3Limits.requestBytesMax + 512 << 10
+        settings.pingIntervalMin = grpcTuning.pingIntervalMin
+        settings.keepaliveInterval = grpcTuning.keepaliveInterval
+        settings.keepaliveTimeout = grpcTuning.keepaliveTimeout
+        settings.streamsMax = grpcTuning.streamsMax
+        // Each event loop has a cap of its own, which must leave room for the largest message.
+        let loopsCount = max(1, clientThreadCount(processorCount: Processors.usableCount))
+        let share = min(settings.memoryBytesMax, (memoryLimit ?? .max) / 8 / loopsCount)
+        settings.memoryBytesMax = max(share, 8 * settings.messageBytesMax)
         if clientTLS.isCertificateDemandedByFlag {
             settings.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }

@@ -2,7 +2,8 @@
 /// lists all flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
     static let ofEtcd3 =
-        v2Switches + logging + raftTuning + WatchProgress.definitions + refused + withoutEffect
+        v2Switches + logging + raftTuning + grpcTuning + WatchProgress.definitions + refused
+        + withoutEffect
         + superseded
 
     private static let v2Switches: [FlagDefinition] = [
@@ -32,8 +33,8 @@ extension FlagTable {
             v3Only,
             """
             quota-backend-bytes backend-batch-interval backend-batch-limit
-            backend-bbolt-freelist-type max-concurrent-streams grpc-keepalive-min-time
-            grpc-keepalive-interval grpc-keepalive-timeout auto-compaction-retention
+            backend-bbolt-freelist-type
+            auto-compaction-retention
             auto-compaction-mode auth-token auth-token-ttl bcrypt-cost client-cert-file
             client-key-file experimental-backend-bbolt-freelist-type
             experimental-bootstrap-defrag-threshold-megabytes experimental-compaction-batch-limit

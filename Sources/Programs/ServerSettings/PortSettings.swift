@@ -5,7 +5,7 @@ package struct PortSettings: Equatable, Sendable {
     /// `--listen-metrics-urls`
     package var metricsURLs: [EndpointURL] = []
     /// `--listen-client-urls`, if `--listen-client-http-urls` takes the HTTP API away from them.
-    /// etcd serves only gRPC there.
+    /// They serve only gRPC.
     package var grpcURLs: [EndpointURL] = []
     /// `--socket-reuse-port`
     package var reusesPort = false
@@ -18,7 +18,7 @@ extension FlagTable {
             "Further URLs that serve /metrics, /health, /livez and /readyz, and no keys."),
         .init(
             "listen-client-http-urls", .urls, .member, since: "3.4",
-            "Where to serve clients instead of listen-client-urls, which etcd keeps for gRPC."),
+            "Where to serve HTTP clients. listen-client-urls then serve only gRPC."),
         .init(
             "socket-reuse-port", .boolean, default: "false", .member, since: "3.5",
             "Lets other processes bind the same ports (SO_REUSEPORT)."),
@@ -45,6 +45,7 @@ extension ServerConfiguration {
     /// The URLs that use the certificate of the client port if they are `https`.
     package var urlsWithClientTLS: [EndpointURL] {
         listenClientURLs + (proxy.mode == .off ? ports.metricsURLs : [])
+            + (hasClientPortCertificate ? ports.grpcURLs : [])
     }
 
     var hasClientPortCertificate: Bool {

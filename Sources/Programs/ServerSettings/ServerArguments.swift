@@ -80,6 +80,10 @@ struct ServerArguments: ParsableArguments {
     @Option var configFile: String = ""
     @Option var featureGates: String = ""
     @Option var initialElectionTickAdvance: Bool
+    @Option var grpcKeepaliveMinTime: String = ""
+    @Option var grpcKeepaliveInterval: String = ""
+    @Option var grpcKeepaliveTimeout: String = ""
+    @Option var maxConcurrentStreams: UInt64
     @Option var raftReadTimeout: String = ""
     @Option var raftWriteTimeout: String = ""
 

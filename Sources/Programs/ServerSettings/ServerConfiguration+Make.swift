@@ -96,6 +96,7 @@ extension ServerConfiguration {
             || arguments.experimentalPeerSkipClientSanVerification
 
         raftTuning = RaftTuning(arguments)
+        grpcTuning = GRPCTuning(arguments)
         log = LogSettings(arguments)
         isDebugLogging = arguments.debug
         logPackageLevels = arguments.logPackageLevels

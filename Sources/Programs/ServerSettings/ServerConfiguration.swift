@@ -91,6 +91,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// The IP address that calls to peers come from, or nil to let the routes decide.
     package var peerSourceAddress: String?
     package var raftTuning: RaftTuning
+    package var grpcTuning: GRPCTuning
     package var log: LogSettings
     package var isDebugLogging: Bool
     /// `--log-package-levels` as given, possibly empty. Not validated, because etcd only warns.

@@ -24,7 +24,8 @@ struct BusyPolling {
     private static let streakMin = 16
 
     private let isPossible: Bool
-    private var slot: UInt32 = .max
+    /// The connection of the last request.
+    private(set) var slot: UInt32 = .max
     private var streak = 0
     private var backoff = PollBackoff()
 

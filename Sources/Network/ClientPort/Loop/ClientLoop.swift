@@ -19,6 +19,8 @@ package final class ClientLoop {
     /// One for each service.
     private var prefaces: [[UInt8]] = []
     private var slots: ConnectionSlots
+    /// The slots that hold no connection.
+    private var receiverSlots: [UInt32] = []
     private var watchIDs: WatchIDs
     private var unflushed: [any PortConnection] = []
     private var deferred = DeferredConnections()
@@ -46,11 +48,20 @@ package final class ClientLoop {
 
     // MARK: - Connections
 
-    func accept(_ channel: any Channel, isSecure: Bool) throws {
-        guard let first = services.first else { return channel.close(promise: nil) }
-        guard makeRoom() else { return try first.refuse(channel) }
-        guard services.count > 1 else { return try first.accept(channel, isSecure: isSecure) }
+    func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
+        guard let usual = services.dropFirst(choice == .others ? 1 : 0).first else {
+            return channel.close(promise: nil)
+        }
+        guard makeRoom() else { return try usual.refuse(channel) }
+        guard services.count > 1, choice != .first else {
+            return try usual.accept(channel, isSecure: isSecure)
+        }
         let selector = ProtocolSelector(self, prefaces, timeout: limits.headTimeout) { [services] in
+            guard $0 > 0 || choice == .all else {
+                Self.log.warning(
+                    "closed a connection: with --listen-client-http-urls its port is for gRPC only")
+                throw ChannelError.operationUnsupported
+            }
             try services[$0].accept(channel, isSecure: isSecure)
         }
         try channel.pipeline.syncOperations.addHandler(selector)
@@ -82,7 +93,11 @@ package final class ClientLoop {
     }
 
     /// Gives a slot to a receiver of outcomes that is no connection. It keeps the slot for good.
-    package func add(receiver: any PortConnection) -> Ticket { slots.add(receiver) }
+    package func add(receiver: any PortConnection) -> Ticket {
+        let ticket = slots.add(receiver)
+        receiverSlots.append(ticket.connection)
+        return ticket
+    }
 
     /// Frees a connection's slot.
     ///
@@ -180,7 +195,10 @@ package final class ClientLoop {
             for service in services { service.deliver(changes) }
             return
         }
-        if answers.count == 1 { pollForNextRequest(slot: answers[0].0.connection) }
+        guard answers.count == 1 else { return }
+        // A receiver answers on another connection. With a lone client, that made the last request.
+        let slot = answers[0].0.connection
+        pollForNextRequest(slot: receiverSlots.contains(slot) ? busyPolling.slot : slot)
     }
 
     /// Called at least twice a second. Runs the idle check about once a second.
