@@ -31,6 +31,19 @@ package enum Learner: Equatable, Sendable {
 }
 
 extension ConfChange {
+    /// Adds a learner of the v3 API, which waits for `promoting`. It is refused if the cluster has
+    /// `learnersMax` of them.
+    package static func adding(learner: Member, learnersMax: Int) -> ConfChange {
+        let context = MemberJSON.context(ofLearner: learner, learnersMax: learnersMax)
+        var change = ConfChange(kind: .add, member: learner.id, context: context)
+        change.isLearner = true
+        return change
+    }
+
+    package static func promoting(_ id: MemberID) -> ConfChange {
+        ConfChange(kind: .add, member: id, context: MemberJSON.context(ofPromoted: id))
+    }
+
     /// Whether this is etcd 3's promotion of a learner, which the log records as a second addition.
     package var isPromotion: Bool { kind == .add && MemberJSON.isPromotion(context) }
 }

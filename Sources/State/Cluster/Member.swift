@@ -13,7 +13,8 @@ package struct Member: Equatable, Sendable {
     package var name: String
     /// The URLs for clients. Empty until the member has published its attributes.
     package var clientURLs: [String]
-    /// etcd 3 added it as a learner and has not promoted it. It serves clients, and does not vote.
+    /// It was added as a learner of the v3 API, and is not promoted. It serves clients, and does
+    /// not vote.
     package var isEtcdLearner = false
 
     package init(id: MemberID, peerURLs: [String], name: String = "", clientURLs: [String] = []) {

@@ -25,6 +25,27 @@ package enum MemberJSON {
     /// Whether a conf change's context is etcd 3's promotion of a learner. It has no URLs.
     package static func isPromotion(_ context: [UInt8]) -> Bool { isSet("isPromote", in: context) }
 
+    /// Returns the context of the addition of a learner of the v3 API. `maxLearners` is kvd's.
+    static func context(ofLearner member: Member, learnersMax: Int) -> [UInt8] {
+        var object = peerObject(member)
+        object.flag("isLearner", true)
+        if learnersMax != 1 { object.number("maxLearners", UInt64(clamping: learnersMax)) }
+        return object.bytes
+    }
+
+    static func learnersMax(_ context: [UInt8]) -> Int {
+        guard let object = try? JSONValue(parsing: context), object["maxLearners"] != nil,
+            let count = try? object.unsigned("maxLearners")
+        else { return 1 }
+        return Int(clamping: count)
+    }
+
+    static func context(ofPromoted id: MemberID) -> [UInt8] {
+        var object = peerObject(Member(id: id, peerURLs: []))
+        object.flag("isPromote", true)
+        return object.bytes
+    }
+
     package static func raftAttributes(peerURLs: [String], isLearner: Bool = false) -> [UInt8] {
         var object = JSONObject()
         object.strings("peerURLs", peerURLs)

@@ -119,10 +119,7 @@ package struct Membership: Equatable, Sendable {
         try validate(change.kind, change.member, context: context)
         switch (change.kind, context) {
         case (.add, var member?):
-            // etcd 3.4 and 3.5 refuse a second learner when they apply the change.
-            if change.isLearner, learners.contains(where: \.isEtcdLearner) {
-                throw MembershipError(.tooManyLearners, member.id)
-            }
+            if change.isLearner { try checkRoom(forLearnerIn: change) }
             let wasEnrolled = enrolled(member.id) != nil
             member.isEtcdLearner = change.isLearner
             insertOrReplace(member)
@@ -201,6 +198,17 @@ package struct Membership: Equatable, Sendable {
         if member.isEtcdLearner { insert(into: &learners) } else { insert(into: &members) }
     }
 
+    /// The change names the limit, because all members must decide alike. etcd 3.4 and 3.5 name
+    /// none, and refuse a second learner.
+    private func checkRoom(forLearnerIn change: ConfChange) throws(MembershipError) {
+        guard learners.count(where: \.isEtcdLearner) < MemberJSON.learnersMax(change.context) else {
+            throw MembershipError(.tooManyLearners, change.member)
+        }
+        guard enrolled(change.member) == nil else {
+            throw MembershipError(.idExists, change.member)
+        }
+    }
+
     private mutating func promote(_ id: MemberID) throws(MembershipError) -> Member {
         guard var member = enrolled(id) else { throw MembershipError(.idNotFound, id) }
         guard member.isEtcdLearner else { throw MembershipError(.idExists, id) }
@@ -229,7 +237,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case peerURLExists
         /// The conf change does not contain the member that it adds or updates.
         case unreadableContext
-        /// This occurs only in logs of etcd 3.
+        /// The v3 API has added as many learners as `--max-learners` allows.
         case tooManyLearners
     }
 
@@ -261,7 +269,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
         case .idNotFound: "List the members and use an id from there."
         case .peerURLExists: "Give the member peer URLs that no other member has."
         case .unreadableContext: "Propose the change again through /v2/members."
-        case .tooManyLearners: "Add the member through /v2/members."
+        case .tooManyLearners: "Promote or remove a learner, or raise --max-learners."
         }
     }
 }

@@ -14,7 +14,7 @@ struct Learners {
     }
 
     /// The committed entries that a learner may lack. Under load, some are always in flight.
-    private static let lagMax: UInt64 = 1000
+    static let lagMax: UInt64 = 1000
 
     /// The learners that waiting clients of this member want to add.
     private var requested: [Ticket: MemberID] = [:]
@@ -32,7 +32,8 @@ struct Learners {
         for change: ConfChange, ticket: Ticket, _ membership: Membership, areSupported: Bool
     ) throws(MembershipError) -> ClusterCommand? {
         let id = change.member
-        guard membership.enrolled(id)?.isEtcdLearner != true else { return nil }
+        guard !change.isLearner, !change.isPromotion, membership.enrolled(id)?.isEtcdLearner != true
+        else { return nil }
         let known = membership.learner(id)
         guard change.kind != .remove else {
             // A learner whose addition is still pending is removed by a command after it.
@@ -96,7 +97,7 @@ struct Learners {
         let ready = raft.memberStatuses.first { status in
             !status.isVoter && status.mode == .replicate && status.match > 0
                 && status.isRecentlyActive && status.match + Self.lagMax >= raft.commitIndex
-                // An operator decides on the learners of etcd 3.
+                // An operator decides on the learners of the v3 API.
                 && membership.enrolled(status.id) == nil
         }
         guard let ready, let member = membership.learner(ready.id) else { return nil }
