@@ -113,7 +113,7 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Member/MemberEngine",
-        ["Cluster", "Platform", "Raft", "RaftModel", "StateMachine", deque, log]),
+        ["Cluster", "Platform", "Raft", "RaftModel", "StateMachine", "V3Model", deque, log]),
     module(
         "Sources/Member/StateRecovery",
         [
@@ -159,7 +159,8 @@ let swiftTargets: [Target] = [
         "Sources/API/Monitoring",
         [
             "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform", "Raft",
-            "RaftModel", "StateMachine", "TextFormats", "V2Store", log, nioCore, nioHTTP,
+            "RaftModel", "StateMachine", "TextFormats", "V2Store", "V3Model", "V3Store", log,
+            nioCore, nioHTTP,
         ]),
     module(
         "Sources/API/Proxy",
@@ -178,8 +179,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/V3API",
         [
-            "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Platform", "ProtoWire",
-            "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", deque, nioCore, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Platform",
+            "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", deque,
+            nioCore, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -245,10 +247,10 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/Fuzzing",
         [
-            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
-            "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel",
-            "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
+            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "Passwords",
+            "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel", "ServerSettings",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2API",
+            "V2Auth", "V2Store", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -413,12 +415,7 @@ let swiftTargets: [Target] = [
         ]),
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),
-    tests(
-        "V3APITests",
-        [
-            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
-            "Processes", "V3API", "V3Model",
-        ]),
+    tests("V3APITests", ["BlockingGRPC", "BlockingHTTP", "ProcessSupport", "V3Model"]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 

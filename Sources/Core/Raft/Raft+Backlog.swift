@@ -1,4 +1,4 @@
-import RaftModel
+package import RaftModel
 
 /// The limit on entries that cannot leave memory yet, `backlogBytesMax`.
 ///
@@ -15,6 +15,8 @@ extension Raft {
 
     /// The size of the entries that are not applied, whether durable and committed or not.
     package var unappliedBytes: Int { log.bytes(from: appliedIndex + 1, through: log.lastIndex) }
+
+    package var unappliedEntries: [Entry] { log.entries(after: appliedIndex) }
 
     /// The bytes that a leader's owner should propose at most now. Can be negative.
     package var proposalRoomBytes: Int { configuration.backlogBytesMax / 2 - unappliedBytes }

@@ -10,6 +10,14 @@ extension Raft {
 
     public func isMember(_ id: MemberID) -> Bool { members.position(of: id) != nil }
 
+    /// Whether a member answers this leader, and lacks at most `lagMax` committed entries.
+    package func isCaughtUp(_ id: MemberID, lagMax: UInt64) -> Bool {
+        guard role == .leader, let i = members.position(of: id) else { return false }
+        let member = members.all[i]
+        return member.state == .replicate && member.match > 0
+            && (member.isRecentlyActive || member.wasActive) && member.match + lagMax >= commitIndex
+    }
+
     /// Applies a committed conf change. Called before `applied(through:)` covers its entry. Pass
     /// nil if the state machine found the change invalid.
     public mutating func applyConfChange(_ change: ConfChange?) {

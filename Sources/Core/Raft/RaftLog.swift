@@ -157,6 +157,12 @@ struct RaftLog: Sendable {
         return (first...lastIndex).filter { entries[position($0)].kind == .confChange }
     }
 
+    func entries(after index: UInt64) -> [Entry] {
+        stride(from: max(index + 1, firstIndex), through: lastIndex, by: 1).map {
+            entries[position($0)]
+        }
+    }
+
     /// Returns the total size of the entries from `first` through `last`.
     func bytes(from first: UInt64, through last: UInt64) -> Int {
         let (first, last) = (max(first, firstIndex), min(last, lastIndex))

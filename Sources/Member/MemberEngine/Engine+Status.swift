@@ -100,8 +100,8 @@ extension Engine {
     package var queuedCount: Int { proposals.queuedCount }
     package var queuedBytes: Int { proposals.queuedBytes }
 
-    /// Whether no write or linearizable read waits for an answer.
-    package var isIdle: Bool { pendingCount == 0 && reads.linearizableCount == 0 }
+    /// Whether no write, linearizable read or question waits for an answer.
+    package var isIdle: Bool { pendingCount + reads.linearizableCount + v3.questionsCount == 0 }
 
     /// Whether plain reads can be answered from the store.
     ///

@@ -54,6 +54,7 @@ package final class Engine {
     private(set) var leaders: LeaderTracker
     private(set) var disk: DiskHealth
     package private(set) var memory: MemoryHealth
+    package private(set) var v3: V3Duties
 
     /// Applies nothing yet. The first pump applies the entries that are known to be committed.
     ///
@@ -91,6 +92,7 @@ package final class Engine {
         leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
         disk = DiskHealth(configuration)
         memory = MemoryHealth(configuration)
+        v3 = V3Duties(configuration, now: monotonic, wall: wall)
         updateMembership()
         switch replayed?.stop {
         case .removed?: stopServing(.removedFromCluster)
@@ -135,6 +137,9 @@ extension Engine {
         askForTime()
         performDuties()
         promoteLearner()
+        for command in v3.tick(&raft, state, now: now, into: &effects) {
+            proposals.add(.v3(command), now: now)
+        }
     }
 
     /// Fills `out` with the effects of all calls since the last pump. Call `advance` before.
@@ -147,6 +152,7 @@ extension Engine {
             proposeQueued()
             askForTime()
             requestReadIndices(.new)
+            v3.serve(&raft, state, now: now, into: &effects)
             raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, now: now)
             drainRaft(spentBytes: resumedBytes)
             raft.hold = nil
@@ -195,6 +201,7 @@ extension Engine {
             for state in ready.readStates {
                 reads.confirm(state.context, index: state.index)
                 leaders.confirmed(state.context)
+                v3.confirm(state.context, index: state.index)
             }
             for entry in ready.refusedConfChanges { confChanges.refused(entry, by: raft) }
             apply(ready.committed[...])
@@ -205,6 +212,7 @@ extension Engine {
             askForTime()
             // There may be a new leader for the queued commands.
             proposeQueued()
+            v3.serve(&raft, state, now: now, into: &effects)
         }
     }
 
@@ -320,6 +328,11 @@ extension Engine {
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuse(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
+        switch v3.judge(proposal, state, now: now) {
+        case .admit: break
+        case .raise(let alarm): proposals.add(.v3(alarm), now: now)
+        case .refuse: return refuse(ticket, .quotaExceeded)
+        }
         let time = proposal.timeToLive == nil ? nil : knownTime
         proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
     }
@@ -359,6 +372,12 @@ extension Engine {
         if let refusal = refusalOfReads ?? reads.addLinearizable(ticket) { refuse(ticket, refusal) }
     }
 
+    /// Answers `.answered` when the leader has. A question waits while v3 is not on.
+    package func ask(_ question: LeaderQuestion, ticket: Ticket) {
+        let refusal = stopReason == nil ? v3.ask(question, ticket: ticket, now: now) : .stopped
+        if let refusal { refuse(ticket, refusal) }
+    }
+
     /// Records that a client has sent a request.
     package func recordClientRequest() { leaderClock.sawClient(now: now) }
 
@@ -375,6 +394,7 @@ extension Engine {
         releaseHold()
         giveUp(proposals.removeAll(), isRemoved ? .removed : .stopped)
         refuseReads(isRemoved ? .removed : .stopped)
+        for ticket in v3.removeQuestions(dueBy: .max) { refuse(ticket, .stopped) }
         confChanges.removeAll { _ in true }
     }
 
@@ -407,6 +427,7 @@ extension Engine {
         if !owners.isEmpty { confChanges.removeAll { !proposals.isWaiting($0) } }
         let expired = reads.removeExpired(now: now, cause: cause, storeIndex: indexForDelayedReads)
         for (ticket, refusal) in expired { refuse(ticket, refusal) }
+        for ticket in v3.removeQuestions(dueBy: now) { refuse(ticket, cause) }
     }
 
     private func giveUp(_ owners: [Proposals.Owner], _ refusal: Refusal) {
@@ -452,6 +473,9 @@ extension Engine {
                 memory.read(message, now: now)
             }
             switch message.kind {
+            case _ where QuestionBatch.isCarried(by: message):
+                v3.receive(message, raft, into: &effects)
+                continue
             case .append: counters.received(message, now: now)
             case .readIndex: recordClientRequest(of: message.from)
             case .readIndexResponse: readTime(in: message)
@@ -536,6 +560,11 @@ extension Engine {
     /// Hands leadership to the member that has most of the log. Returns whether a transfer began.
     @discardableResult
     package func handOverLeadership() -> Bool { raft.handOver(log: log) }
+
+    /// Begins to hand leadership to a voter.
+    package func handOverLeadership(to member: MemberID) throws(TransferError) {
+        try raft.transferLeadership(to: member)
+    }
 
     private func promoteLearner() {
         guard !membership.learners.isEmpty, isEstablishedLeader,
@@ -739,6 +768,7 @@ extension Engine {
         case .synced(let time):
             if !isLeader { followerClock.synced(time, &state.clock, term: term, now: now) }
         case .hashReported(let report): compareHash(report)
+        case .leaseChanged(let id): v3.leaseChanged(id, raft, state, now: now)
         case .learner(let id, .success(let effect)):
             updateMembership()
             effects.peersChanged = true

@@ -27,4 +27,5 @@
 ///     Snapshots/   when one is due; a leader's; trimming the log; comparing the members' stores
 ///     Members/     conf changes, learners, this member's attributes, the cluster version
 ///     Health/      the leader, the disk, counters and log lines
+///     V3/          questions to the leader, the time of leases, compaction and the quota
 package enum MemberEngine {}

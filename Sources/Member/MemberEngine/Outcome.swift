@@ -37,6 +37,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case diskStalled
     /// That member is at its memory limit. Nothing was written.
     case memoryFull(MemberID)
+    /// The v3 key space is at its quota. Nothing was written.
+    case quotaExceeded
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
     /// A read requested a later index than this member reached in time.
@@ -69,6 +71,7 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             "etcdserver: no space left on this member's disk; free some, or write to another member"
         case .memoryFull(let member):
             "etcdserver: member \(member) is at its memory limit; delete keys, or raise the limit"
+        case .quotaExceeded: "etcdserver: mvcc: database space exceeded"
         case .stateIsVoid:
             """
             etcdserver: this member's store is damaged and being fetched from the leader; \
@@ -116,4 +119,6 @@ package enum Outcome {
     case memberChange(ConfChange.Kind, Result<Membership.Effect, MemberChangeError>)
     /// The client can now read the store.
     case readable
+    /// The answer to a `LeaderQuestion`.
+    case answered(Int64)
 }

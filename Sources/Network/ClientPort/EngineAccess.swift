@@ -146,6 +146,19 @@ package final class EngineAccess {
         }
     }
 
+    package func ask(_ question: LeaderQuestion, ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            engine.ask(question, ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.ask(question), ticket)
+        }
+    }
+
+    /// Gives the engine a turn after this batch, for a job that has changed it. A remote engine
+    /// always gets one.
+    package func requestTurn() { hasWork = local != nil }
+
     /// The outcome is `.readable` when `isReadable(at:)` holds.
     package func whenReadable(at storeIndex: UInt64 = 0, ticket: Ticket) {
         switch location {

@@ -30,6 +30,8 @@ package enum Applied {
         case versionUnreadable(String)
         case attributesUnreadable(MemberID)
         case hashReported(HashReport)
+        /// The lease with this id was granted or revoked.
+        case leaseChanged(Int64)
         /// The leader's time when it proposed the command.
         case synced(Int64)
         case learner(MemberID, Result<Membership.Effect, MembershipError>)

@@ -155,7 +155,11 @@ package final class MemberState {
             default: break
             }
             let result = v3.apply(request, index: entry.index)
-            return .command(Applied.Outcome(id: request.header.id, result: .v3(result)))
+            var outcome = Applied.Outcome(id: request.header.id, result: .v3(result))
+            if case .success = result, let id = request.command.changedLease {
+                outcome.note = .leaseChanged(id)
+            }
+            return .command(outcome)
         }
     }
 

@@ -118,7 +118,7 @@ extension ClientServer {
             guard pending.attemptsLeft > 0 else { return internalError() }
             pending.attemptsLeft -= 1
             return plan(&pending, ticket)
-        case .applied, .refused: return internalError()
+        case .applied, .refused, .answered: return internalError()
         case .memberChange: preconditionFailure("no conf change was proposed")
         }
     }

@@ -33,6 +33,7 @@ extension V3Error {
         case .timedOutLeaderLost: self = .timedOutLeaderLost
         case .stopped, .removed: self = .stopped
         case .tooManyRequests, .tooManyBytes: self = .tooManyRequests
+        case .quotaExceeded: self = .noSpace
         case .diskFull, .memoryFull: self.init(code: 8, message: refusal.description)
         case .memberLacksV3: self.init(code: 9, message: refusal.description)
         case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .memberUnheard:

@@ -46,7 +46,7 @@ struct ClusterEventLog {
                 "updated the cluster version from \(old.majorMinor) to \(version.majorMinor)")
         case .versionSet(let version, nil):
             log.notice("set the initial cluster version to \(version.majorMinor)")
-        case .synced, .hashReported, .learner(_, .failure): break
+        case .synced, .hashReported, .leaseChanged, .learner(_, .failure): break
         }
     }
 

@@ -108,6 +108,7 @@ final class ClientThreads {
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .readLinearizably: engine.readLinearizably(ticket: ticket)
         case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
+        case .ask(let question): engine.ask(question, ticket: ticket)
         case .job(let job):
             if let reply = job(engine) { threads[thread].delivery.replies.append(reply) }
         }

@@ -16,6 +16,7 @@ struct EngineRequest: Sendable {
         case changeMembers(ConfChange, isForced: Bool)
         case readLinearizably
         case waitUntilReadable(storeIndex: UInt64)
+        case ask(LeaderQuestion)
         case job(EngineJob)
     }
 

@@ -1,9 +1,11 @@
 package import Cluster
 package import RaftModel
+internal import V3Auth
+package import V3Model
 
 /// A command that a member proposes on its own behalf.
 ///
-/// Each is encoded as a request of the v2 API, so that an etcd 2.3 can apply it.
+/// Each but `v3` is encoded as a request of the v2 API, so that an etcd 2.3 can apply it.
 package enum ClusterCommand {
     /// Carries the leader's time, by which keys expire. With a `stepEnd`, they expire only up to
     /// that earlier time.
@@ -16,9 +18,14 @@ package enum ClusterCommand {
     case reportHash(HashReport)
     /// Changes nothing. It marks a position in the log.
     case barrier
+    /// Runs with all rights. It must not be proposed before v3 is on.
+    case v3(V3Command)
 
     package func entryData(id: UInt64) -> [UInt8] {
-        request.withView { view in
+        if case .v3(let command) = self {
+            return Proposal(.v3(V3Entry(command, by: .member))).entryData(id: id)
+        }
+        return request.withView { view in
             var view = view
             view.id = id
             if case .sync(let time, let stamp, let stepEnd) = self {
@@ -47,6 +54,7 @@ package enum ClusterCommand {
             return request
         case .removeLearner(let id): return Self.put(StorePath.learner(id), Learner.removedValue)
         case .reportHash(let report): return report.request
+        case .v3: preconditionFailure("`entryData` encodes it")
         case .barrier:
             var request = Request(method: .quorumGet, path: Array(StorePath.keys.utf8))
             request.quorum = true

@@ -1,0 +1,80 @@
+import Logging
+import Raft
+import RaftModel
+import StateMachine
+import V3Model
+
+/// Raises the alarm NOSPACE at `--quota-backend-bytes`, and ends it when a compaction has made
+/// room. `now` is monotonic nanoseconds.
+///
+/// The alarm goes into the log ahead of the write that would exceed the quota. So the store
+/// refuses that write on every member, and its client finds the alarm.
+struct SpaceQuota {
+    enum Verdict {
+        case admit
+        /// Propose this command first.
+        case raise(V3Command)
+        /// The store would refuse the write, which need not fill the log.
+        case refuse
+    }
+
+    /// An alarm ends at this share of the quota, so that the next write does not raise it again.
+    private static let endPercent = 90
+
+    private let member: MemberID
+    private let quota: Int
+    private let timeouts: Timeouts
+    private let log: Logger
+    /// The compact revision before the current alarms; nil if they are older than this start,
+    /// which may have a higher quota.
+    private var compactedBefore: Int64?
+    /// Until then an alarm that this member has raised may be on its way.
+    private var raisingUntil = Int64.min
+    private var endingUntil = Int64.min
+
+    init(_ configuration: EngineConfiguration) {
+        (member, log) = (configuration.member, configuration.serverLog)
+        (quota, timeouts) = (configuration.v3.quotaBytes ?? .max, Timeouts(configuration))
+    }
+
+    mutating func judge(_ proposal: Proposal, _ state: MemberState, now: Int64) -> Verdict {
+        guard let added = proposal.v3AddedBytes, added > quota - state.v3BytesCount else {
+            return .admit
+        }
+        let space = state.v3Space
+        guard space.fullMembers.isEmpty else { return .refuse }
+        if now >= raisingUntil {
+            log.warning(
+                """
+                alarm NOSPACE: keys and history take \(state.v3BytesCount) bytes, and \(added) \
+                more exceed --quota-backend-bytes=\(quota). Delete keys and compact, or raise the \
+                quota
+                """)
+        }
+        (compactedBefore, raisingUntil) = (space.compactRevision, now + timeouts.request)
+        return .raise(Self.command(.activate, member.rawValue))
+    }
+
+    /// Returns the commands that end alarms. A member ends its own, and the leader those of all.
+    mutating func tick(_ state: MemberState, _ raft: Raft, now: Int64) -> [V3Command] {
+        let space = state.v3Space
+        guard !space.fullMembers.isEmpty else {
+            if now >= raisingUntil { compactedBefore = space.compactRevision }
+            return []
+        }
+        raisingUntil = .min
+        let ended = space.fullMembers.filter { raft.isLeader || $0 == member.rawValue }
+        // A member that replays its log sees alarms that have long ended.
+        guard raft.leader != .none, state.appliedTerm == raft.term else { return [] }
+        guard !ended.isEmpty, now >= endingUntil, space.compactRevision != compactedBefore,
+            state.v3BytesCount <= quota / 100 * Self.endPercent
+        else { return [] }
+        endingUntil = now + timeouts.election
+        log.notice("alarm NOSPACE ends: keys and history take \(state.v3BytesCount) bytes")
+        return ended.map { Self.command(.deactivate, $0) }
+    }
+
+    private static func command(_ action: AlarmRequest.Action, _ member: UInt64) -> V3Command {
+        .alarm(AlarmRequest(action: action, memberID: member, alarm: .noSpace))
+    }
+}

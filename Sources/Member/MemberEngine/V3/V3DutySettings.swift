@@ -1,0 +1,19 @@
+/// The settings of the work that a member does by itself for the v3 key space.
+package struct V3DutySettings: Sendable {
+    /// The history that automatic compaction keeps.
+    package enum Retention: Equatable, Sendable {
+        case time(Duration)
+        case revisions(Int64)
+    }
+
+    /// nil if only clients compact.
+    package var retention: Retention?
+    /// `--quota-backend-bytes`; nil for no limit.
+    package var quotaBytes: Int? = 2 << 30
+    /// How often the leader writes the rest of long leases into the log; nil for never.
+    package var checkpointInterval: Duration?
+    /// `--max-learners`: the limit that this member's additions of learners name.
+    package var learnersMax = 1
+
+    package init() {}
+}

@@ -1,0 +1,88 @@
+internal import ProtoWire
+package import RaftModel
+internal import V3Model
+internal import V3Store
+
+/// The replicated facts of a lease. Times are seconds.
+package struct LeaseTerms: Sendable {
+    package let id: Int64
+    package let ttl: Int64
+    /// The time that was left at the last checkpoint, or 0 if there is none.
+    package let remainingTTL: Int64
+
+    package var secondsAfterElection: Int64 { remainingTTL > 0 ? remainingTTL : ttl }
+}
+
+/// The extent of the v3 history, and the alarms about it.
+package struct V3Space: Sendable {
+    package let revision: Int64
+    package let compactRevision: Int64
+    /// The members that have the alarm NOSPACE.
+    package let fullMembers: [UInt64]
+}
+
+/// The facts that the engine needs for leases, compactions and the quota.
+extension MemberState {
+    package func lease(_ id: Int64) -> LeaseTerms? {
+        v3.store.view.lease(id).map {
+            LeaseTerms(id: $0.id, ttl: $0.ttl, remainingTTL: $0.remainingTTL)
+        }
+    }
+
+    /// The leases at the time of this call, in the same order on all members.
+    package func leaseIDs() -> AnyIterator<Int64> {
+        AnyIterator(v3.store.view.leases.lazy.map(\.id).makeIterator())
+    }
+
+    package func keyCount(ofLease id: Int64) -> Int { v3.store.view.keys(ofLease: id).count }
+
+    /// The size of keys and history, which the quota limits.
+    package var v3BytesCount: Int { v3.store.view.bytesCount }
+
+    package var v3Space: V3Space {
+        let keys = v3.store.view
+        return V3Space(
+            revision: keys.revision, compactRevision: keys.compactRevision,
+            fullMembers: keys.alarms.filter { $0.alarm == .noSpace }.map(\.memberID))
+    }
+}
+
+extension Proposal {
+    /// About the bytes that the command can add to the v3 key space; nil if it adds none.
+    package var v3AddedBytes: Int? {
+        guard case .v3(let entry) = command, entry.command.takesSpace else { return nil }
+        return entry.encodedSize
+    }
+}
+
+extension ClusterCommand {
+    /// The field of a grant in a `V3Entry`. Other entries can be large, and are not decoded.
+    private static let leaseGrantField = 8
+
+    /// Returns the id in a grant of a lease, or nil for any other entry.
+    package static func grantedLease(in entry: Entry) -> Int64? {
+        guard entry.kind == .normal, V3Entry.isMeant(by: entry.data) else { return nil }
+        return entry.data.withUnsafeBytes { bytes in
+            var reader = WireReader(bytes)
+            while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {
+                guard field.number == leaseGrantField else { continue }
+                guard case .leaseGrant(let grant)? = try? V3Entry.decode(bytes).command else {
+                    break
+                }
+                return grant.id
+            }
+            return nil
+        }
+    }
+}
+
+extension V3Command {
+    /// The lease that it grants or revokes.
+    var changedLease: Int64? {
+        switch self {
+        case .leaseGrant(let request): request.id
+        case .leaseRevoke(let request): request.id
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,67 @@
+import MemberDriver
+import MemberEngine
+import StateMachine
+import Testing
+import V3Model
+import V3Store
+
+extension EngineCluster {
+    /// Returns a started cluster in which v3 is on.
+    static func withV3(
+        size: Int = 3, configure: @escaping (inout EngineConfiguration) -> Void = { _ in }
+    ) throws -> (EngineCluster, leader: Int) {
+        let (cluster, leader) = try started(size: size, configure: configure)
+        cluster[leader].propose(Proposal(.v3Switch), ticket: cluster.nextTicket())
+        cluster.tick()
+        try #require(cluster.members.allSatisfy { $0.engine.state.v3.isOn })
+        return (cluster, leader)
+    }
+
+    /// Proposes a command, and runs no member.
+    func submit(_ command: V3Command, on i: Int) -> Ticket {
+        let ticket = nextTicket()
+        self[i].propose(Proposal(.v3(V3Entry(command))), ticket: ticket)
+        return ticket
+    }
+
+    @discardableResult
+    func run(_ command: V3Command, on i: Int) -> Result<V3Result, V3Error>? {
+        let ticket = submit(command, on: i)
+        settle()
+        guard case .applied(.v3(let result), _)? = answer(ticket, on: i) else { return nil }
+        return result
+    }
+
+    func grant(_ id: Int64, ttl: Int64, on i: Int) {
+        run(.leaseGrant(LeaseGrantRequest(ttl: ttl, id: id)), on: i)
+    }
+
+    func ask(_ question: LeaderQuestion, on i: Int) -> Ticket {
+        let ticket = nextTicket()
+        members[i].driver?.advance()
+        self[i].ask(question, ticket: ticket)
+        settle()
+        return ticket
+    }
+
+    func number(_ ticket: Ticket, on i: Int) -> Int64? {
+        if case .answered(let number)? = answer(ticket, on: i) { number } else { nil }
+    }
+
+    func number(for question: LeaderQuestion, on i: Int) -> Int64? {
+        number(ask(question, on: i), on: i)
+    }
+
+    func keys(on i: Int) -> RevisionView { self[i].state.v3.view.keys }
+
+    func hasLease(_ id: Int64, on i: Int) -> Bool { keys(on: i).lease(id) != nil }
+
+    func tick(times: Int) { for _ in 0..<times { tick() } }
+
+    /// Returns the ticks until a member has lost the lease.
+    func ticksUntilEnd(of id: Int64, on i: Int) -> Int {
+        let start = monotonic
+        _ = tick(until: { !hasLease(id, on: i) }, limit: 400)
+        return Int((monotonic - start) / 100_000_000)
+    }
+}
