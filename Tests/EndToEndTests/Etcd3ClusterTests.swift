@@ -78,7 +78,8 @@ struct Etcd3ClusterTests {
             #expect(node["modifiedIndex"] as? Int == put.node["modifiedIndex"] as? Int)
             #expect(try get("/v2/members", on: n).text.contains(peerURL(1)))
         }
-        #expect(try get("/v2/status", on: 0).text.contains("did not promote") == !isPromoted)
+        #expect(
+            try get("/v2/status", on: 0).text.contains("waits for its promotion") == !isPromoted)
         guard !isPromoted else { return }
         // The quorum does not count the learner.
         killNine(second)

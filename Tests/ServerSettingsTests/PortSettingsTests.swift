@@ -34,7 +34,7 @@ import Testing
 
     @Test func onlyAConfigurationFileChangesTheDefaultCompatibility() throws {
         var configuration = try read("--enable-v2")
-        #expect(configuration.compatibility == .etcd2)
+        #expect(configuration.compatibility == nil)
         configuration.filePlaces = FilePlaces(path: "etcd.yml", lines: [:])
         #expect(configuration.compatibility == .etcd3)
         configuration.givenCompatibility = .etcd2

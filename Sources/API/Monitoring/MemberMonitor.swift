@@ -4,6 +4,7 @@ internal import Logging
 internal import MemberEngine
 package import NIOCore
 internal import Platform
+internal import StateMachine
 
 package enum MonitoringEndpoint: Equatable, Sendable {
     case statsSelf, statsStore, statsLeader
@@ -27,7 +28,8 @@ package final class MemberMonitor {
     /// Without one, the reports describe the requests, the store and the engine only.
     package weak var reporter: (any MemberReporter)?
 
-    package let compatibility: Compatibility
+    /// nil if the form of answers follows the data.
+    package let fixedCompatibility: Compatibility?
 
     private let engine: Engine
     private let connections: ConnectionCounts
@@ -45,10 +47,14 @@ package final class MemberMonitor {
     private let log = Logger(label: "etcdserver")
 
     /// - Parameter version: kvd's own, for `/v2/status`.
-    package init(_ port: ClientPort, version: String, compatibility: Compatibility = .etcd2) {
+    package init(_ port: ClientPort, version: String, compatibility: Compatibility? = nil) {
         (engine, connections, self.port) = (port.engine, port.connections, port)
-        (self.version, self.compatibility) = (version, compatibility)
-        probes = ProbeResponder(compatibility)
+        (self.version, fixedCompatibility) = (version, compatibility)
+        probes = ProbeResponder(compatibility ?? .etcd2)
+    }
+
+    private var compatibility: Compatibility {
+        Compatibility(fixedCompatibility, hasV3Data: engine.state.v3.isOn)
     }
 
     /// Must be called at each heartbeat interval.
@@ -84,6 +90,7 @@ package final class MemberMonitor {
 
     private func reply(to probe: Probe) -> MonitoringReply {
         let condition = MemberCondition(engine)
+        probes.compatibility = compatibility
         guard probes.needsRead(for: probe, condition), let port else {
             return .document(probes.respond(to: probe, condition))
         }

@@ -3,6 +3,9 @@ internal import Cluster
 internal import MemberEngine
 internal import Raft
 internal import RaftModel
+internal import StateMachine
+internal import V3Model
+internal import V3Store
 
 /// Finds the problems that the engine and the client port show.
 struct ProblemFinder {
@@ -11,7 +14,7 @@ struct ProblemFinder {
 
     func problems() -> [Problem] {
         stateProblems() + MemoryReport(engine: engine).problems() + clockProblems()
-            + clusterProblems() + portProblems()
+            + alarmProblems() + clusterProblems() + portProblems()
     }
 
     private func stateProblems() -> [Problem] {
@@ -50,6 +53,18 @@ struct ProblemFinder {
                         + "runs and that they reach each other's peer URLs"))
         }
         return found
+    }
+
+    private func alarmProblems() -> [Problem] {
+        let alarms = engine.state.v3.view.keys.alarms.map(\.alarm)
+        let noSpace = Problem(
+            "alarm-nospace", "the alarm NOSPACE is raised: the v3 API takes no puts",
+            help: "delete keys and compact, or raise --quota-backend-bytes; it ends by itself")
+        let corrupt = Problem(
+            "alarm-corrupt", "the alarm CORRUPT is raised: the v3 API serves no keys",
+            help: "kvd never raises it by itself. When the data is right, run etcdctl alarm disarm")
+        return (alarms.contains(.noSpace) ? [noSpace] : [])
+            + (alarms.contains(.corrupt) ? [corrupt] : [])
     }
 
     private static let second: Int64 = 1_000_000_000
@@ -92,10 +107,9 @@ struct ProblemFinder {
             found.append(
                 Problem(
                     "learner \(member.id)",
-                    "member \(member.name) is a learner that etcd did not promote: it serves, and "
-                        + "does not vote",
-                    help: "to make it a voter, remove it, add it again, and start it with an "
-                        + "empty data dir"))
+                    "member \(member.name) is a learner that waits for its promotion: it does not "
+                        + "vote",
+                    help: "to make it a voter, run etcdctl member promote \(member.id)"))
         }
         for member in engine.membership.listed where !member.isStarted {
             let counts = engine.membership[member.id] != nil

@@ -242,6 +242,7 @@ final class Server: Sendable {
         engine.verifyEntryCount = configuration.verifyEntryCount
         engine.refusesUnsafeReconfiguration = configuration.refusesUnsafeReconfiguration
         engine.hold = HoldSettings()
+        engine.v3 = configuration.v3Duties
         return engine
     }
 

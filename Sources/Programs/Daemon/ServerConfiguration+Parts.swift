@@ -21,6 +21,16 @@ extension ServerConfiguration {
         return options
     }
 
+    var v3Duties: V3DutySettings {
+        var duties = V3DutySettings()
+        duties.retention =
+            keySpace.retainedTime.map { .time($0) }
+            ?? keySpace.retainedRevisions.map { .revisions($0) }
+        (duties.quotaBytes, duties.learnersMax) = (keySpace.quotaBytes, keySpace.learnersMax)
+        duties.checkpointInterval = keySpace.writesLeaseCheckpoints ? .seconds(300) : nil
+        return duties
+    }
+
     /// The memory limit at this moment, or nil.
     var memoryLimit: Int? { memoryBytesMax ?? ControlGroup().memoryLimit() }
 

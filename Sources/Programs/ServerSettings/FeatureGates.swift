@@ -10,8 +10,8 @@ struct FeatureGates: Equatable, Sendable {
         (["InitialCorruptCheck", "CompactHashCheck"], FlagTable.alwaysVerifies),
         (
             [
-                "StopGRPCServiceOnDefrag", "TxnModeWriteWithSharedBuffer", "LeaseCheckpoint",
-                "LeaseCheckpointPersist", "FastLeaseKeepAlive", "PriorityRequest", "AllBeta",
+                "StopGRPCServiceOnDefrag", "TxnModeWriteWithSharedBuffer",
+                "FastLeaseKeepAlive", "PriorityRequest", "AllBeta",
             ], FlagTable.v3Only
         ),
     ]
@@ -31,10 +31,19 @@ struct FeatureGates: Equatable, Sendable {
     /// `AllAlpha` is the default of the gates that etcd calls alpha.
     var setsLocalAddress: Bool { gates["SetMemberLocalAddr"] ?? gates["AllAlpha"] ?? false }
 
+    var writesLeaseCheckpoints: Bool {
+        (gates["LeaseCheckpoint"] ?? gates["AllAlpha"]) == true
+            || gates["LeaseCheckpointPersist"] == true
+    }
+
+    private static let working = [
+        "SetMemberLocalAddr", "LeaseCheckpoint", "LeaseCheckpointPersist", "AllAlpha",
+    ]
+
     /// A warning for each gate without effect. An unknown one is no fault, because a later etcd may
     /// have it.
     var notes: [ConfigurationNote] {
-        Set(gates.keys).subtracting(["SetMemberLocalAddr", "AllAlpha"]).sorted().map { name in
+        Set(gates.keys).subtracting(Self.working).sorted().map { name in
             let why = Self.withoutEffect.first { $0.names.contains(name) }?.why
             return ConfigurationNote(
                 .warning, "flags",

@@ -2,9 +2,8 @@
 /// lists all flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
     static let ofEtcd3 =
-        v2Switches + logging + raftTuning + grpcTuning + WatchProgress.definitions + refused
-        + withoutEffect
-        + superseded
+        v2Switches + logging + raftTuning + grpcTuning + WatchProgress.definitions + keySpace
+        + refused + withoutEffect + superseded
 
     private static let v2Switches: [FlagDefinition] = [
         .init(
@@ -16,8 +15,8 @@ extension FlagTable {
         .init(
             "feature-gates", .syntax(.featureGates), .etcd3, since: "3.6",
             "SetMemberLocalAddr=true calls peers from the first advertised peer address that is "
-                + "no loopback address. The other gates concern the v3 API and its store, and "
-                + "get a warning."),
+                + "no loopback address. LeaseCheckpoint=true is "
+                + "experimental-enable-lease-checkpoint. The other gates get a warning."),
     ]
 
     static let v3Only = "it concerns the v3 API only, which kvd does not have"
@@ -32,27 +31,19 @@ extension FlagTable {
         + without(
             v3Only,
             """
-            quota-backend-bytes backend-batch-interval backend-batch-limit
-            backend-bbolt-freelist-type
-            auto-compaction-retention
-            auto-compaction-mode auth-token auth-token-ttl bcrypt-cost client-cert-file
-            client-key-file experimental-backend-bbolt-freelist-type
-            experimental-bootstrap-defrag-threshold-megabytes experimental-compaction-batch-limit
-            experimental-compaction-sleep-interval experimental-distributed-tracing-address
+            auth-token auth-token-ttl bcrypt-cost client-cert-file
+            client-key-file experimental-distributed-tracing-address
             experimental-distributed-tracing-instance-id
             experimental-distributed-tracing-sampling-rate
-            experimental-distributed-tracing-service-name experimental-downgrade-check-time
-            experimental-max-learners experimental-warning-unary-request-duration
-            bootstrap-defrag-threshold-megabytes
-            compaction-batch-limit compaction-sleep-interval distributed-tracing-address
-            distributed-tracing-instance-id distributed-tracing-sampling-rate
-            distributed-tracing-service-name downgrade-check-time max-learners
+            experimental-distributed-tracing-service-name
+            experimental-warning-unary-request-duration
+            distributed-tracing-address distributed-tracing-instance-id
+            distributed-tracing-sampling-rate distributed-tracing-service-name
             warning-unary-request-duration
             """,
             booleans: """
                 enable-grpc-gateway experimental-enable-distributed-tracing
-                experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist
-                experimental-memory-mlock experimental-stop-grpc-service-on-defrag
+                experimental-memory-mlock
                 experimental-txn-mode-write-with-shared-buffer enable-distributed-tracing
                 memory-mlock next-cluster-version-compatible
                 """)
@@ -78,6 +69,23 @@ extension FlagTable {
             experimental-compact-hash-check-time
             """,
             booleans: "experimental-initial-corrupt-check experimental-compact-hash-check-enabled"),
+        without(
+            "kvd has no database file to tune or to defragment",
+            """
+            backend-batch-interval backend-batch-limit backend-bbolt-freelist-type
+            experimental-backend-bbolt-freelist-type bootstrap-defrag-threshold-megabytes
+            experimental-bootstrap-defrag-threshold-megabytes
+            """, booleans: "experimental-stop-grpc-service-on-defrag"),
+        without(
+            "kvd frees compacted history in steps of about a millisecond",
+            """
+            compaction-batch-limit compaction-sleep-interval experimental-compaction-batch-limit
+            experimental-compaction-sleep-interval
+            """),
+        without("kvd has no downgrades", "downgrade-check-time experimental-downgrade-check-time"),
+        without(
+            "checkpoints of leases always outlast a restart", "",
+            booleans: "experimental-enable-lease-checkpoint-persist"),
         without(
             "a follower catches up from the leader's log on disk, which -max-wals limits",
             "snapshot-catchup-entries experimental-snapshot-catchup-entries"),

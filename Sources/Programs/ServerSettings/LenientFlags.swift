@@ -5,7 +5,8 @@ internal import TextFormats
 /// be followed gets a warning, although etcd refuses it. In a configuration file it is a fault.
 enum LenientFlags {
     private static let names = Set(
-        (FlagTable.logging + FlagTable.raftTuning + FlagTable.grpcTuning).map(\.name)
+        [FlagTable.logging, FlagTable.raftTuning, FlagTable.grpcTuning, FlagTable.keySpace]
+            .joined().map(\.name)
             + ["listen-metrics-urls", "socket-reuse-port", "self-signed-cert-validity"])
 
     /// Sets a lenient flag with a malformed value to its default, so that it stays a sign of etcd

@@ -86,6 +86,12 @@ struct ServerArguments: ParsableArguments {
     @Option var maxConcurrentStreams: UInt64
     @Option var raftReadTimeout: String = ""
     @Option var raftWriteTimeout: String = ""
+    @Option var autoCompactionRetention: String = ""
+    @Option var autoCompactionMode: String = ""
+    @Option var quotaBackendBytes: String = ""
+    @Option var experimentalEnableLeaseCheckpoint: Bool
+    @Option var maxLearners: UInt64
+    @Option var experimentalMaxLearners: UInt64
 
     @Option var logLevel: String = ""
     @Option var logOutputs: String = ""

@@ -23,6 +23,7 @@ extension ServerConfiguration {
         configuration.filePlaces = values.filePlaces
         configuration.notes += configuration.log.notes
         configuration.readFeatureGates(arguments)
+        configuration.readKeySpace(arguments)
         configuration.dropUnusableMetricsURLs()
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)

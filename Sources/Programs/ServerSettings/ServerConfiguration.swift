@@ -25,9 +25,11 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var ports = PortSettings()
     /// `--compatibility`, or nil for `auto`.
     var givenCompatibility: Compatibility?
-    package var compatibility: Compatibility {
-        givenCompatibility ?? (configurationFile == nil ? .etcd2 : .etcd3)
+    /// nil if it depends on whether the cluster holds v3 data.
+    package var compatibility: Compatibility? {
+        givenCompatibility ?? (configurationFile == nil ? nil : .etcd3)
     }
+    package var keySpace = KeySpaceSettings()
     /// `--discovery-srv-name`, or empty.
     package var dnsServiceSuffix = ""
     /// The number of snapshot files to keep, or 0 for all.

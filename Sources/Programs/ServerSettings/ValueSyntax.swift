@@ -4,6 +4,9 @@ internal import TextFormats
 enum ValueSyntax: Sendable, Equatable {
     /// One of Go's durations.
     case duration
+    case integer
+    /// A number, or a duration.
+    case retention
     case logLevel
     case logRotation
     case featureGates
@@ -16,6 +19,15 @@ enum ValueSyntax: Sendable, Equatable {
         case .duration:
             guard GoValue.duration(text) != nil else {
                 throw ValueError("parse error", advice: "Write a number and its unit, such as 10s.")
+            }
+        case .integer:
+            guard GoValue.integer(text) != nil else {
+                throw ValueError("parse error", advice: "Write a number without a unit.")
+            }
+        case .retention:
+            guard KeySpaceSettings.time(text) != nil else {
+                throw ValueError(
+                    "parse error", advice: "Write a number, or a duration such as 30m.")
             }
         case .logLevel: _ = try LogSettings.level(named: text)
         case .logRotation: _ = try LogSettings.rotation(parsing: text)
@@ -32,6 +44,8 @@ enum ValueSyntax: Sendable, Equatable {
     var placeholder: String {
         switch self {
         case .duration: "DURATION"
+        case .integer: "NUMBER"
+        case .retention: "NUMBER|DURATION"
         case .logLevel: "debug|info|warn|error|panic|fatal"
         case .logRotation: "JSON"
         case .featureGates: "GATE=true|false,…"

@@ -1,6 +1,9 @@
 internal import Cluster
 internal import MemberEngine
 internal import RaftModel
+internal import StateMachine
+internal import V3Model
+internal import V3Store
 
 /// The facts that probes judge, and the reasons for failures in etcd's words.
 ///
@@ -15,13 +18,16 @@ struct MemberCondition {
     /// The store differs from the other members' and is being replaced.
     var isDamaged = false
     var isLearner = false
+    /// The alarms of the v3 API, of any member.
+    var alarms: [AlarmType] = []
     /// Why the probe's linearizable read failed; nil if it worked, or if there was none.
     var readRefusal: Refusal?
 
     /// Returns why `/health` fails, or nil if it passes.
     func failure(ofHealth probe: Probe) -> String? {
-        if isDiskFull || isMemoryFull, !probe.ignoresNoSpace { return "ALARM NOSPACE" }
-        if isDamaged, !probe.ignoresCorruption { return "ALARM CORRUPT" }
+        let isFull = isDiskFull || isMemoryFull || alarms.contains(.noSpace)
+        if isFull, !probe.ignoresNoSpace { return "ALARM NOSPACE" }
+        if isCorrupt, !probe.ignoresCorruption { return "ALARM CORRUPT" }
         guard probe.isSerializable != true else { return nil }
         if isDiskStalled { return Refusal.diskStalled.description }
         guard hasLeader else { return "RAFT NO LEADER" }
@@ -31,12 +37,14 @@ struct MemberCondition {
     /// Returns why a check of `/livez` or `/readyz` fails, or nil if it passes.
     func failure(of check: Probe.Check, in kind: Probe.Kind) -> String? {
         switch check {
-        case .dataCorruption: isDamaged ? "alarm activated: CORRUPT" : nil
+        case .dataCorruption: isCorrupt ? "alarm activated: CORRUPT" : nil
         case .serializableRead: kind == .livez ? nil : localReadFailure
         case .linearizableRead: hasLeader ? readRefusal?.description : "etcdserver: no leader"
         case .nonLearner: isLearner ? "not supported for learner" : nil
         }
     }
+
+    private var isCorrupt: Bool { isDamaged || alarms.contains(.corrupt) }
 
     private var localReadFailure: String? {
         if isDiskStalled { return Refusal.diskStalled.description }
@@ -53,7 +61,8 @@ extension MemberCondition {
             isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
             isMemoryFull: engine.memory.isFull,
             isDiskStalled: engine.isDiskStalled, isDamaged: engine.needsStateTransfer,
-            isLearner: engine.isLearner, readRefusal: readRefusal)
+            isLearner: engine.isLearner, alarms: engine.state.v3.view.keys.alarms.map(\.alarm),
+            readRefusal: readRefusal)
     }
 }
 

@@ -15,7 +15,7 @@ struct ProbeResponder {
         }
     }
 
-    private let compatibility: Compatibility
+    var compatibility: Compatibility
     private var health = Results()
     private var checks: [Probe.Kind: [Probe.Check: Results]] = [:]
 

@@ -4,6 +4,7 @@ internal import HTTPServer
 internal import MemberEngine
 internal import NIOHTTP1
 internal import RaftModel
+internal import StateMachine
 
 /// The members of the cluster, and their version. Source: `reference/client-api.md` §8 and §10.
 extension ClientServer {
@@ -31,7 +32,8 @@ extension ClientServer {
     }
 
     func version() -> Answer {
-        let versions = shared.compatibility.versions(cluster: engine.clusterVersion)
+        let form = Compatibility(shared.fixedCompatibility, hasV3Data: engine.view.v3.isOn)
+        let versions = form.versions(cluster: engine.clusterVersion)
         body.append(MemberVersions.json(server: versions.server, cluster: versions.cluster))
         return Answer(.ok, .json)
     }
