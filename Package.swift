@@ -247,10 +247,10 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Proof/Fuzzing",
         [
-            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "Passwords",
-            "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel", "ServerSettings",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2API",
-            "V2Auth", "V2Store", nioCore, nioEmbedded,
+            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
+            "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel",
+            "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
+            "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -415,7 +415,12 @@ let swiftTargets: [Target] = [
         ]),
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),
-    tests("V3APITests", ["BlockingGRPC", "BlockingHTTP", "ProcessSupport", "V3Model"]),
+    tests(
+        "V3APITests",
+        [
+            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
+            "Processes", "V3API", "V3Model",
+        ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 

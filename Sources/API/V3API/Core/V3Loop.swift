@@ -21,6 +21,9 @@ package final class V3Loop {
             KVService.self,
             WatchService.self,
             LockService.self,
+            LeaseService.self,
+            ClusterService.self,
+            MaintenanceService.self,
         ]
     }
     private static let tickInterval = TimeAmount.milliseconds(100)
@@ -145,6 +148,12 @@ package final class V3Loop {
             }
         }
         engine.propose(Proposal(.v3(entry)), ticket: ticket)
+    }
+
+    /// Switches v3 on if it is off. An error ends the call.
+    func whenOn(for call: any Call, then: @escaping () -> Void) {
+        guard !view.isOn else { return then() }
+        firstWrite.wait { error in if let error { call.finish(error) } else { then() } }
     }
 
     /// Calls `then` with a version that has every acknowledged write, or, if `isSerializable`, with
