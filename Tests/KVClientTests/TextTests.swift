@@ -78,12 +78,39 @@ import Testing
         for _ in 0..<2000 { _ = Timestamp.date(String(decoding: bytes(&random), as: UTF8.self)) }
     }
 
+    @Test func decodesTreesAsFoundationDoes() throws {
+        var random = SplitMix64(seed: 5)
+        func tree(_ depth: Int) -> KVClient.Node {
+            let text = String(decoding: bytes(&random), as: UTF8.self)
+            let children = (0..<random.below(depth + 1)).map { _ in tree(depth - 1) }
+            return KVClient.Node(
+                key: "/" + text, value: children.isEmpty ? text : nil,
+                isDirectory: !children.isEmpty,
+                children: children, createdIndex: random.next(), modifiedIndex: random.next(),
+                secondsToLive: depth == 1 ? -3 : nil)
+        }
+        for _ in 0..<200 {
+            let node = tree(4)
+            let json = Array(#"{"action":"get","node":"#.utf8) + (try JSONEncoder().encode(node))
+            #expect(KeysBody(json + [UInt8(ascii: "}")])?.node == node)
+            #expect(KeysBody(json) == nil)
+        }
+    }
+
+    @Test(arguments: [1024, 100_000]) func decodesDeepTreesUpToALimit(depth: Int) {
+        let nodes =
+            String(repeating: #"{"nodes":["#, count: depth) + "{}"
+            + String(repeating: "]}", count: depth)
+        let body = KeysBody(Array(#"{"action":"get","node":\#(nodes)}"#.utf8))
+        #expect((body != nil) == (depth < KeysBody.depthMax))
+    }
+
     /// Decoding a corrupted answer succeeds or returns nil. It never crashes.
     @Test func corruptResponsesNeverTrap() {
         let whole = Array(
             #"{"action":"set","node":{"key":"/a","value":"1","modifiedIndex":4,"createdIndex":4}}"#
                 .utf8)
-        #expect(JSON.decode(KeysBody.self, whole)?.node.value == "1")
+        #expect(KeysBody(whole)?.node.value == "1")
         var random = SplitMix64(seed: 4)
         for _ in 0..<2000 {
             var bytes = whole
@@ -91,7 +118,7 @@ import Testing
                 let place = Int.random(in: 0..<bytes.count, using: &random)
                 bytes[place] = UInt8.random(in: 0...255, using: &random)
             }
-            _ = JSON.decode(KeysBody.self, bytes)
+            _ = KeysBody(bytes)
             _ = JSON.decode(EtcdError.self, Array(bytes.prefix(random.below(bytes.count + 1))))
         }
     }

@@ -19,6 +19,9 @@ struct EventStream {
 
     var isHeldBack: Bool { stream == nil }
 
+    /// After this time without an event, the watch checks that its member is not frozen.
+    private var silenceMax: Duration { min(client.configuration.answerTimeout, .seconds(3600)) * 3 }
+
     /// Opens a stream to the first member that answers.
     static func open(_ watch: KVClient.Watch, after: UInt64?) async throws(WatchInterruption)
         -> EventStream
@@ -59,8 +62,9 @@ struct EventStream {
             return
         }
         guard stream.status == 200 else {
-            var answer = HTTPAnswer(status: stream.status, headers: stream.headers, body: [])
-            while let chunk = try? await stream.next() { answer.body += chunk }
+            let answer =
+                (try? await stream.answer(within: client.configuration.answerTimeout))
+                ?? HTTPAnswer(status: stream.status, headers: stream.headers, body: [])
             throw WatchInterruption(client.refusal(answer))
         }
         guard let index = stream.headers["X-Etcd-Index"].flatMap({ UInt64($0) }) else {
@@ -99,13 +103,18 @@ struct EventStream {
                 return change
             }
             let waitsSince = ContinuousClock.now
-            defer { wasQuiet = ContinuousClock.now - waitsSince >= Self.quietTime }
+            var hasStalled = false
+            defer { wasQuiet = !hasStalled && ContinuousClock.now - waitsSince >= Self.quietTime }
             do throws(TransportError) {
-                guard let chunk = try await stream?.next() else { return nil }
+                let chunk = try await stream?.next(
+                    within: silenceMax, orWhile: client.livenessCheck(of: endpoint))
+                guard let chunk else { return nil }
                 // A watch may outlive all the members that existed when it started.
                 client.learnMembersIfDue()
                 lines.append(chunk)
             } catch {
+                // A frozen member may have held events back.
+                hasStalled = error.kind == .timedOut
                 throw Self.interruption(error, endpoint)
             }
         }
@@ -118,10 +127,11 @@ struct EventStream {
         client.learnMembersIfDue()
         let answer: HTTPAnswer
         do throws(TransportError) {
-            answer = try await client.transport.send(
+            answer = try await client.transport.open(
                 Self.request(watch, after: after)
                     .http(endpoint, client.configuration.credentials),
-                headerTimeout: isHeldBack ? nil : client.configuration.answerTimeout)
+                headerTimeout: isHeldBack ? nil : client.configuration.answerTimeout
+            ).answer(within: silenceMax, orWhile: client.livenessCheck(of: endpoint))
         } catch {
             throw Self.interruption(error, endpoint)
         }
@@ -158,7 +168,7 @@ struct EventStream {
     }
 
     private static func change(_ line: [UInt8]) -> KeysResponse? {
-        guard let body = JSON.decode(KeysBody.self, line) else { return nil }
+        guard let body = KeysBody(line) else { return nil }
         return KeysResponse(
             action: body.action, node: body.node, previousNode: body.prevNode,
             storeIndex: body.node.modifiedIndex)

@@ -84,13 +84,12 @@ package final class HTTPTransport: Sendable {
     }
 
     /// Sends a request and returns its whole response.
+    ///
+    /// - Parameter headerTimeout: also limits each pause in the body.
     package func send(
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPAnswer {
-        let stream = try await open(request, headerTimeout: headerTimeout)
-        var body: [UInt8] = []
-        while let chunk = try await stream.next() { body += chunk }
-        return HTTPAnswer(status: stream.status, headers: stream.headers, body: body)
+        try await open(request, headerTimeout: headerTimeout).answer(within: headerTimeout)
     }
 
     /// AsyncHTTPClient also accepts URLs of Unix sockets. A member list must not direct the client
@@ -106,5 +105,5 @@ package final class HTTPTransport: Sendable {
 
 extension TimeAmount {
     /// Caps the duration at a day, because a longer one could overflow a deadline.
-    fileprivate init(bounded duration: Duration) { self.init(min(duration, .seconds(86_400))) }
+    init(bounded duration: Duration) { self.init(min(duration, .seconds(86_400))) }
 }

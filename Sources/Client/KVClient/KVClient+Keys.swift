@@ -201,7 +201,7 @@ extension KVClient {
     ) async throws(KVClientError) -> (response: KeysResponse, next: String?) {
         let answer = try await send(request)
         guard answer.status < 300 else { throw refusal(answer) }
-        guard let body = JSON.decode(KeysBody.self, answer.body) else { throw notEtcd() }
+        guard let body = KeysBody(answer.body) else { throw notEtcd() }
         let index = answer.headers["X-Etcd-Index"].flatMap { UInt64($0) } ?? body.node.modifiedIndex
         let response = KeysResponse(
             action: body.action, node: body.node, previousNode: body.prevNode, storeIndex: index)

@@ -44,8 +44,16 @@ extension KVClient {
 
     /// Removes a member, which then stops.
     public func removeMember(id: String) async throws(KVClientError) {
-        try await expectSuccess(
-            APIRequest("DELETE", path: "/v2/members/" + PercentEncoding.path(id.utf8)))
+        try await removeMember(id: id, force: false)
+    }
+
+    /// Removes a member, which then stops.
+    ///
+    /// - Parameter force: whether kvd removes it even if the others that it reaches are no quorum.
+    public func removeMember(id: String, force: Bool) async throws(KVClientError) {
+        var request = APIRequest("DELETE", path: "/v2/members/" + PercentEncoding.path(id.utf8))
+        if force { request.json = Array(#"{"force":true}"#.utf8) }
+        try await expectSuccess(request)
     }
 
     private struct PeerURLs: Encodable { var peerURLs: [String] }

@@ -63,6 +63,15 @@ extension KVClient {
         return status
     }
 
+    /// Returns a check for `HTTPStream`: whether a member that sends no events still answers.
+    func livenessCheck(of endpoint: String) -> @Sendable () async -> Bool {
+        { [self] in
+            if (try? await ask(endpoint, "/version")) != nil { return true }
+            if !Task.isCancelled { members.avoid(endpoint) }
+            return false
+        }
+    }
+
     /// Sends a GET to one member, without failover.
     package func ask(
         _ endpoint: String, _ path: String
@@ -77,14 +86,13 @@ extension KVClient {
     package func download(_ path: String) async throws(KVClientError) -> HTTPStream {
         var failures: [EndpointFailure] = []
         for endpoint in members.inOrder {
-            var answer: HTTPAnswer
+            let answer: HTTPAnswer
             do throws(TransportError) {
                 let stream = try await transport.open(
                     APIRequest(path: path).http(endpoint, configuration.credentials),
                     headerTimeout: configuration.answerTimeout)
                 if stream.status == 200 { return stream }
-                answer = HTTPAnswer(status: stream.status, headers: stream.headers, body: [])
-                while let chunk = try await stream.next() { answer.body += chunk }
+                answer = try await stream.answer(within: configuration.answerTimeout)
             } catch {
                 if error.kind == .cancelled { throw .cancelled }
                 failures.append(EndpointFailure(endpoint, error.description))

@@ -47,8 +47,9 @@ extension KVClient {
         public var tls = TLSFiles()
         /// How long one member may take to accept a connection.
         public var connectTimeout = Duration.seconds(2)
-        /// How long one member may take to begin its response. A member that has lost its leader
-        /// answers after 7 s. Watches wait for events indefinitely.
+        /// How long one member may take to begin its response, and may pause in it. A member
+        /// that has lost its leader answers after 7 s. A watch waits for events as long as its
+        /// member answers, which it checks after three times this duration.
         public var answerTimeout = Duration.seconds(10)
         /// Whether to ask the cluster for its members, at the first request and once a minute.
         ///

@@ -8,7 +8,7 @@ package struct KeysAnswer: Sendable {
 
     /// Returns nil if the body is not a keys API response.
     package init?(_ answer: HTTPAnswer) {
-        guard let body = JSON.decode(KeysBody.self, answer.body) else { return nil }
+        guard let body = KeysBody(answer.body) else { return nil }
         (action, node, previousNode) = (body.action.rawValue, body.node, body.prevNode)
         storeIndex = answer.headers["X-Etcd-Index"].flatMap { UInt64($0) } ?? 0
     }

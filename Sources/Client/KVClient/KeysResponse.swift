@@ -35,12 +35,3 @@ public struct KeysResponse: Equatable, Sendable {
         (self.previousNode, self.storeIndex) = (previousNode, storeIndex)
     }
 }
-
-/// The JSON body of a keys API response.
-struct KeysBody: Decodable {
-    var action: KeysResponse.Action
-    var node: KVClient.Node
-    var prevNode: KVClient.Node?
-    /// The query parameters that request the next page. Only kvd sends them.
-    var next: String?
-}

@@ -1,0 +1,53 @@
+import Foundation
+import KVClient
+import ProcessSupport
+import Testing
+
+/// The client leaves a member that stands still.
+@Suite(.serialized, .ownThreads) struct StallTests {
+    @Test func anAnswerThatStallsEnds() async throws {
+        let listener = try Sockets.listen()
+        defer { close(listener) }
+        Thread.detachNewThread {
+            for _ in 0..<2 {
+                let socket = accept(listener, nil, nil)
+                var buffer = [UInt8](repeating: 0, count: 4096)
+                _ = Foundation.read(socket, &buffer, buffer.count)
+                _ = Sockets.send(
+                    Array("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{".utf8), to: socket)
+                while Foundation.read(socket, &buffer, buffer.count) > 0 {}
+                close(socket)
+            }
+        }
+        var configuration = KVClient.Configuration(endpoints: [
+            "http://127.0.0.1:\(Sockets.port(of: listener))"
+        ])
+        (configuration.answerTimeout, configuration.learnsMembers) = (.milliseconds(500), false)
+        let client = try KVClient(configuration)
+        let read = await #expect(throws: KVClientError.self) { try await client.get("/a") }
+        #expect(read?.description.hasSuffix("the answer has stalled") == true)
+        let write = await #expect(throws: KVClientError.self) { try await client.set("/a", to: "") }
+        #expect(write?.description.hasPrefix("the write may have been done") == true)
+    }
+
+    @Test func aWatchLeavesAFrozenMember() async throws {
+        let cluster = try KvdCluster(size: 3)
+        try cluster.startAll()
+        try cluster.waitReady()
+        let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }
+        var configuration = KVClient.Configuration(endpoints: urls)
+        configuration.answerTimeout = .seconds(1)
+        let writer = try KVClient(endpoints: [urls[1]])
+        let first = try await writer.set("/w", to: "1").storeIndex
+        var events = try KVClient(configuration).watch("/w", after: first - 1).makeAsyncIterator()
+        _ = try await events.next()
+        cluster.members[0]?.kill(SIGSTOP)
+        defer { cluster.members[0]?.kill(SIGCONT) }
+        try await Poll.until("a write") { (try? await writer.set("/w", to: "2")) != nil }
+        guard case .change(let change)? = try await events.next() else {
+            Issue.record("no change")
+            return
+        }
+        #expect(change.node.value == "2")
+    }
+}
