@@ -146,7 +146,15 @@ struct Credentials: Sendable {
 
         mutating func bytes(_ path: String, flag: String) -> [UInt8]? {
             do throws(StorageError) {
-                return try PosixStorage().open(path, for: .reading).readAll()
+                // Opening a pipe can block, and each reload reads the file again.
+                guard try PosixStorage().kind(of: path) != .other else {
+                    add(.unreadable("it is a pipe or a device, and has to be a file"), path, flag)
+                    return nil
+                }
+                let file = try PosixStorage().open(path, for: .reading)
+                if try file.sizeBytes() <= 256 << 20 { return try file.readAll() }
+                add(.unreadable("it has more than 256 MiB"), path, flag)
+                return nil
             } catch {
                 add(.unreadable(error.problem), path, flag)
                 return nil

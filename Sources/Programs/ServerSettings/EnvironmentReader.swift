@@ -11,6 +11,28 @@ enum EnvironmentReader {
         prefixes.map { $0 + flag.environmentSuffix }
     }
 
+    /// Drops the carriage returns that a file with Windows line ends leaves in the values.
+    ///
+    /// They stay if a member was once started with them: without them it would start empty, in
+    /// another directory.
+    static func withoutCarriageReturns(
+        _ environment: [String: String], _ machine: HostEnvironment
+    ) -> [String: String] {
+        func value(_ suffix: String) -> String? {
+            prefixes.lazy.compactMap { environment[$0 + suffix] }.first { !$0.isEmpty }
+        }
+        let data = value("DATA_DIR") ?? "\(value("NAME") ?? "default").etcd"
+        let wal = value("WAL_DIR")
+        if (data + (wal ?? "")).utf8.contains(0x0D), machine.holdsMember(data, wal) {
+            return environment
+        }
+        return environment.mapValues { value in
+            var value = value
+            while value.unicodeScalars.last == "\r" { value.unicodeScalars.removeLast() }
+            return value
+        }
+    }
+
     static func read(
         _ environment: [String: String], _ addresses: AddressPlaceholders,
         into values: inout FlagValues, faults: inout [ConfigurationError]

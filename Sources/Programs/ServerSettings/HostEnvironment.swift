@@ -45,7 +45,7 @@ package struct HostEnvironment: Sendable {
     package static func parse(environmentFile text: String) -> [String: String] {
         var values: [String: String] = [:]
         for line in text.split(whereSeparator: \.isNewline) {
-            var line = String(line).trimmingSpaces()
+            var line = String(line.drop { $0 == "\u{FEFF}" }).trimmingSpaces()
             if line.hasPrefix("export ") { line = String(line.dropFirst(7)).trimmingSpaces() }
             guard !line.hasPrefix("#"), let equals = line.firstIndex(of: "=") else { continue }
             var value = line[line.index(after: equals)...]

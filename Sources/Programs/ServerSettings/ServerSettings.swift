@@ -22,6 +22,7 @@ package enum Configuration {
     package static func read(
         arguments: [String], environment: [String: String], machine: HostEnvironment
     ) -> CommandLineResult {
+        let environment = EnvironmentReader.withoutCarriageReturns(environment, machine)
         let role = ServerRole(arguments)
         let words = Array(arguments.dropFirst(role.words.count))
         let early = earlyValues(words, environment, machine)
