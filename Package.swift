@@ -187,7 +187,10 @@ let swiftTargets: [Target] = [
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
         "Sources/Client/KVClient",
-        ["CertificateRules", "Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
+        [
+            "CertificateRules", "Metrics", "TextFormats", httpClient, nioCore, nioHTTP, nioPosix,
+            nioSSL,
+        ]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),
     module(
@@ -213,7 +216,10 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Programs/KvctlCommands",
-        ["CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO", arguments]),
+        [
+            "CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO",
+            "TextFormats", arguments,
+        ]),
     module(
         "Sources/Programs/ServerSettings",
         [
@@ -332,8 +338,8 @@ let swiftTargets: [Target] = [
     tests(
         "KvctlTests",
         [
-            "BlockingHTTP", "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands",
-            "Platform", "ProcessSupport", "Processes", "TextFormats",
+            "BlockingHTTP", "CommandSupport", "EtcdctlCommands", "GoldenSupport", "KVClient",
+            "KvctlCommands", "Platform", "ProcessSupport", "Processes", "TextFormats",
         ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
     tests("LogOutputTests", ["LogOutput", "ProcessSupport", "Processes", log]),

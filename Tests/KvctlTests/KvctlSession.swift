@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import Processes
+import Testing
 
 /// Runs `kvctl` command lines against a cluster.
 struct KvctlSession {
@@ -18,6 +19,15 @@ struct KvctlSession {
             withDestinationPath: ProcessSupport.executable("kvctl").path)
     }
 
+    /// Starts a cluster, which ends when the caller releases it.
+    static func started(size: Int = 1, extra: [String] = calm) throws -> (KvdCluster, KvctlSession)
+    {
+        let cluster = try KvdCluster(size: size, extra: extra)
+        try cluster.startAll()
+        try cluster.waitReady()
+        return (cluster, try KvctlSession(cluster))
+    }
+
     /// Starts a bash command line. Its output goes to the files `NAME.out` and `NAME.err`.
     func start(_ line: String, name: String) throws -> ChildProcess {
         let (output, errors) = (folder.path("\(name).out"), folder.path("\(name).err"))
@@ -31,6 +41,29 @@ struct KvctlSession {
 
     func run(_ line: String) throws -> Invocation.Outcome {
         try bash(line).run(separatingErrors: true, within: .seconds(60 * Patience.factor))
+    }
+
+    /// Checks the standard output and the exit code, and that the errors contain a text.
+    func expect(
+        _ line: String, _ output: String, status: Int32 = 0, errors: String = "",
+        _ location: SourceLocation = #_sourceLocation
+    ) throws {
+        let result = try run(line)
+        #expect(
+            result.output.utf8.elementsEqual(output.utf8) && result.status == status
+                && (errors.isEmpty || result.errors.contains(errors)),
+            "\(line)\n\(result.output)\(result.errors)exit \(result.status)",
+            sourceLocation: location)
+    }
+
+    /// Returns what a terminal shows for a command line, which must not have a single quote.
+    func onTerminal(_ line: String) throws -> String {
+        try run("NO_COLOR=1 script -qec '\(line)' /dev/null </dev/null").output.replacing(
+            "\r\n", with: "\n")
+    }
+
+    func write(_ text: String, to file: String) throws {
+        try Data(text.utf8).write(to: URL(filePath: folder.path(file)))
     }
 
     private func bash(_ line: String) -> Invocation {

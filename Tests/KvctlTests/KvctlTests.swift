@@ -19,11 +19,7 @@ import Testing
         _ line: String, _ output: String, status: Int32 = 0,
         _ location: SourceLocation = #_sourceLocation
     ) throws {
-        let result = try kvctl.run(line)
-        #expect(
-            result.output == output && result.status == status,
-            "\(line)\n\(result.output)\(result.errors)exit \(result.status)",
-            sourceLocation: location)
+        try kvctl.expect(line, output, status: status, location)
     }
 
     @Test func readsAndWritesKeys() throws {
@@ -71,7 +67,8 @@ import Testing
         try expect(
             "kvctl rm -r /a; kvctl import --dry-run all; kvctl ls /",
             "make  /a/1\nmake  /a/2\nmake  /a/empty\n")
-        try expect("kvctl import all; kvctl export /a | cut -c1-40 | diff - <(cut -c1-40 all)", "")
+        try expect(
+            "kvctl import all; kvctl get /a/2; kvctl ls /a", "two\nlines\n/a/1\n/a/2\n/a/empty/\n")
         let again = try kvctl.run("kvctl import < all")
         #expect(again.errors.hasPrefix("0 made, 1 changed, 2 as they were"))
         // Keys are written concurrently, but the last line for each key wins.
@@ -152,7 +149,7 @@ import Testing
 
     @Test func managesMembers() throws {
         let status = try kvctl.run("kvctl status")
-        #expect(status.output.contains("leader") && status.output.hasSuffix("All is well.\n"))
+        #expect(status.output.contains("leader") && status.output.hasPrefix("All is well.\n"))
         #expect(status.status == 0)
         let ping = try kvctl.run("kvctl ping --count 2")
         #expect(ping.status == 0 && ping.output.contains(" ms"))

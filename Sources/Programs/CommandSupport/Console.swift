@@ -7,13 +7,17 @@ package struct Exit: Error, Equatable {
 }
 
 /// Standard output for results, standard error for the rest. Nothing is buffered.
+///
+/// A terminal gets control characters as escapes, except from `draw`. A pipe gets the bytes.
 package enum Console {
+    package static let printsToTerminal = isatty(STDOUT_FILENO) == 1
+
     package static var showsColor: Bool {
         isatty(STDOUT_FILENO) == 1 && getenv("NO_COLOR") == nil
     }
 
     package static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
-    package static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
+    package static let showsProgress = isatty(STDERR_FILENO) == 1
 
     package static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
 
@@ -21,20 +25,47 @@ package enum Console {
     package static func endWellOnInterrupt() { signal(SIGINT) { _ in _exit(0) } }
 
     package static func print(_ text: String, terminator: String = "\n") {
-        write(Array((text + terminator).utf8), to: STDOUT_FILENO)
+        write(Array((text + terminator).utf8))
     }
 
     package static func error(_ text: String, terminator: String = "\n") {
-        write(Array((text + terminator).utf8), to: STDERR_FILENO)
+        let bytes = Array((text + terminator).utf8)
+        write(showsProgress ? escaped(bytes, keepsLines: true) : bytes, to: STDERR_FILENO)
     }
 
-    package static func write(_ bytes: [UInt8]) { write(bytes, to: STDOUT_FILENO) }
+    /// Writes a message to standard error. On a terminal it is one line, whatever keys it names.
+    package static func note(_ text: String) {
+        error(showsProgress ? TerminalText.escaped(Array(text.utf8)) : text)
+    }
+
+    package static func write(_ bytes: [UInt8]) {
+        write(printsToTerminal ? escaped(bytes, keepsLines: true) : bytes, to: STDOUT_FILENO)
+    }
+
+    /// Prints lines. On a terminal each is one line, whatever it contains.
+    package static func print(lines: some Sequence<[UInt8]>) {
+        var bytes: [UInt8] = []
+        for line in lines {
+            bytes += printsToTerminal ? escaped(line, keepsLines: false) : line
+            bytes.append(UInt8(ascii: "\n"))
+        }
+        write(bytes, to: STDOUT_FILENO)
+    }
+
+    /// Writes text with the program's own control sequences. The caller escapes all other parts.
+    package static func draw(_ text: String, toErrors: Bool = false) {
+        write(Array(text.utf8), to: toErrors ? STDERR_FILENO : STDOUT_FILENO)
+    }
+
+    private static func escaped(_ bytes: [UInt8], keepsLines: Bool) -> [UInt8] {
+        Array(TerminalText.escaped(bytes, keepsLines: keepsLines).utf8)
+    }
 
     /// Writes to the terminal, so that a prompt is seen and stays out of redirected output.
     package static func prompt(_ text: String) {
         let terminal = open("/dev/tty", O_WRONLY | O_NOCTTY | O_CLOEXEC)
         guard terminal >= 0 else { return error(text, terminator: "") }
-        write(Array(text.utf8), to: terminal)
+        write(escaped(Array(text.utf8), keepsLines: true), to: terminal)
         close(terminal)
     }
 
@@ -64,23 +95,27 @@ package enum Console {
 
     /// Returns whether a failed call can be repeated. Waits for `event` if the descriptor is
     /// non-blocking, as a parent process can leave it.
-    private static func mayRetry(_ descriptor: Int32, after event: Int32) -> Bool {
+    static func mayRetry(_ descriptor: Int32, after event: Int32) -> Bool {
         guard errno == EAGAIN else { return errno == EINTR }
         var request = pollfd(fd: descriptor, events: Int16(event), revents: 0)
         return poll(&request, 1, -1) >= 0 || errno == EINTR
     }
 
-    private static func fail(_ stream: String) -> Never {
-        let reason = String(cString: strerror(errno))
+    private static func fail(
+        _ stream: String, _ reason: String = String(cString: strerror(errno))
+    ) -> Never {
         error("kvctl: \(stream): \(reason)")
         exit(1)
     }
 
-    /// Reads all of standard input.
+    /// The highest limit that a server can have for a request.
+    package static let valueBytesMax = 128 << 20
+
+    /// Reads all of standard input. Ends the process if no server would take so much.
     package static func readAll() -> [UInt8] {
-        var bytes: [UInt8] = []
-        while let piece = read(upTo: 65_536) { bytes += piece }
-        return bytes
+        do { return try InputFile.read(nil, bytesMax: valueBytesMax) } catch {
+            fail("standard input", error.description)
+        }
     }
 
     /// Reads one line without its newline; nil at the end of the input. Does not read ahead.
@@ -88,6 +123,7 @@ package enum Console {
         var line: [UInt8] = []
         while let byte = read(upTo: 1)?.first {
             guard byte != UInt8(ascii: "\n") else { return line }
+            guard line.count < 2 << 20 else { fail("standard input", "a line has more than 2 MiB") }
             line.append(byte)
         }
         return line.isEmpty ? nil : line

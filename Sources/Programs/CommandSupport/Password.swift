@@ -24,9 +24,31 @@ package enum Password {
         return password
     }
 
+    /// Returns the password in a file, which has no other text.
+    package static func read(from path: String) throws(InputFile.ReadError) -> String {
+        let text = try InputFile.utf8(InputFile.read(path, bytesMax: 64 << 10))
+        let lines = text.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+            .map(trimmed).filter { !$0.isEmpty }
+        guard let password = lines.first, lines.count == 1 else {
+            throw InputFile.ReadError(
+                description: "has \(lines.count) lines of text. Put only the password into it")
+        }
+        return password
+    }
+
     private static func line() -> String {
-        String(decoding: Console.readLine() ?? [], as: UTF8.self)
-            .trimmingCharacters(in: .whitespaces)
+        var line = (Console.readLine() ?? [])[...]
+        // In big-endian UTF-16, half of the newline is left at the end.
+        if line.starts(with: [0xFF, 0xFE]) || line.starts(with: [0xFE, 0xFF]) {
+            if !line.count.isMultiple(of: 2) { line.removeLast() }
+            line = ((try? InputFile.utf8(Array(line))) ?? Array(line))[...]
+        }
+        return trimmed(line)
+    }
+
+    private static func trimmed(_ line: ArraySlice<UInt8>) -> String {
+        String(decoding: line, as: UTF8.self)
+            .trimmingCharacters(in: .whitespaces.union(CharacterSet(charactersIn: "\r\u{FEFF}")))
     }
 
     private static func stty(_ mode: String) {

@@ -100,8 +100,7 @@ extension EtcdctlContext {
     private func setting(_ flag: String, _ variables: String...) -> String {
         let value = global.text(flag)
         if !value.isEmpty { return value }
-        return variables.lazy.compactMap { getenv($0).map { String(cString: $0) } }
-            .first { !$0.isEmpty } ?? ""
+        return variables.lazy.compactMap(Environment.value).first ?? ""
     }
 
     private func endpoints() throws(ClusterError) -> [GoURL] {

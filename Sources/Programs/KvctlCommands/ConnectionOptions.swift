@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import CommandSupport
-internal import Glibc
 internal import KVClient
+internal import TextFormats
 
 /// The options that select the cluster and the output format.
 struct ConnectionOptions: ParsableArguments {
@@ -18,6 +18,10 @@ struct ConnectionOptions: ParsableArguments {
             "A user, or USER:PASSWORD. Default: $ETCDCTL_USERNAME.", valueName: "user"))
     var user: String?
     @Option(
+        help: ArgumentHelp("A file with that user's password.", valueName: "file"),
+        completion: .file())
+    var passwordFile: String?
+    @Option(
         help: "Certificates that servers are trusted by. Default: $ETCDCTL_CA_FILE.",
         completion: .file())
     var caFile: String?
@@ -25,6 +29,11 @@ struct ConnectionOptions: ParsableArguments {
     var certFile: String?
     @Option(help: "Its key. Default: $ETCDCTL_KEY_FILE.", completion: .file())
     var keyFile: String?
+    @Option(
+        help: ArgumentHelp(
+            "How long each member may take to answer, such as 3 or 500ms. Default: 10 seconds.",
+            valueName: "time"))
+    var timeout: TimeLimit?
     @Option(name: [.long, .customShort("o")], help: "How to print: plain or json.")
     var output = OutputFormat.plain
     @Flag(help: "Print each request as a line for curl on standard error, too.")
@@ -32,16 +41,32 @@ struct ConnectionOptions: ParsableArguments {
 
     /// The text of these options in a usage line, where they would crowd out the command's own.
     static let usage = """
-        [--endpoints <urls>] [--user <user>] [--ca-file <ca-file>] [--cert-file <cert-file>] \
-        [--key-file <key-file>] [--output <output>] [--curl]
+        [--endpoints <urls>] [--user <user>] [--password-file <file>] [--ca-file <ca-file>] \
+        [--cert-file <cert-file>] [--key-file <key-file>] [--timeout <time>] \
+        [--output <output>] [--curl]
         """
 
-    /// - Parameter learnsMembers: true for long-running commands, which may outlive a member.
+    /// These options as a command line, without the user and the password.
+    var words: [String] {
+        let options = [
+            ("endpoints", endpoints), ("ca-file", caFile), ("cert-file", certFile),
+            ("key-file", keyFile), ("timeout", timeout?.text), ("output", output.rawValue),
+        ]
+        return options.compactMap { name, value in value.map { "--\(name)=\($0)" } }
+            + (curl ? ["--curl"] : [])
+    }
+
+    func keySpace() throws -> any KeySpace { V2KeySpace(client: try client()) }
+
+    /// - Parameters:
+    ///   - learnsMembers: true for long-running commands, which may outlive a member.
+    ///   - answerTimeout: the command's default for `--timeout`.
     func client(learnsMembers: Bool = false, answerTimeout: Duration? = nil) throws -> KVClient {
         var configuration = KVClient.Configuration(endpoints: endpointList)
         configuration.learnsMembers = learnsMembers
-        if let answerTimeout { configuration.answerTimeout = answerTimeout }
-        configuration.credentials = Self.credentials(user ?? Self.variable("ETCDCTL_USERNAME"))
+        if let limit = timeout?.duration ?? answerTimeout { configuration.answerTimeout = limit }
+        if let timeout { configuration.connectTimeout = timeout.duration }
+        configuration.credentials = try credentials()
         configuration.tls = tls
         if curl {
             let line = CurlLine(
@@ -54,10 +79,24 @@ struct ConnectionOptions: ParsableArguments {
         }
     }
 
+    /// Whether `credentials` would ask for a password.
+    var asksForPassword: Bool { passwordFile == nil && userText?.contains(":") == false }
+
+    private var userText: String? { user ?? Environment.value(of: "ETCDCTL_USERNAME") }
+
+    func credentials() throws -> KVClient.Credentials? {
+        // The file takes the place of a password in the variable.
+        let name =
+            passwordFile == nil
+            ? userText : user ?? userText.map { String($0.prefix { $0 != ":" }) }
+        return try Self.credentials(name, passwordFile: passwordFile)
+    }
+
     private var endpointList: [String] {
         let text =
-            endpoints ?? Self.variable("ETCDCTL_ENDPOINTS") ?? Self.variable("ETCDCTL_ENDPOINT")
-            ?? Self.variable("ETCDCTL_PEERS") ?? "http://127.0.0.1:2379"
+            endpoints ?? Environment.value(of: "ETCDCTL_ENDPOINTS") ?? Environment.value(
+                of: "ETCDCTL_ENDPOINT")
+            ?? Environment.value(of: "ETCDCTL_PEERS") ?? "http://127.0.0.1:2379"
         return Self.urls(text)
     }
 
@@ -68,26 +107,47 @@ struct ConnectionOptions: ParsableArguments {
 
     private var tls: TLSFiles {
         TLSFiles(
-            trustedAuthorities: caFile ?? Self.variable("ETCDCTL_CA_FILE"),
-            certificate: certFile ?? Self.variable("ETCDCTL_CERT_FILE"),
-            key: keyFile ?? Self.variable("ETCDCTL_KEY_FILE"))
+            trustedAuthorities: caFile ?? Environment.value(of: "ETCDCTL_CA_FILE"),
+            certificate: certFile ?? Environment.value(of: "ETCDCTL_CERT_FILE"),
+            key: keyFile ?? Environment.value(of: "ETCDCTL_KEY_FILE"))
     }
 
-    static func credentials(_ text: String?) -> KVClient.Credentials? {
-        guard let text else { return nil }
-        guard let colon = text.firstIndex(of: ":") else {
-            // `user add` and `mirror` can ask for two passwords.
-            return KVClient.Credentials(
-                user: text, password: Password.askQuietly("(\(text)) Password: "))
+    /// Parses `USER` or `USER:PASSWORD`. Asks for the password if there is neither one nor a file.
+    static func credentials(
+        _ text: String?, passwordFile: String? = nil
+    ) throws -> KVClient.Credentials? {
+        let parts = (text ?? "").utf8
+            .split(separator: UInt8(ascii: ":"), maxSplits: 1, omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        if let passwordFile {
+            guard let text, parts.count == 1 else {
+                throw CommandError.usage("a password file needs a user's name without a password")
+            }
+            do {
+                return KVClient.Credentials(
+                    user: text, password: try Password.read(from: passwordFile))
+            } catch {
+                throw CommandError("\(passwordFile): \(error)")
+            }
         }
-        return KVClient.Credentials(
-            user: String(text[..<colon]), password: String(text[text.index(after: colon)...]))
-    }
-
-    private static func variable(_ name: String) -> String? {
-        guard let value = getenv(name), value.pointee != 0 else { return nil }
-        return String(cString: value)
+        guard let text else { return nil }
+        // `user add` and `mirror` can ask for two passwords.
+        let password = parts.count > 1 ? parts[1] : Password.askQuietly("(\(text)) Password: ")
+        return KVClient.Credentials(user: parts[0], password: password)
     }
 }
 
 enum OutputFormat: String, ExpressibleByArgument, CaseIterable { case plain, json }
+
+/// A positive duration, in seconds or with a unit.
+struct TimeLimit: ExpressibleByArgument {
+    let text: String
+    let duration: Duration
+
+    init?(argument: String) {
+        guard let duration = GoValue.duration(argument) ?? GoValue.duration(argument + "s"),
+            duration > .zero
+        else { return nil }
+        (text, self.duration) = (argument, duration)
+    }
+}

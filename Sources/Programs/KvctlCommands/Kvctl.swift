@@ -18,7 +18,8 @@ struct Kvctl: AsyncParsableCommand {
             CommandGroup(
                 name: "Keys",
                 subcommands: [
-                    Get.self, List.self, Tree.self, Set.self, Make.self, Update.self, Edit.self,
+                    Get.self, List.self, Tree.self, Find.self, Set.self, Make.self, Update.self,
+                    Edit.self,
                     Remove.self, Watch.self, ExecWatch.self, Lock.self,
                 ]),
             CommandGroup(
@@ -46,7 +47,7 @@ struct Kvctl: AsyncParsableCommand {
         + configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
 
     /// Moves options for the connection behind the command. Users of etcdctl write them before it.
-    private static func commandFirst(_ words: [String]) -> [String] {
+    static func commandFirst(_ words: [String]) -> [String] {
         let start = words.indices.first {
             commandNames.contains(words[$0])
                 && ($0 == 0 || (try? ConnectionOptions.parse(Array(words[..<$0]))) != nil)
@@ -55,7 +56,8 @@ struct Kvctl: AsyncParsableCommand {
         let isGroup = configuration.subcommands.contains {
             $0._commandName == words[start] && !$0.configuration.subcommands.isEmpty
         }
-        let command = words[start...].prefix(isGroup ? 2 : 1)
+        let hasSecond = isGroup && words.dropFirst(start + 1).first?.hasPrefix("-") == false
+        let command = words[start...].prefix(hasSecond ? 2 : 1)
         return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
     }
 
@@ -63,8 +65,14 @@ struct Kvctl: AsyncParsableCommand {
     ///
     /// Runs on the main actor, because completions block their thread while they wait for a task.
     @MainActor static func run(_ words: [String]) async -> Int32 {
-        if words.isEmpty, Console.isTerminal { return await Shell().run() }
         do {
+            if Console.isTerminal, let connection = try? ConnectionOptions.parse(words) {
+                var shell = try Shell(connection)
+                return await shell.run()
+            }
+            if words.count == 3, words[0] == BashCompletion.request {
+                return await BashCompletion.answer(line: words[1], word: words[2])
+            }
             if let name = words.first, !name.hasPrefix("-"), !commandNames.contains(name) {
                 throw CommandError.usage("there is no command \(name). See kvctl --help")
             }
@@ -78,10 +86,10 @@ struct Kvctl: AsyncParsableCommand {
         } catch let exit as Exit {
             return exit.code
         } catch let error as KVClientError {
-            Console.error("kvctl: \(error)")
+            Console.note("kvctl: \(error)")
             return 1
         } catch let error as CommandError {
-            Console.error("kvctl: \(error)")
+            Console.note("kvctl: \(error)")
             return error.isUsage ? 2 : 1
         } catch {
             let code = exitCode(for: error)

@@ -2,6 +2,9 @@
 ///
 ///     Kvctl        the root command, and the exit codes
 ///     Commands/    the subcommands, by topic
+///     KeySpace/    the keys of each API, for the commands that work alike on both
+///     Import/      the format of `export`, and `import`
+///     Status/      the state of members and cluster
 ///     Shell/       the interactive shell and its line editor
 ///     Mirror/      `kvctl mirror`, which copies keys to another cluster and follows their changes
 ///

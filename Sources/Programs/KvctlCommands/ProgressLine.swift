@@ -14,7 +14,7 @@ final class ProgressLine {
         let now = ContinuousClock.now
         guard Console.showsProgress, now - shownAt > .milliseconds(200) else { return }
         (shownAt, isVisible) = (now, true)
-        Console.error("\r\u{1b}[K" + Self.text(done: done, total: total), terminator: "")
+        Console.draw("\r\u{1b}[K" + Self.text(done: done, total: total), toErrors: true)
     }
 
     static func text(done: Int, total: Int) -> String {
@@ -25,7 +25,7 @@ final class ProgressLine {
     }
 
     func clear() {
-        if isVisible { Console.error("\r\u{1b}[K", terminator: "") }
+        if isVisible { Console.draw("\r\u{1b}[K", toErrors: true) }
         isVisible = false
     }
 }

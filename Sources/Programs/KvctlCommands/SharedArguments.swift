@@ -2,13 +2,35 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import KVClient
 
-struct KeyArguments: ParsableArguments {
+/// A command that takes a key or a directory, which can be completed.
+protocol KeyCommand: AsyncParsableCommand {
+    var connection: ConnectionOptions { get }
+    var key: String { get }
+}
+
+/// A command whose key and connection are in a group of arguments.
+protocol GroupedKeyCommand: KeyCommand {
+    associatedtype Arguments: KeyAndConnection
+    var arguments: Arguments { get }
+}
+
+protocol KeyAndConnection: ParsableArguments {
+    var connection: ConnectionOptions { get }
+    var key: String { get }
+}
+
+extension GroupedKeyCommand {
+    var connection: ConnectionOptions { arguments.connection }
+    var key: String { arguments.key }
+}
+
+struct KeyArguments: KeyAndConnection {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
 }
 
-struct WriteArguments: ParsableArguments {
+struct WriteArguments: KeyAndConnection {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
@@ -27,10 +49,11 @@ struct WriteArguments: ParsableArguments {
     }
 }
 
-struct DirectoryArguments: ParsableArguments {
+struct DirectoryArguments: KeyAndConnection {
     @OptionGroup var connection: ConnectionOptions
-    @Argument(help: "The directory.", completion: KeyCompletion.kind)
-    var path: String
+    @Argument(
+        help: ArgumentHelp("The directory.", valueName: "path"), completion: KeyCompletion.kind)
+    var key: String
 }
 
 /// The arguments of a command about one user or role.

@@ -3,10 +3,16 @@ internal import CommandSupport
 /// A text table whose columns are sized to their contents.
 struct Table {
     private var rows: [[String]]
+    private var alarmingRows: Set<Int> = []
 
     init(_ header: String...) { rows = [header] }
 
-    mutating func add(_ cells: String...) { rows.append(cells) }
+    /// - Parameter isAlarming: whether the row is red on a terminal.
+    mutating func add(_ cells: String..., isAlarming: Bool = false) {
+        if isAlarming { alarmingRows.insert(rows.count) }
+        rows.append(
+            Console.printsToTerminal ? cells.map { TerminalText.escaped(Array($0.utf8)) } : cells)
+    }
 
     var isEmpty: Bool { rows.count == 1 }
 
@@ -22,10 +28,11 @@ struct Table {
                 guard column < row.count - 1 else { continue }
                 line += String(repeating: " ", count: widths[column] - cell.count + 2)
             }
-            return isColored && number == 0 ? "\u{1b}[1m\(line)\u{1b}[0m" : line
+            guard isColored, number == 0 || alarmingRows.contains(number) else { return line }
+            return "\u{1b}[\(number == 0 ? 1 : 31)m\(line)\u{1b}[0m"
         }
         return lines.joined(separator: "\n")
     }
 
-    func show() { Console.print(text()) }
+    func show() { Console.draw(text() + "\n") }
 }

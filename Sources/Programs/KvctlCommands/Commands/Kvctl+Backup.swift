@@ -22,11 +22,13 @@ extension Kvctl {
             guard try storage.kind(of: file) ?? .file == .file else {
                 throw CommandError.usage("\(file) is no regular file. Give the name of one.")
             }
-            let stream = try await connection.client().download("/v2/admin/backup")
+            let client = try connection.client()
+            let stream = try await client.download("/v2/admin/backup")
             let output = try storage.open(temporary, for: .replacing)
             var count = 0
             do {
-                while let chunk = try await stream.next() {
+                while let chunk = try await stream.next(within: client.configuration.answerTimeout)
+                {
                     try output.write(chunk, at: count)
                     count += chunk.count
                 }
@@ -35,9 +37,9 @@ extension Kvctl {
                 try storage.syncDirectory(parentPath(of: file))
             } catch {
                 try? storage.remove(temporary)
-                throw error
+                throw CommandError("\(error), after \(count) bytes. \(file) is unchanged.")
             }
-            Console.error("\(file): \(count) bytes")
+            Console.note("\(file): \(count) bytes")
         }
     }
 

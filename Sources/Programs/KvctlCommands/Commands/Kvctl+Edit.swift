@@ -1,97 +1,109 @@
 internal import ArgumentParser
 internal import CommandSupport
 internal import Foundation
-internal import KVClient
 
 extension Kvctl {
-    struct Edit: AsyncParsableCommand {
+    struct Edit: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Change a value in $EDITOR.",
             discussion: """
-                The value is written only if nobody else has changed the key meanwhile. Otherwise \
-                the difference is shown and your text stays in a file. A key that is not there is \
-                made. Its TTL goes on.
+                The value is written only if you have changed it, and no other client has \
+                meanwhile. Otherwise the difference is shown and your text stays in a file. A key \
+                that is not there is made if you save a text. Its TTL goes on.
                 """)
-        @OptionGroup var edited: KeyArguments
-        private var key: String { edited.key }
+        @OptionGroup var arguments: KeyArguments
 
         func run() async throws {
-            let client = try edited.connection.client()
-            let before = try await current(client)
-            let file = FileManager.default.temporaryDirectory
-                .appendingPathComponent("kvctl-\(UUID().uuidString).txt")
-            let old = before?.value ?? ""
-            try write(old.hasSuffix("\n") ? old : old + "\n", to: file)
-            var new = try await textAfterEditing(file)
-            // Editors add a final newline even if the value had none.
-            if !old.hasSuffix("\n"), new.hasSuffix("\n") { new.removeLast() }
-            guard new != old || before == nil else {
-                try? FileManager.default.removeItem(at: file)
-                return Console.error("kvctl: \(key) is unchanged")
+            let space = try connection.keySpace()
+            let before = try await current(space)
+            let text = EditedText(before?.value ?? "")
+            let path = NSTemporaryDirectory() + "kvctl-\(UUID().uuidString).txt"
+            try write(text.shown, to: path)
+            let (status, saved) = try await edit(path)
+            guard let new = text.value(afterSaving: saved) else {
+                unlink(path)
+                Console.note("kvctl: \(key) \(before == nil ? "was not made" : "is unchanged")")
+                throw Exit(status == 0 ? 0 : 1)
             }
-            do throws(KVClientError) {
-                if let before {
-                    try await client.compareAndSwap(
-                        key, .modifiedIndex(before.modifiedIndex), to: new,
-                        ttl: before.secondsToLive.map { .seconds(max(1, $0)) })
-                } else {
-                    try await client.create(key, value: new)
+            do {
+                guard status == 0 else { throw CommandError("the editor ended with \(status)") }
+                if try await space.replace(before, at: ByteString(key), by: new) {
+                    unlink(path)
+                    return
                 }
+                try await showDifference(space, path)
             } catch {
-                guard error.code == .compareFailed || error.code == .keyExists else {
-                    throw CommandError("\(error). Your text is in \(file.path)")
-                }
-                try await showDifference(client, file)
-                throw Exit(1)
+                Console.note("kvctl: \(error)")
             }
-            try? FileManager.default.removeItem(at: file)
+            throw CommandError("Your text is in \(path)")
         }
 
-        private func current(_ client: KVClient) async throws -> Node? {
-            do throws(KVClientError) {
-                let node = try await client.get(key, quorum: true).node
-                guard node.isDirectory else { return node }
-            } catch {
-                guard error.code == .keyNotFound else { throw error }
-                return nil
+        private func current(_ space: any KeySpace) async throws -> Entry? {
+            switch try await space.lookUp(ByteString(key)) {
+            case .absent: return nil
+            case .belowKey(let above): throw CommandError("\(above) is a key, not a directory")
+            case .present(let entry):
+                guard entry.value != nil else { throw CommandError("\(key) is a directory") }
+                return entry
             }
-            throw CommandError("\(key) is a directory")
         }
 
-        private func write(_ text: String, to file: URL) throws {
+        private func write(_ bytes: [UInt8], to path: String) throws {
             let isThere = FileManager.default.createFile(
-                atPath: file.path, contents: Data(text.utf8),
-                attributes: [.posixPermissions: 0o600])
-            guard isThere else { throw CommandError("cannot write \(file.path)") }
+                atPath: path, contents: Data(bytes), attributes: [.posixPermissions: 0o600])
+            guard isThere else { throw CommandError("cannot write \(path)") }
         }
 
-        private func textAfterEditing(_ file: URL) async throws -> String {
-            let environment = ProcessInfo.processInfo.environment
-            let editor = environment["VISUAL"] ?? environment["EDITOR"] ?? "vi"
+        private func edit(_ path: String) async throws -> (status: Int32, saved: [UInt8]) {
+            let editor = Environment.value(of: "VISUAL") ?? Environment.value(of: "EDITOR") ?? "vi"
             // $EDITOR may have arguments of its own.
-            let child = try ChildProcess.start([
-                "/bin/sh", "-c", "\(editor) \"$1\"", "sh", file.path,
-            ])
+            let child = try ChildProcess.start(["/bin/sh", "-c", "\(editor) \"$1\"", "sh", path])
             let status = await child.end()
-            guard status == 0 else {
-                throw CommandError("\(editor) ended with \(status); \(key) is unchanged")
+            do { return (status, try InputFile.read(path, bytesMax: Console.valueBytesMax)) } catch
+            {
+                throw CommandError("\(path): \(error). \(key) is unchanged")
             }
-            return try String(contentsOf: file, encoding: .utf8)
         }
 
-        private func showDifference(_ client: KVClient, _ file: URL) async throws {
-            Console.error("kvctl: another client changed \(key) meanwhile (-), you wanted (+):")
-            let theirs = file.appendingPathExtension("theirs")
-            try write((try await current(client)?.value ?? "") + "\n", to: theirs)
-            defer { try? FileManager.default.removeItem(at: theirs) }
-            let mine = try String(contentsOf: file, encoding: .utf8)
-            if !mine.hasSuffix("\n") { try write(mine + "\n", to: file) }
+        private func showDifference(_ space: any KeySpace, _ path: String) async throws {
+            Console.note("kvctl: another client changed \(key) meanwhile (-), you wanted (+):")
+            let (theirs, difference) = (path + ".theirs", path + ".diff")
+            defer { for file in [theirs, difference] { unlink(file) } }
+            try write(EditedText(try await current(space)?.value ?? "").shown, to: theirs)
+            try write([], to: difference)
+            // The output goes through kvctl, because the other client's value may have escapes.
             let child = try ChildProcess.start([
-                "/bin/sh", "-c", "diff -u --label \"$1\" --label \"$2\" \"$3\" \"$4\" >&2", "sh",
-                "\(key) now", "\(key) yours", theirs.path, file.path,
+                "/bin/sh", "-c", "diff -u --label now --label yours \"$1\" \"$2\" >\"$3\"", "sh",
+                theirs, path, difference,
             ])
             _ = await child.end()
-            Console.error("Your text is in \(file.path)")
+            let lines = try InputFile.read(difference, bytesMax: 3 * Console.valueBytesMax)
+            Console.error(String(decoding: lines, as: UTF8.self), terminator: "")
         }
+    }
+}
+
+/// A value on its way through an editor, without what editors add by themselves.
+struct EditedText {
+    private let old: [UInt8]
+
+    private static let newline = UInt8(ascii: "\n")
+    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+
+    init(_ value: ByteString) { old = value.bytes }
+
+    /// Editors expect a final newline.
+    var shown: [UInt8] { old.last == Self.newline ? old : old + [Self.newline] }
+
+    /// Returns the value to write; nil if it is unchanged.
+    func value(afterSaving saved: [UInt8]) -> ByteString? {
+        guard saved != shown else { return nil }
+        var new = saved
+        if new.starts(with: Self.byteOrderMark), !old.starts(with: Self.byteOrderMark) {
+            new.removeFirst(Self.byteOrderMark.count)
+        }
+        if !old.contains(0x0D) { new.replace([0x0D, Self.newline], with: [Self.newline]) }
+        if old.last != Self.newline, new.last == Self.newline { new.removeLast() }
+        return new == old ? nil : ByteString(new)
     }
 }

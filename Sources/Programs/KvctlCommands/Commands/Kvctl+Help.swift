@@ -18,6 +18,7 @@ extension Kvctl {
                 throw CommandError.usage("\(shell) is none of bash, zsh and fish")
             }
             Console.print(Kvctl.completionScript(for: shell))
+            if shell == .bash { Console.print(BashCompletion.script) }
         }
     }
 

@@ -48,6 +48,10 @@ extension Kvctl {
                 throw CommandError.usage("\(program) comes too late. Put options before the name.")
             }
             // After a member that does not answer, a renewal has time for another one.
+            var connection = connection
+            if let given = connection.timeout?.duration, given > .seconds(ttl) / 3 {
+                connection.timeout = nil
+            }
             let client = try connection.client(
                 learnsMembers: true, answerTimeout: .seconds(min(ttl, 30)) / 3)
             let lock = KeyLock(client: client, name: name, ttl: .seconds(ttl))
@@ -85,7 +89,7 @@ extension Kvctl {
             let isLost = await renewal.value
             group.dismissGuard()
             guard !isLost else {
-                Console.error("kvctl: the lock \(name) was lost while the command ran")
+                Console.note("kvctl: the lock \(name) was lost while the command ran")
                 return 75
             }
             await lock.release()

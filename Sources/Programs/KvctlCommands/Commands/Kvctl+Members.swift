@@ -66,15 +66,23 @@ extension Kvctl {
 
     struct MemberRemove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "remove", abstract: "Remove a member, which then stops.")
+            commandName: "remove", abstract: "Remove a member, which then stops.",
+            discussion: "kvd refuses if the members that remain and answer would be no quorum.")
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "Its name or ID.")
         var member: String
+        @Flag(help: "Remove it without that check.")
+        var force = false
 
         func run() async throws {
             let client = try connection.client()
             let found = try await client.findMember(member)
-            try await client.removeMember(id: found.id)
+            do throws(KVClientError) {
+                try await client.removeMember(id: found.id, force: force)
+            } catch {
+                guard case .refused(409, let message) = error else { throw error }
+                throw CommandError(message.replacing(#"a body of {"force":true}"#, with: "--force"))
+            }
         }
     }
 

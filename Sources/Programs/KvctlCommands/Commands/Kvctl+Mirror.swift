@@ -60,7 +60,7 @@ extension Kvctl {
                 }
                 target = KeysTarget(own)
             } else {
-                Console.error(
+                Console.note(
                     "One-way: keys are copied to etcd 3 and nothing comes back. Not for "
                         + "locks, nor for anything that both sides write.")
                 source = own
@@ -82,11 +82,11 @@ extension Kvctl {
             var count = 0
             for run in runs {
                 for line in try await run.differences() {
-                    Console.print(line)
+                    Console.print(lines: [Array(line.utf8)])
                     count += 1
                 }
             }
-            Console.error(count == 0 ? "no difference" : "\(count) differences")
+            Console.note(count == 0 ? "no difference" : "\(count) differences")
             if count > 0 { throw Exit(1) }
         }
     }
@@ -96,6 +96,10 @@ extension Kvctl {
 struct OtherStoreOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A user there, or USER:PASSWORD.", valueName: "user"))
     var otherUser: String?
+    @Option(
+        help: ArgumentHelp("A file with that user's password.", valueName: "file"),
+        completion: .file())
+    var otherPasswordFile: String?
     @Option(help: "Certificates that its servers are trusted by.", completion: .file())
     var otherCaFile: String?
     @Option(help: "The client certificate for it.", completion: .file())
@@ -108,11 +112,13 @@ struct OtherStoreOptions: ParsableArguments {
             trustedAuthorities: otherCaFile, certificate: otherCertFile, key: otherKeyFile)
     }
 
-    var credentials: KVClient.Credentials? { ConnectionOptions.credentials(otherUser) }
+    var credentials: KVClient.Credentials? {
+        get throws { try ConnectionOptions.credentials(otherUser, passwordFile: otherPasswordFile) }
+    }
 
     func client(_ endpoints: [String]) throws -> KVClient {
         var configuration = KVClient.Configuration(
-            endpoints: endpoints, credentials: credentials, tls: tls)
+            endpoints: endpoints, credentials: try credentials, tls: tls)
         configuration.learnsMembers = false
         return try KVClient(configuration)
     }

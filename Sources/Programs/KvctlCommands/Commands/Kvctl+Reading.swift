@@ -3,17 +3,16 @@ internal import CommandSupport
 internal import KVClient
 
 extension Kvctl {
-    struct Get: AsyncParsableCommand {
+    struct Get: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Print the value of a key.",
             discussion: "With -o json also its indices and how long it has to live.")
-        @OptionGroup var wanted: KeyArguments
+        @OptionGroup var arguments: KeyArguments
         @Flag(help: "The latest value, also if this member is a moment behind.")
         var quorum = false
 
         func run() async throws {
-            let connection = wanted.connection
-            let node = try await connection.client().get(wanted.key, quorum: quorum).node
+            let node = try await connection.client().get(key, quorum: quorum).node
             guard !node.isDirectory else {
                 throw CommandError("\(node.key) is a directory. List it with kvctl ls \(node.key)")
             }
@@ -22,13 +21,14 @@ extension Kvctl {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: KeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "ls", abstract: "List the keys of a directory.",
             discussion: "Directories end in a slash. Names that begin with _ are not listed.")
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The directory.", completion: KeyCompletion.kind)
         var directory = "/"
+        var key: String { directory }
         @Flag(name: .shortAndLong, help: "Everything below it, too.")
         var recursive = false
         @Flag(name: .shortAndLong, help: "Indices, TTLs and sizes.")
@@ -55,12 +55,12 @@ extension Kvctl {
             var isEmpty = true
             for try await page in client.pages(of: directory) where !page.isEmpty {
                 isEmpty = false
-                Console.print(page.map(\.displayName).joined(separator: "\n"))
+                Console.print(lines: page.map { Array($0.displayName.utf8) })
             }
             guard isEmpty else { return }
             // The path may be a key instead of an empty directory.
             let node = try await client.get(directory).node
-            if !node.isDirectory { Console.print(node.key) }
+            if !node.isDirectory { Console.print(lines: [Array(node.key.utf8)]) }
         }
 
         private func show(_ nodes: [Node]) throws {
@@ -74,24 +74,25 @@ extension Kvctl {
                         node.value.map { "\($0.utf8.count)" } ?? "-", node.displayName)
                 }
                 table.show()
-            } else if !nodes.isEmpty {
-                Console.print(nodes.map(\.displayName).joined(separator: "\n"))
+            } else {
+                Console.print(lines: nodes.lazy.map { Array($0.displayName.utf8) })
             }
         }
     }
 
-    struct Tree: AsyncParsableCommand {
+    struct Tree: KeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show a directory and everything below it as a tree.")
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The directory.", completion: KeyCompletion.kind)
         var directory = "/"
+        var key: String { directory }
         @Flag(name: .shortAndLong, help: "Values, too: their first line.")
         var values = false
 
         func run() async throws {
             let root = try await connection.client().tree(directory).node
-            if connection.output == .json { return try JSONOutput.show(root) }
+            if connection.output == .json { return Console.print(try Self.json(root)) }
             var lines = [root.key]
             add(root.children, "", to: &lines)
             let keys = root.descendants.count(where: { !$0.isDirectory })
@@ -101,7 +102,15 @@ extension Kvctl {
                 "\(keys) \(keys == 1 ? "key" : "keys"), "
                     + "\(directories) \(directories == 1 ? "directory" : "directories")",
             ]
-            Console.print(lines.joined(separator: "\n"))
+            Console.print(lines: lines.lazy.map { Array($0.utf8) })
+        }
+
+        /// Foundation's encoder stops at 512 levels of nesting.
+        private static func json(_ node: Node) throws -> String {
+            let own = try JSONOutput.line(node.withoutChildren)
+            guard !node.children.isEmpty else { return own }
+            let children = try node.children.map(json).joined(separator: ",")
+            return "\(own.dropLast()),\"nodes\":[\(children)]}"
         }
 
         private func add(_ nodes: [Node], _ indent: String, to lines: inout [String]) {
@@ -123,7 +132,7 @@ extension Kvctl {
 
 extension KVClient.Node {
     /// The last element of its path.
-    var name: String { key.split(separator: "/").last.map(String.init) ?? "/" }
+    var name: String { key == "/" ? key : ByteString(key).name.description }
     var displayName: String { isDirectory && key != "/" ? key + "/" : key }
 
     var withoutChildren: Node {

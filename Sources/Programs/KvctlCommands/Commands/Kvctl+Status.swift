@@ -5,47 +5,40 @@ internal import KVClient
 extension Kvctl {
     struct StatusCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "status", abstract: "Show all members, and what is wrong with them.",
-            discussion: "Exit code 1 if there is a problem.", aliases: ["cluster-health"])
+            commandName: "status", abstract: "Say whether the cluster works, and what is wrong.",
+            discussion: """
+                A verdict in one line, the problems with the gravest first, and all members. Exit \
+                code 1 if there is a problem.
+                """, aliases: ["cluster-health"])
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
-            let client = try connection.client()
-            let members = try await client.listMembers()
-            let reports = await withTaskGroup(of: MemberReport.self) { group in
-                for member in members { group.addTask { await MemberReport(member, client) } }
-                return await group.reduce(into: [MemberReport]()) { $0.append($1) }
-            }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
-            // Other kvd members also report an unstarted member. Avoid listing it twice.
-            let problems = reports.flatMap { report in
-                let isKnown = reports.contains { other in
-                    other.id != report.id && other.problems.contains { $0.contains(report.id) }
-                }
-                return report.state == .unstarted && isKnown ? [] : report.problems
-            }
+            let report = try await ClusterReport(connection.client(answerTimeout: .seconds(5)))
+            let isWell = report.hasQuorum && report.problems.isEmpty
             if connection.output == .json {
-                for report in reports { try JSONOutput.show(report) }
+                for member in report.members { try JSONOutput.show(member) }
             } else {
-                show(reports, problems)
+                show(report, isWell: isWell)
             }
-            if !problems.isEmpty { throw Exit(1) }
+            if !isWell { throw Exit(1) }
         }
 
-        private func show(_ reports: [MemberReport], _ problems: [String]) {
+        private func show(_ report: ClusterReport, isWell: Bool) {
+            let color = isWell ? 32 : report.hasQuorum ? 33 : 31
+            if Console.showsColor { Console.draw("\u{1b}[1;\(color)m") }
+            Console.print(lines: [Array(report.verdict.utf8)])
+            if Console.showsColor { Console.draw("\u{1b}[0m") }
+            Console.print(lines: report.problems.map { Array("- \($0.text)".utf8) } + [[]])
             var table = Table(
                 "NAME", "ID", "STATE", "TERM", "RAFT INDEX", "STORE INDEX", "CLIENT URL")
-            for report in reports {
+            for member in report.members {
                 table.add(
-                    report.name.isEmpty ? "-" : report.name, report.id, report.state.rawValue,
-                    report.term.map(String.init) ?? "-", report.raftIndex.map(String.init) ?? "-",
-                    report.storeIndex.map(String.init) ?? "-", report.url ?? "-")
+                    member.name.isEmpty ? "-" : member.name, member.id, member.state.rawValue,
+                    member.term.map(String.init) ?? "-", member.raftIndex.map(String.init) ?? "-",
+                    member.storeIndex.map(String.init) ?? "-", member.url ?? "-",
+                    isAlarming: member.state == .unreachable || member.state == .unhealthy)
             }
             table.show()
-            Console.print("")
-            if problems.isEmpty { return Console.print("All is well.") }
-            for problem in problems {
-                Console.print(Console.showsColor ? "\u{1b}[31m\(problem)\u{1b}[0m" : problem)
-            }
         }
     }
 

@@ -78,7 +78,7 @@ extension Kvctl {
         @OptionGroup var user: NameArguments
 
         func run() async throws {
-            guard let new = ConnectionOptions.credentials(user.name) else { return }
+            guard let new = try ConnectionOptions.credentials(user.name) else { return }
             try await user.client().createUser(new.user, password: new.password)
         }
     }

@@ -3,64 +3,64 @@ internal import CommandSupport
 internal import KVClient
 
 extension Kvctl {
-    struct Set: AsyncParsableCommand {
+    struct Set: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write a key, whatever was there.",
             discussion: "With --if-value or --if-index it writes only if the key is unchanged.",
             aliases: ["put"])
-        @OptionGroup var new: WriteArguments
+        @OptionGroup var arguments: WriteArguments
         @OptionGroup var condition: ComparisonOptions
 
         func run() async throws {
-            let (client, text) = (try new.connection.client(), try new.text())
-            let ttl = new.ttl.duration
+            let (client, text) = (try connection.client(), try arguments.text())
+            let ttl = arguments.ttl.duration
             let response =
                 if let comparison = condition.comparison {
-                    try await client.compareAndSwap(new.key, comparison, to: text, ttl: ttl)
+                    try await client.compareAndSwap(key, comparison, to: text, ttl: ttl)
                 } else {
-                    try await client.set(new.key, to: text, ttl: ttl)
+                    try await client.set(key, to: text, ttl: ttl)
                 }
-            try new.connection.report(response)
+            try connection.report(response)
         }
     }
 
-    struct Make: AsyncParsableCommand {
+    struct Make: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "mk", abstract: "Write a key that must not be there yet.")
-        @OptionGroup var new: WriteArguments
+        @OptionGroup var arguments: WriteArguments
         @Flag(help: "Add it to the directory <key>, under a name that comes after all others.")
         var inOrder = false
 
         func run() async throws {
-            let (client, text) = (try new.connection.client(), try new.text())
+            let (client, text) = (try connection.client(), try arguments.text())
             guard inOrder else {
-                return try new.connection.report(
-                    try await client.create(new.key, value: text, ttl: new.ttl.duration))
+                return try connection.report(
+                    try await client.create(key, value: text, ttl: arguments.ttl.duration))
             }
             let response = try await client.createInOrder(
-                in: new.key, value: text, ttl: new.ttl.duration)
-            if new.connection.output == .plain { Console.print(response.node.key) }
-            try new.connection.report(response)
+                in: key, value: text, ttl: arguments.ttl.duration)
+            if connection.output == .plain { Console.print(response.node.key) }
+            try connection.report(response)
         }
     }
 
-    struct Update: AsyncParsableCommand {
+    struct Update: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write a key that must be there.",
             discussion: "Without --ttl it stays for ever from now on.")
-        @OptionGroup var new: WriteArguments
+        @OptionGroup var arguments: WriteArguments
 
         func run() async throws {
-            let (client, text) = (try new.connection.client(), try new.text())
-            try new.connection.report(
-                try await client.update(new.key, to: text, ttl: new.ttl.duration))
+            let (client, text) = (try connection.client(), try arguments.text())
+            try connection.report(
+                try await client.update(key, to: text, ttl: arguments.ttl.duration))
         }
     }
 
-    struct Remove: AsyncParsableCommand {
+    struct Remove: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm", abstract: "Delete a key.", aliases: ["del"])
-        @OptionGroup var old: KeyArguments
+        @OptionGroup var arguments: KeyArguments
         @Flag(name: .shortAndLong, help: "A directory with everything in it.")
         var recursive = false
         @OptionGroup var condition: ComparisonOptions
@@ -72,56 +72,56 @@ extension Kvctl {
         }
 
         func run() async throws {
-            let client = try old.connection.client()
-            try old.connection.report(
+            let client = try connection.client()
+            try connection.report(
                 recursive
-                    ? try await client.deleteDirectory(old.key, recursive: true)
-                    : try await client.delete(old.key, if: condition.comparison))
+                    ? try await client.deleteDirectory(key, recursive: true)
+                    : try await client.delete(key, if: condition.comparison))
         }
     }
 
-    struct MakeDirectory: AsyncParsableCommand {
+    struct MakeDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "mkdir", abstract: "Make a directory that must not be there yet.")
-        @OptionGroup var directory: DirectoryArguments
+        @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await directory.report { try await $0.createDirectory($1, ttl: ttl.duration) }
+            try await arguments.report { try await $0.createDirectory($1, ttl: ttl.duration) }
         }
     }
 
-    struct SetDirectory: AsyncParsableCommand {
+    struct SetDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "setdir", abstract: "Make a directory, also where a key is.")
-        @OptionGroup var directory: DirectoryArguments
+        @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await directory.report {
+            try await arguments.report {
                 try await $0.createDirectory($1, ttl: ttl.duration, replacesKey: true)
             }
         }
     }
 
-    struct UpdateDirectory: AsyncParsableCommand {
+    struct UpdateDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "updatedir", abstract: "Give a directory another TTL, or none.")
-        @OptionGroup var directory: DirectoryArguments
+        @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await directory.report { try await $0.updateDirectory($1, ttl: ttl.duration) }
+            try await arguments.report { try await $0.updateDirectory($1, ttl: ttl.duration) }
         }
     }
 
-    struct RemoveDirectory: AsyncParsableCommand {
+    struct RemoveDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "rmdir", abstract: "Delete an empty directory.")
-        @OptionGroup var directory: DirectoryArguments
+        @OptionGroup var arguments: DirectoryArguments
 
         func run() async throws {
-            try await directory.report { try await $0.deleteDirectory($1) }
+            try await arguments.report { try await $0.deleteDirectory($1) }
         }
     }
 }
@@ -131,7 +131,7 @@ extension DirectoryArguments {
     fileprivate func report(
         _ change: (KVClient, String) async throws -> KeysResponse
     ) async throws {
-        try connection.report(try await change(connection.client(), path))
+        try connection.report(try await change(connection.client(), key))
     }
 }
 

@@ -44,10 +44,10 @@ struct MirrorRun: Sendable {
             defer { reading.cancel() }
             let index = try await copy(&mirrored, sessions)
             pending.skip(through: index)
-            Console.error("\(directory): following the changes after index \(index)")
+            Console.note("\(directory): following the changes after index \(index)")
             try await write(pending, &mirrored, sessions)
             try await reading.value
-            Console.error("\(directory): changes were missed; copying again")
+            Console.note("\(directory): changes were missed; copying again")
         }
     }
 
@@ -119,9 +119,9 @@ struct MirrorRun: Sendable {
     private func report(_ all: Int, _ written: Int, _ removed: Int, _ extra: Int) {
         var text = "\(directory): \(all) keys and directories, \(written) of them written"
         if removed > 0 { text += ", \(removed) removed that the source does not have" }
-        Console.error(text)
+        Console.note(text)
         if extra > 0 {
-            Console.error(
+            Console.note(
                 "\(directory): the target has \(extra) more that the source does not have. "
                     + "--prune removes them.")
         }
@@ -182,7 +182,7 @@ struct MirrorRun: Sendable {
         while true {
             do throws(KVClientError) { return try await tree(directory) } catch {
                 guard case .unreachable = error else { throw error }
-                Console.error("kvctl: waiting for the source: \(error)")
+                Console.note("kvctl: waiting for the source: \(error)")
                 try await Task.sleep(for: .seconds(1))
             }
         }

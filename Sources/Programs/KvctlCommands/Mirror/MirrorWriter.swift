@@ -64,7 +64,7 @@ struct MirrorWriter: Sendable {
                 case .refused(let reason): throw CommandError("\(change.key): \(reason)")
                 case .unavailable(let reason):
                     if pause > .seconds(1) {
-                        Console.error("kvctl: waiting for the target: \(reason)")
+                        Console.note("kvctl: waiting for the target: \(reason)")
                     }
                     try await Task.sleep(for: pause)
                     pause = min(pause * 2, .seconds(5))

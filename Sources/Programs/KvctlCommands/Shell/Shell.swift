@@ -1,35 +1,66 @@
 internal import ArgumentParser
 internal import CommandSupport
 internal import Foundation
+internal import KVClient
 
 /// The interactive shell that `kvctl` starts on a terminal if no command is given.
 struct Shell {
-    private static let commands = (Kvctl.commandNames + ["exit"]).sorted()
+    /// The options of the shell's own command line, which apply to each command.
+    private var connection: ConnectionOptions
+    /// `USER:PASSWORD`. Commands get it in a variable, because others can read a command line.
+    private let user: String?
 
-    func run() async -> Int32 {
-        let home = ProcessInfo.processInfo.environment["HOME"]
-        let client = try? ConnectionOptions.parse([]).client()
-        let editor = LineEditor(historyPath: home.map { "\($0)/.kvctl_history" }) { line in
-            let words = line.split(separator: " ", omittingEmptySubsequences: false)
-            guard words.count > 1 else { return Self.commands.filter { $0.hasPrefix(line) } }
-            guard let word = words.last, let client else { return [] }
-            return await KeyCompletion.candidates(String(word), client)
-        }
+    private static let commands = (Kvctl.commandNames + ["exit"]).sorted()
+    private static let commandsWithoutCluster = [
+        "help", "restore", "check", "completion", "manual",
+    ]
+
+    /// Asks for the password, once for all commands.
+    init(_ connection: ConnectionOptions) throws {
+        self.connection = connection
+        user = try connection.client().configuration.credentials.map { "\($0.user):\($0.password)" }
+    }
+
+    mutating func run() async -> Int32 {
+        var history = ShellHistory(
+            path: Environment.value(of: "HOME").map { "\($0)/.kvctl_history" })
         Console.print("Commands are those of kvctl --help. Tab completes, exit or Ctrl-D ends.")
-        while let line = await editor.readLine(prompt: "kvctl> ") {
+        while let line = await LineEditor(history: history.lines, complete: complete).readLine(
+            prompt: "kvctl> ")
+        {
             guard let words = ShellWords.split(line) else {
                 Console.error("a quote is not closed")
                 continue
             }
             guard let first = words.first else { continue }
             if first == "exit" || first == "quit" { return 0 }
-            editor.remember(line)
+            history.add(line)
             // Each command runs in its own process, so that an interrupt does not end the shell.
             guard let program = Bundle.main.executablePath,
-                let child = try? ChildProcess.start([program] + words)
+                let child = try? ChildProcess.start(
+                    [program] + withOptions(words),
+                    adding: user.map { [("ETCDCTL_USERNAME", $0)] } ?? [])
             else { return 1 }
             InterruptPause.during { _ = child.wait() }
         }
         return 0
+    }
+
+    /// The options come first, so that those of the line replace them.
+    private func withOptions(_ words: [String]) -> [String] {
+        let words = Kvctl.commandFirst(words)
+        guard let command = words.first, Kvctl.commandNames.contains(command),
+            !Self.commandsWithoutCluster.contains(command)
+        else { return words }
+        return connection.words + words
+    }
+
+    private func complete(_ line: String) async -> LineEditor.Completions {
+        guard let (words, typed) = ShellWords.split(unfinished: line) else { return ("", []) }
+        guard !words.isEmpty else { return (typed, Self.commands.filter { $0.hasPrefix(typed) }) }
+        return (
+            typed,
+            await KeyCompletion.candidates(typed, after: withOptions(words), user: user) ?? []
+        )
     }
 }

@@ -1,5 +1,21 @@
 /// Splits a line into words as a shell does. Supports only quotes and backslashes.
 enum ShellWords {
+    /// Splits a line that is being typed. `last` is the word at its end, which may be empty.
+    static func split(unfinished line: String) -> (words: [String], last: String)? {
+        for quote in ["", "'", "\""] {
+            guard var words = split(line + "\u{1}" + quote), let last = words.popLast() else {
+                continue
+            }
+            return (words, String(last.dropLast()))
+        }
+        return nil
+    }
+
+    /// Returns the text with a backslash before each character that `split` would interpret.
+    static func escaped(_ text: some StringProtocol) -> String {
+        text.map { $0.isWhitespace || "'\"\\".contains($0) ? "\\\($0)" : "\($0)" }.joined()
+    }
+
     /// Nil if a quote is not closed.
     static func split(_ line: String) -> [String]? {
         var words: [String] = []

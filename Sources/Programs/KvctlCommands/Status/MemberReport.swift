@@ -12,17 +12,34 @@ struct MemberReport: Encodable, Sendable {
     var term: UInt64?
     var raftIndex: UInt64?
     var storeIndex: UInt64?
-    /// Each problem is written in full sentences.
-    var problems: [String] = []
+    var problems: [Problem] = []
+    /// Whether a majority has just confirmed a read through this member.
+    var hasQuorum = false
+
+    /// In JSON it is only its text.
+    struct Problem: Encodable, Equatable {
+        /// As in `/v2/status`: a kind, which the id of another member may follow.
+        var name: String
+        /// In full sentences.
+        var text: String
+
+        var kind: Substring { name.prefix { $0 != " " } }
+
+        func encode(to encoder: any Encoder) throws { try text.encode(to: encoder) }
+    }
+
+    private enum CodingKeys: CodingKey {
+        case id, name, state, url, term, raftIndex, storeIndex, problems
+    }
 
     init(_ member: Member, _ client: KVClient) async {
         (id, name, url) = (member.id, member.name, member.clientURLs.first)
         guard !member.name.isEmpty else {
             state = .unstarted
-            problems = [
+            let text =
                 "Member \(id) has been added and has not started. Start it, or remove it with "
-                    + "kvctl member remove \(id)"
-            ]
+                + "kvctl member remove \(id)"
+            problems = [Problem(name: "not-started \(id)", text: text)]
             return
         }
         var reasons: [String] = []
@@ -36,23 +53,46 @@ struct MemberReport: Encodable, Sendable {
                 reasons.append("\(endpoint): \(error)")
             }
         }
-        problems = ["\(name) cannot be reached: \(reasons.joined(separator: "; "))"]
+        let text =
+            "\(name) cannot be reached: \(reasons.joined(separator: "; ")). Start it, or replace "
+            + "it after kvctl member remove \(name)"
+        problems = [Problem(name: "down", text: text)]
+    }
+
+    var answers: Bool { state != .unreachable && state != .unstarted }
+
+    /// Returns whether a quorum read succeeds; nil if the member refuses it for lack of rights.
+    static func hasQuorum(_ endpoint: String, _ client: KVClient) async -> Bool? {
+        guard let answer = try? await client.ask(endpoint, "/v2/keys/_kvctl?quorum=true") else {
+            return false
+        }
+        return answer.status >= 500
+            ? false : answer.headers["X-Etcd-Index"] == nil || answer.status == 401 ? nil : true
     }
 
     private mutating func ask(_ endpoint: String, _ client: KVClient, isHealthy: Bool) async {
+        var knowsLeader = isHealthy
         if let status = try? await client.status(of: endpoint) {
+            knowsLeader =
+                !status.leader.isEmpty && !status.problems.contains { $0.name == "no-leader" }
             (term, raftIndex, storeIndex) = (status.term, status.raftIndex, status.storeIndex)
             state = status.leader == id ? .leader : .follower
             problems = status.problems.map { problem in
                 let help = problem.help.prefix(1).uppercased() + problem.help.dropFirst()
-                return "\(name): \(problem.problem), since \(problem.since). \(help)"
+                return Problem(
+                    name: problem.name,
+                    text: "\(name): \(problem.problem), since \(problem.since). \(help)")
             }
         } else {
             await askEtcd(endpoint, client)
         }
+        // A leader notices only after an election timeout that its followers are gone.
+        if knowsLeader { hasQuorum = await Self.hasQuorum(endpoint, client) ?? true }
         guard !isHealthy else { return }
         state = .unhealthy
-        if problems.isEmpty { problems = ["\(name) answers, but knows no leader."] }
+        if problems.isEmpty {
+            problems = [Problem(name: "no-leader", text: "\(name) answers, but knows no leader.")]
+        }
     }
 
     private mutating func askEtcd(_ endpoint: String, _ client: KVClient) async {

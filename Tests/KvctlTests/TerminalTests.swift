@@ -1,0 +1,131 @@
+import BlockingHTTP
+import Foundation
+import ProcessSupport
+import Processes
+import Testing
+
+@testable import KvctlCommands
+
+/// kvctl in the hands of a person: terminal, editor, completion and shell.
+@Suite(.serialized) struct TerminalTests {
+    private let cluster: KvdCluster
+    private let kvctl: KvctlSession
+
+    init() throws { (cluster, kvctl) = try KvctlSession.started() }
+
+    @Test func keysAndValuesStayText() throws {
+        _ = try cluster.client(0).request(
+            "PUT", "/v2/keys/t/a%1B%5B31m%0Aforged", form: "value=%1B%5B2J%C2%9B%0Aforged")
+        for command in [
+            "ls /t", "ls -lr", "tree -v", "find t", "watch -r /t --after 1 --once", "ls /t -o json",
+            #"get "$(kvctl ls /t)x""#,
+        ] {
+            let shown = try kvctl.onTerminal("kvctl \(command)")
+            #expect(shown.contains("forged") && !shown.contains("\nforged"), "\(command): \(shown)")
+            #expect(
+                !shown.unicodeScalars.contains { $0 == "\u{1b}" || $0 == "\u{9b}" }, "\(command)")
+        }
+        #expect(try kvctl.onTerminal(#"kvctl get "$(kvctl ls /t)""#) == "\\x1b[2J\\u{9b}\nforged\n")
+        try kvctl.expect("kvctl ls /t", "/t/a\u{1b}[31m\nforged\n")
+    }
+
+    @Test(arguments: ["head -c 300000 /dev/zero | tr '\\0' x", "printf 'a\\0b'"])
+    func aCommandGetsAnyValue(source: String) throws {
+        try kvctl.expect(
+            """
+            \(source) >value; kvctl set /v <value
+            kvctl watch /v --after 1 --once \
+            --exec 'cmp $KVCTL_VALUE_FILE value && echo "[$KVCTL_VALUE]"'
+            """, "[]\n")
+    }
+
+    @Test func anEditorThatChangesNothingWritesNothing() throws {
+        try kvctl.expect("EDITOR=true kvctl edit /none; kvctl ls", "", errors: "was not made")
+        try kvctl.expect(
+            #"printf 'a\r\n' | kvctl set /e; EDITOR=true kvctl edit /e; kvctl get /e"#, "a\r\n\n",
+            errors: "unchanged")
+        let text = EditedText("a\nb")
+        #expect(text.value(afterSaving: Array("\u{FEFF}a\r\nb\r\n".utf8)) == nil)
+        #expect(EditedText("\u{E9}").value(afterSaving: Array("e\u{301}\n".utf8)) == "e\u{301}")
+    }
+
+    @Test func findsKeys() throws {
+        try kvctl.expect(
+            "kvctl set /app/web/port 80; kvctl set /app/db/Port 5432; kvctl find por",
+            "/app/web/port\n")
+        try kvctl.expect("kvctl find -i '/app/*/p?rt'", "/app/db/Port\n/app/web/port\n")
+        try kvctl.expect("kvctl find 'w*'; kvctl find -v 543 /app/db", "/app/web/\n/app/db/Port\n")
+        try kvctl.expect("kvctl find 543", "", status: 1)
+    }
+
+    @Test func bashCompletesKeysOfTheNamedCluster() throws {
+        try kvctl.expect(
+            "kvctl set '/app/$(touch ran)' 1; kvctl set /app/b:c 1; kvctl completion bash >script",
+            "")
+        func complete(_ line: String, _ word: String) -> String {
+            """
+            . ./script; ETCDCTL_ENDPOINTS=; COMP_LINE='\(line)'; COMP_POINT=${#COMP_LINE}
+            COMP_WORDS=($COMP_LINE); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+            _kvctl_with_keys kvctl '\(word)' ''; printf '%s\\n' "${COMPREPLY[@]}"; test ! -e ran
+            """
+        }
+        let option = "-e \(kvctl.endpoints)"
+        try kvctl.expect(
+            complete("kvctl \(option) get /a", "/a"), "/app/\n/app/$(touch ran)\n/app/b:c\n")
+        try kvctl.expect(complete("kvctl rm \(option) app/b:", ""), "c\n")
+        try kvctl.expect(complete("kvctl mirr", "mirr"), "mirror\n")
+    }
+
+    @Test func theShellKeepsItsOptionsAndNoPasswords() throws {
+        try kvctl.write(
+            "set /app/color green\nuser add root:secret\nget /ap\tc\t-u root:secret\nexit\n",
+            to: "typed")
+        let result = try kvctl.run(
+            "ETCDCTL_ENDPOINTS= script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")
+        #expect(result.output.contains("\r\ngreen\r\n"), "\(result.output)")
+        #expect(
+            kvctl.read(".kvctl_history")
+                == "set /app/color green\nuser add root\nget /app/color -u root\n")
+    }
+
+    @Test(arguments: [
+        ("ls --user=a:secret", "ls --user=a"), ("user passwd a secret", "user passwd a"),
+        (
+            "mirror --to http://a:secret@h:1 --other-user 'b:se cret'",
+            "mirror --to http://h:1 --other-user b"
+        ),
+        ("set user 'a:b  c'", "set user 'a:b  c'"),
+    ])
+    func passwordsAreTakenOutOfLines(line: String, kept: String) {
+        #expect(ShellHistory.withoutPasswords(line) == kept)
+    }
+}
+
+/// `status` and `member remove` while members are down.
+@Suite struct VerdictTests {
+    @Test func theFirstLineSaysWhetherWritesWork() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: [])
+        try waitUntil("all client URLs") {
+            try !kvctl.run("kvctl status").output.contains("unstarted")
+        }
+        cluster.killNine(2)
+        var lines: [Substring] = []
+        try waitUntil("a verdict") {
+            lines = try kvctl.run("kvctl status").output.split(separator: "\n")
+            return lines.first
+                == "Writes work, but only 2 of 3 members answer. One more failure stops them."
+        }
+        #expect(lines[1].hasPrefix("- m3 cannot be reached"))
+        try waitUntil("the others miss it") {
+            try cluster.client(0).request("GET", "/v2/status").text.contains("unreachable")
+                && cluster.client(1).request("GET", "/v2/status").text.contains("unreachable")
+        }
+        try kvctl.expect("kvctl member remove m2", "", status: 1, errors: "--force does it")
+        // The answer is lost if m2 stops first.
+        _ = try kvctl.run("kvctl member remove m2 --force")
+        try waitUntil("the loss of the quorum") {
+            try kvctl.run("kvctl status --timeout 2").output
+                .hasPrefix("No quorum: writes fail. 1 of 2 members answers.\n")
+        }
+    }
+}
