@@ -102,6 +102,7 @@ let swiftTargets: [Target] = [
     module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
+    module("Sources/State/V3JSON", ["ProtoWire", "TextFormats", "V3Model"]),
     module("Sources/State/V3Model", ["ProtoWire"]),
     module("Sources/State/V3Store", ["CKvd", "V3Model"]),
 
@@ -256,7 +257,7 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel",
             "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
+            "TextFormats", "V2API", "V2Auth", "V2Store", "V3JSON", "V3Model", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -428,6 +429,7 @@ let swiftTargets: [Target] = [
             "Processes", "V3API", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
+    tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 
     module(

@@ -32,7 +32,7 @@ package struct FuzzTarget: Sendable {
     package static let all: [FuzzTarget] = [
         .wire, .appendStream, .messageStream, .httpRequest, .grpc, .peerRequest, .keysForm,
         .requestTarget,
-        .memberJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log, .segments,
+        .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log, .segments,
         .archive, .configurationFile,
         .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
     ]
