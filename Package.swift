@@ -184,6 +184,9 @@ let swiftTargets: [Target] = [
             "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", deque,
             nioCore, nioPosix,
         ]),
+    module(
+        "Sources/API/V3Gateway",
+        ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
@@ -201,7 +204,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
             "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
+            "TextFormats", "V2API", "V3API", "V3Gateway", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -426,7 +429,7 @@ let swiftTargets: [Target] = [
         "V3APITests",
         [
             "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
-            "Processes", "V3API", "V3Model",
+            "Processes", "V3API", "V3JSON", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
     tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),

@@ -3,6 +3,8 @@ package enum RequestKind: UInt8, CaseIterable, Sendable {
     // Requests for `/v2/keys`.
     case get, quorumGet, head, put, post, delete, watch
     case members, machines, stats, auth, version, health, status, backup, metrics, debug, log, page
+    /// The v3 API as JSON.
+    case gateway
     /// Unknown paths and malformed requests.
     case other
 

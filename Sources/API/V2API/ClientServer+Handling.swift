@@ -27,6 +27,8 @@ enum Handling {
     case stream(BodyOpening)
     /// The engine has a write of the router's. Send one of the pages after its `Outcome`.
     case pageAfterWrite(PageAfterWrite)
+    /// Give the request to the `ForeignAPI`.
+    case foreign(path: String)
 }
 
 extension ClientServer {
@@ -79,7 +81,7 @@ extension ClientServer {
             return answer(endpoint, request, target)
         case .redirection(let target):
             return .answer(redirection(target, method))
-        case .notFound: return .answer(notFound())
+        case .notFound: return handleForeign(request, target: line)
         case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
         }
     }

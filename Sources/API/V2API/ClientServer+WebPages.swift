@@ -17,7 +17,8 @@ extension ClientServer {
             body.append(text: HostNames.refusal(headers))
             return .page(.misdirected)
         }
-        guard request.facts.hasOrigin, request.isWrite, request.grant == .none else { return nil }
+        let mayChange = request.isWrite || request.mayBeForeign
+        guard request.facts.hasOrigin, mayChange, request.grant == .none else { return nil }
         let origin = headers.first(name: "Origin") ?? ""
         guard !isOwn(origin, host: HostNames.host(headers)) else { return nil }
         log.warning("refused a write of a web page", metadata: ["origin": "\(origin)"])

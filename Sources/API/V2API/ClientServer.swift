@@ -29,6 +29,8 @@ final class ClientServer: LoopService {
     let advertisedURLs: [String]
     /// nil if all paths are a member's.
     let router: (any RequestRouter)?
+    lazy var foreignRoutes = configuration.foreignAPI?.makeRoutes(on: loop)
+    let foreignBytesMax: Int
     let events: EventSender
     let meter = RequestMeter()
     let reads: ReadCounter
@@ -53,6 +55,7 @@ final class ClientServer: LoopService {
     ) {
         (self.loop, engine, eventLoop) = (loop, loop.engine, loop.eventLoop)
         (self.configuration, self.shared, self.router) = (configuration, shared, router)
+        foreignBytesMax = configuration.foreignAPI?.bodyBytesMax ?? 0
         events = EventSender(loop, configuration)
         reads = ReadCounter(loop.engine.local)
         gate = AuthGate(shared.credentials)

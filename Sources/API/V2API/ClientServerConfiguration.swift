@@ -35,6 +35,9 @@ package struct ClientServerConfiguration: Sendable {
     /// not stand for users.
     package var commonName: (@Sendable (any Channel) -> String?)?
 
+    /// Serves further paths.
+    package var foreignAPI: (any ForeignAPI)?
+
     /// Set by `/config/local/log`.
     package var logLevels = LogLevels.shared
 

@@ -43,5 +43,6 @@
 /// that is used again (`ByteWriter`). Backups and large listings are made while they are sent
 /// (`BodyTransfer`).
 ///
-/// To serve another path, add a line to `RouteTable` and a case to `Endpoint`.
+/// To serve another path, add a line to `RouteTable` and a case to `Endpoint`. An API with many
+/// paths of its own is a `ForeignAPI`.
 package enum V2API {}

@@ -3,6 +3,7 @@ import Sockets
 import ClientPort
 import Monitoring
 import V2API
+import V3Gateway
 import V3API
 import Cluster
 import MemberEngine
@@ -165,7 +166,8 @@ final class Server: Sendable {
     private static func makeClientPort(
         _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
     ) -> (ClientPort, MemberMonitor, MetricsPort) {
-        let settings = seed.configuration.clientPort()
+        var settings = seed.configuration.clientPort()
+        settings.foreignAPI = seed.configuration.gateway
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: wake)

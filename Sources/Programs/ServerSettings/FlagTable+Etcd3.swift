@@ -42,7 +42,7 @@ extension FlagTable {
             warning-unary-request-duration
             """,
             booleans: """
-                enable-grpc-gateway experimental-enable-distributed-tracing
+                experimental-enable-distributed-tracing
                 experimental-memory-mlock
                 experimental-txn-mode-write-with-shared-buffer enable-distributed-tracing
                 memory-mlock next-cluster-version-compatible

@@ -226,6 +226,7 @@ enum FlagTable {
                 + "and a million of v3."),
         MemoryFlag.definition,
         V3Limits.definition,
+        GatewayFlag.definition,
         .init(
             "ui", .choice(["off", "read", "write"]), default: "read", .own, since: "kvd 0.1",
             "The page /ui/: none, one that shows keys and members, or one that also changes keys."),

@@ -59,6 +59,7 @@ extension ServerConfiguration {
         historyBytesMax = Int(clamping: arguments.historyBytes)
         requestBytesMax = Int(clamping: arguments.maxRequestBytes)
         v3Limits = V3Limits(arguments, setFlags: setFlags)
+        servesGateway = arguments.enableGrpcGateway
         keyBytesMax = Int(clamping: arguments.maxKeyBytes)
         connectionsMax = Self.limit(arguments.maxConnections)
         clientThreads = Self.limit(arguments.clientThreads)

@@ -43,6 +43,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var historyEventsCount: Int
     package var historyBytesMax: Int
     package var v3Limits = V3Limits()
+    /// `--enable-grpc-gateway`
+    package var servesGateway = true
     /// `--max-request-bytes` as given. The limit is `formBytesMax`.
     package var requestBytesMax: Int
     package var keyBytesMax: Int

@@ -26,6 +26,7 @@ enum Status: Int, Sendable {
     case internalServerError = 500
     case notImplemented = 501
     case serviceUnavailable = 503
+    case gatewayTimeout = 504
 
     /// Status and reason, as in a status line.
     var text: StaticString {
@@ -52,6 +53,7 @@ enum Status: Int, Sendable {
         case .internalServerError: "500 Internal Server Error"
         case .notImplemented: "501 Not Implemented"
         case .serviceUnavailable: "503 Service Unavailable"
+        case .gatewayTimeout: "504 Gateway Timeout"
         }
     }
 }

@@ -28,9 +28,16 @@ struct ClientRequest {
     /// way at the same time.
     var isWrite: Bool {
         switch head.method {
-        case .PUT, .POST, .DELETE: true
+        case .PUT, .DELETE: true
+        case .POST: !mayBeForeign
         default: false
         }
+    }
+
+    /// Whether the request may be for a `ForeignAPI`.
+    var mayBeForeign: Bool {
+        head.method == .POST
+            && !head.target.withUnsafeReadableBytes { ByteSearch.hasPrefix($0, "/v2/") }
     }
 
     var framing: AnswerFraming {

@@ -8,6 +8,7 @@ extension ConnectionHandler {
     func stop() {
         cutWatch()
         order.end()
+        foreign?.responder?.stop()
         // The member does not wait for a password to be hashed.
         if paused?.request.head.headers.contains(name: "Authorization") == true { close() }
         advance()

@@ -24,7 +24,8 @@ extension ConnectionHandler {
         }
         // Bytes in the kernel's buffers are not counted. A watcher may be behind up to its limit.
         let queued = socket.mayHaveQueued ? channel.queuedBytes : 0
-        guard queued > (watch == nil ? 0 : server.configuration.unsentBytesMax) else {
+        let isWatcher = watch != nil || foreign?.isEndless == true
+        guard queued > (isWatcher ? server.configuration.unsentBytesMax : 0) else {
             return timeouts.isTaking()
         }
         // They do show progress, as a slow client can read megabytes before the channel notices.

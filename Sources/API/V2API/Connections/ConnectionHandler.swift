@@ -30,6 +30,8 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     var watch: Watch?
     /// The answer that is being made while it is sent.
     var transfer: BodyTransfer?
+    /// The response that another API is making.
+    var foreign: ForeignResponse?
     /// Answers that the channel does not have yet.
     var outgoing = ByteBuffer()
     private var willFlush = false
@@ -101,6 +103,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         cancelWatch()
         transfer?.cancel()
         transfer = nil
+        foreign?.abandon()
         (paused, authChange) = (nil, nil)
         loop.remove(next: Ticket(connection: slot, request: order.nextNumber))
     }
@@ -110,7 +113,8 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         leftover.partsCount += 1
         run(
             intake.received(
-                unwrapInboundIn(data), formBytesMax: server.configuration.formBytesMax))
+                unwrapInboundIn(data), formBytesMax: server.configuration.formBytesMax,
+                foreignBytesMax: server.foreignBytesMax))
     }
 
     /// Takes a request that needed no decoder.
@@ -153,6 +157,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
             order.inputEnded()
             // A watcher that closes its sending side has hung up.
             if watch != nil { return cutWatch() }
+            endForeignWithInput()
             advance()
             loop.flush()
         }
@@ -164,6 +169,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         if isWritable {
             timeouts.isTaking()
             transfer?.resume()
+            foreign?.checkRoom()
         }
         advance()
         loop.flush()
@@ -171,7 +177,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     }
 
     /// Whether more answers may be made. Answers stay in memory until the client reads them.
-    private var hasRoom: Bool {
+    var hasRoom: Bool {
         isWritable && outgoing.readableBytes < server.configuration.pipelinedBytesMax
     }
 
@@ -268,6 +274,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         case .waitsForStore, .waitsForCheck: pause(request, number, mayReadAfter: false)
         case .watch(let query, let access): begin(query, access: access, request.framing, number)
         case .stream(let start): open(start, request.framing, number)
+        case .foreign(let path): serveForeign(request, path: path, number)
         default: carryOut(handling, number)
         }
     }
@@ -286,7 +293,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
                 _ = send(reply, number: number)
             }
         case .pageAfterWrite(let pages): pagesAfterWrite[number] = pages
-        case .waitsToRead, .waitsForStore, .waitsForCheck, .watch, .stream:
+        case .waitsToRead, .waitsForStore, .waitsForCheck, .watch, .stream, .foreign:
             preconditionFailure("these steps need the request")
         }
     }
@@ -431,6 +438,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
             }
         }
         share.endBatch()
+        foreign?.checkRoom()
         if wasFull { advance() }
     }
 }

@@ -28,9 +28,12 @@ enum RequestIntake: ~Copyable {
     /// The limit for other bodies, which are small JSON documents or ignored.
     static let otherBodyBytesMax = 64 << 10
 
-    /// - Parameter formBytesMax: the limit for a form.
+    /// - Parameters:
+    ///   - formBytesMax: the limit for a form.
+    ///   - foreignBytesMax: the limit for a request of a `ForeignAPI`, of any type.
     mutating func received(
-        _ part: HTTPServerRequestPart, formBytesMax: Int = etcdFormBytesMax
+        _ part: HTTPServerRequestPart, formBytesMax: Int = etcdFormBytesMax,
+        foreignBytesMax: Int = 0
     ) -> Action {
         switch consume self {
         case .idle:
@@ -49,7 +52,9 @@ enum RequestIntake: ~Copyable {
             switch part {
             case .head: preconditionFailure("the decoder ends a request before the next")
             case .body(let bytes):
-                let isKept = Self.add(bytes, to: &request, formBytesMax: formBytesMax)
+                var limit = request.facts.mediaType.isForm ? formBytesMax : Self.otherBodyBytesMax
+                if request.mayBeForeign { limit = max(limit, foreignBytesMax) }
+                let isKept = Self.add(bytes, to: &request, limit: limit)
                 self = isKept ? .reading(request) : .dropping(request)
                 return .wait
             case .end:
@@ -70,10 +75,9 @@ enum RequestIntake: ~Copyable {
     }
 
     /// Returns false if the body is too large and was dropped.
-    private static func add(
-        _ bytes: ByteBuffer, to request: inout ClientRequest, formBytesMax: Int
-    ) -> Bool {
-        let limit = request.facts.mediaType.isForm ? formBytesMax : otherBodyBytesMax
+    private static func add(_ bytes: ByteBuffer, to request: inout ClientRequest, limit: Int)
+        -> Bool
+    {
         let count = (request.body?.readableBytes ?? 0) + bytes.readableBytes
         guard count <= limit else {
             request.body = nil

@@ -59,7 +59,7 @@ struct RequestOrder {
     private var phase = Phase.open
     private var isContinueOwed = false
     /// The client will send nothing more.
-    private var hasInputEnded = false
+    private(set) var hasInputEnded = false
     private let inFlightMax: Int
     /// The last started request is not in the log yet, so no other may start.
     private var isHeld = false

@@ -1,0 +1,46 @@
+package import ClientPort
+package import NIOCore
+package import NIOHTTP1
+
+/// Another API on the HTTP/1 connections of the client port. It gets the POST requests for its
+/// paths, after the checks of `--cors` and `--host-whitelist`.
+package protocol ForeignAPI: Sendable {
+    /// The beginnings of its paths, such as `/v3/`.
+    var pathPrefixes: [String] { get }
+    /// A larger request body is dropped while it arrives.
+    var bodyBytesMax: Int { get }
+
+    /// Called on `loop` before its first request.
+    func makeRoutes(on loop: ClientLoop) -> any ForeignRoutes
+}
+
+/// The part of a `ForeignAPI` that belongs to one event loop.
+package protocol ForeignRoutes: AnyObject {
+    /// Answers a request, now or later. The connection starts no other request until then.
+    func serve(_ request: ForeignRequest, _ response: ForeignResponse)
+}
+
+/// A complete POST request for a `ForeignAPI`.
+package struct ForeignRequest {
+    /// The part of the path after the prefix, without the query.
+    package var path: String
+    package var headers: HTTPHeaders
+    /// nil if the body was too large.
+    package var body: ByteBuffer?
+    /// The connection's channel if it has TLS.
+    package var secureChannel: (any Channel)?
+}
+
+/// The source of a response that is not complete at once.
+package protocol ForeignResponder: AnyObject {
+    /// Whether the response may wait for events without end. A client that closes its sending side
+    /// has then hung up, and a client that reads nothing is not cut.
+    var isEndless: Bool { get }
+
+    /// Follows `ForeignResponse.requestTurn`, and a response that has room again.
+    func resume()
+    /// The server stops.
+    func stop()
+    /// The connection has closed before the end of the response.
+    func abandon()
+}

@@ -1,0 +1,147 @@
+internal import DequeModule
+internal import GRPCServer
+internal import NIOCore
+internal import V2API
+
+/// One call of the gateway. It gives the requests to the method, and queues the answers that the
+/// client cannot take yet.
+final class GatewayCall: Call, ForeignResponder {
+    /// A message that is translated piece by piece.
+    private struct QueuedMessage {
+        let size: Int
+        let pieces: (inout ByteBuffer) -> Bool
+    }
+
+    /// The most bytes of answers that one turn of the event loop translates.
+    private static let turnBytes = 256 << 10
+    private static let turnRequestsMax = 64
+
+    let metadata: CallMetadata
+    let isEndless: Bool
+    var mayCommit = false
+    private(set) var isOpen = true
+    var isReadingPaused = false {
+        didSet { if oldValue, !isReadingPaused, requests != nil { response.requestTurn() } }
+    }
+
+    private let response: ForeignResponse
+    private var writer: AnswerWriter
+    private var handler: (any CallHandler)?
+    /// nil once the handler knows that no more follow.
+    private var requests: ArraySlice<[UInt8]>?
+    private var queue = Deque<QueuedMessage>()
+    /// The status that follows the queue.
+    private var status: CallStatus?
+    /// The handler has to be told when the call is writable.
+    private var wasUnwritable = false
+
+    init(_ route: GatewayRoute, _ metadata: CallMetadata, _ response: ForeignResponse) {
+        (self.metadata, self.response) = (metadata, response)
+        (writer, isEndless) = (AnswerWriter(route, response), route.traits.contains(.endless))
+    }
+
+    func start(_ method: Method, requests: [[UInt8]]) {
+        response.responder = self
+        switch method {
+        case .unary(let run): (requests.first ?? []).withUnsafeBytes { run(self, $0) }
+        case .streaming(let open):
+            let handler = open(self)
+            guard isOpen else { return handler.ended() }
+            (self.handler, self.requests) = (handler, requests[...])
+            deliverRequests()
+        }
+    }
+
+    private func deliverRequests() {
+        for _ in 0..<Self.turnRequestsMax {
+            guard let handler, requests != nil, !isReadingPaused else { return }
+            guard let request = requests?.popFirst() else {
+                requests = nil
+                return handler.requestsEnded()
+            }
+            request.withUnsafeBytes(handler.receive)
+        }
+        response.requestTurn()
+    }
+
+    // MARK: - Call
+
+    var isWritable: Bool { queue.isEmpty && response.hasRoom }
+
+    func send(size: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+        guard isOpen else { return }
+        var message = ByteBuffer()
+        message.writeWithUnsafeMutableBytes(minimumWritableBytes: size) { memory in
+            fill(UnsafeMutableRawBufferPointer(rebasing: memory[..<size]))
+            return size
+        }
+        guard queue.isEmpty, size <= Self.turnBytes else {
+            return send(size: size) { (piece: inout ByteBuffer) in
+                let count = min(message.readableBytes, Self.turnBytes)
+                piece = message.readSlice(length: count) ?? piece
+                return message.readableBytes > 0
+            }
+        }
+        writer.beginMessage(size: size)
+        message.withUnsafeReadableBytes { writer.add($0) }
+        endMessage()
+    }
+
+    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
+        guard isOpen else { return }
+        queue.append(QueuedMessage(size: size, pieces: pieces))
+        wasUnwritable = true
+        response.requestTurn()
+    }
+
+    private func endMessage() {
+        if !writer.endMessage() { response.cut() }
+        if !isWritable { wasUnwritable = true }
+    }
+
+    func finish(_ status: CallStatus) {
+        guard isOpen else { return }
+        close()
+        if queue.isEmpty { writer.finish(status) } else { self.status = status }
+    }
+
+    private func close() {
+        (isOpen, requests) = (false, nil)
+        handler.take()?.ended()
+    }
+
+    // MARK: - ForeignResponder
+
+    func resume() {
+        translateQueue()
+        guard queue.isEmpty else { return }
+        if let status = status.take() { return writer.finish(status) }
+        if isWritable, exchange(&wasUnwritable, with: false) { handler?.becameWritable() }
+        deliverRequests()
+    }
+
+    private func translateQueue() {
+        var (piece, budget) = (ByteBuffer(), Self.turnBytes)
+        while let message = queue.first, response.hasRoom {
+            guard budget > 0 else { return response.requestTurn() }
+            if !writer.isWithinMessage { writer.beginMessage(size: message.size) }
+            piece.clear()
+            let hasMore = message.pieces(&piece)
+            budget -= piece.readableBytes + 1
+            piece.withUnsafeReadableBytes { writer.add($0) }
+            guard !hasMore else { continue }
+            _ = queue.popFirst()
+            endMessage()
+        }
+    }
+
+    func stop() {
+        handler?.stop()
+        if isEndless { finish(CallStatus(code: 14, message: "etcdserver: server stopped")) }
+    }
+
+    func abandon() {
+        (queue, status) = ([], nil)
+        close()
+    }
+}

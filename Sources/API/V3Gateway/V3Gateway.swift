@@ -1,0 +1,41 @@
+package import ClientPort
+package import GRPCServer
+package import NIOCore
+package import V2API
+
+/// etcd's v3 API as JSON over HTTP/1: `POST /v3/kv/put` and so on.
+///
+///     ConnectionHandler ─▶ GatewayRoutes ── JSONToWire ──▶ Method, the same as for gRPC
+///            ▲                                                  │ send, finish
+///            └── ForeignResponse ◀── AnswerWriter ◀── GatewayCall ◀┘
+///                                     WireToJSON
+///
+/// A request is read whole before its call starts, so a stream's requests are all in its body.
+package struct V3Gateway: ForeignAPI {
+    package typealias CommonName = @Sendable (any Channel) -> String?
+
+    package let pathPrefixes = ["/v3/", "/v3beta/"]
+    /// Base64 takes a third more than the message, and the rest is for names and white space.
+    package var bodyBytesMax: Int { 2 * messageBytesMax }
+
+    let messageBytesMax: Int
+    let commonName: CommonName?
+    private let methods: @Sendable (ClientLoop) -> [String: Method]
+
+    /// - Parameters:
+    ///   - messageBytesMax: the limit of a request as protobuf.
+    ///   - commonName: returns the name in a client's certificate; nil if it stands for no user.
+    ///   - methods: returns the services of a loop, by their gRPC paths.
+    package init(
+        messageBytesMax: Int, commonName: CommonName?,
+        methods: @escaping @Sendable (ClientLoop) -> [String: Method]
+    ) {
+        (self.messageBytesMax, self.commonName, self.methods) = (
+            messageBytesMax, commonName, methods
+        )
+    }
+
+    package func makeRoutes(on loop: ClientLoop) -> any ForeignRoutes {
+        GatewayRoutes(self, methods: methods(loop))
+    }
+}
