@@ -8,7 +8,7 @@ import Processes
 ///     2379, 2380       are free ports, also in `22379` and in the scripts that the page calls
 ///     10.0.0.N         is 127.0.0.N: each machine of the page has an address of this one
 ///     /var/lib, /usr/local/bin    are in the session's folder
-///     kvd, kvd-dump    are those of this build; `Scripts/run` and `Scripts/cluster` build nothing
+///     kvd, kvctl, …    are those of this build; `Scripts/run` and `Scripts/cluster` build nothing
 ///     etcd             is kvd, too: a machine seldom has an etcd 2.3
 ///
 /// A server runs in the background, and the next command waits until all servers are healthy. A
@@ -125,7 +125,7 @@ final class PageSession {
             try files.createDirectory(
                 atPath: folder.path(name), withIntermediateDirectories: true)
         }
-        for name in ["kvd", "kvd-dump"] {
+        for name in ["kvd", "kvctl", "kvd-dump"] {
             let program = ProcessSupport.executable(name).path
             for place in ["bin", ".build/release"] {
                 try files.createSymbolicLink(
