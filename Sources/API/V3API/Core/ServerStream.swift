@@ -19,17 +19,26 @@ extension ServerStream {
 
 extension V3Loop {
     /// Returns a method that admits a stream, and ends it if it requires a leader and has none.
-    func streaming(_ makeHandler: @escaping (any Call) -> any CallHandler) -> Method {
+    ///
+    /// - Parameter isUnary: whether the client sees a call with one response. That needs a leader
+    ///   only at its start.
+    func streaming(
+        isUnary: Bool = false, _ makeHandler: @escaping (any Call) -> any CallHandler
+    ) -> Method {
         .streaming { [unowned self] call in
             call.attempt { () throws(V3Error) in try admit(call) }
-            if call.metadata.requiresLeader { service(LeaderRequirement.self)?.add(call) }
+            if call.metadata.requiresLeader, !isUnary { service(LeaderRequirement.self)?.add(call) }
             return makeHandler(call)
         }
     }
 
     /// As `streaming`. It also decodes the request and identifies the user.
-    func serverStream(_ makeStream: @escaping (any Call) -> some ServerStream) -> Method {
-        streaming { [unowned self] in SingleRequestHandler(makeStream($0), $0, self) }
+    func serverStream(
+        isUnary: Bool = false, _ makeStream: @escaping (any Call) -> some ServerStream
+    ) -> Method {
+        streaming(isUnary: isUnary) { [unowned self] in
+            SingleRequestHandler(makeStream($0), $0, self)
+        }
     }
 }
 

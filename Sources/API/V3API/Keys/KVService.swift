@@ -16,7 +16,7 @@ final class KVService: V3Service {
     var methods: [String: Method] {
         [
             "/etcdserverpb.KV/Range": v3.unary(onLearner: true, range),
-            "/etcdserverpb.KV/RangeStream": v3.serverStream { [v3] in RangeStream($0, v3) },
+            "/etcdserverpb.KV/RangeStream": v3.serverStream { [unowned v3] in RangeStream($0, v3) },
             "/etcdserverpb.KV/Put": v3.unary(put),
             "/etcdserverpb.KV/DeleteRange": v3.unary(deleteRange),
             "/etcdserverpb.KV/Txn": v3.unary(txn),

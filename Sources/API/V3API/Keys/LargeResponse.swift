@@ -49,14 +49,15 @@ struct LargeResponse: Sendable {
         size += bytes.count
     }
 
+    func checkSize() throws(V3Error) {
+        guard size > Self.bytesMax else { return }
+        throw .exhausted(
+            "the response has more than gRPC's \(Self.bytesMax) bytes: read the keys in pages")
+    }
+
     /// Sends the response and finishes the call.
     func reply(to call: any Call) {
-        guard size <= Self.bytesMax else {
-            return call.finish(
-                V3Error.exhausted(
-                    "the response has \(size) bytes, and gRPC allows \(Self.bytesMax): "
-                        + "read the keys in pages with a limit"))
-        }
+        do { try checkSize() } catch { return call.finish(error) }
         var writer = Writer(parts: parts[...], bytesLeft: size)
         call.send(size: size) { (buffer: inout ByteBuffer) in writer.write(to: &buffer) }
         call.finish(CallStatus.ok)

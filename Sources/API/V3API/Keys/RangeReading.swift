@@ -84,6 +84,7 @@ extension RevisionView {
             } else if case .txn(let nested) = operation {
                 response.append(txn: try measure(nested, header: ResponseHeader()))
             }
+            try response.checkSize()
         }
         return response
     }

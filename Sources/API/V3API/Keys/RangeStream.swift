@@ -1,5 +1,6 @@
 internal import ClientPort
 internal import GRPCServer
+internal import NIOCore
 internal import StateMachine
 internal import V3Auth
 internal import V3Model
@@ -10,12 +11,15 @@ internal import V3Store
 final class RangeStream: ServerStream {
     private static let messageBytes = 64 << 10
     private static let messagesPerTurn = 4
+    /// A client that takes nothing for this time loses its call, which keeps an old version alive.
+    private static let stallMax = TimeAmount.seconds(60)
 
     private let call: any Call
     private let v3: V3Loop
     /// nil before the read and after the last message.
     private var rest: (last: RangeResponse, keys: KeyList.Reader)?
     private var isScheduled = false
+    private var stallTimer: Scheduled<Void>?
 
     init(_ call: any Call, _ v3: V3Loop) { (self.call, self.v3) = (call, v3) }
 
@@ -44,13 +48,24 @@ final class RangeStream: ServerStream {
         }
     }
 
-    func becameWritable() { scheduleTurn() }
+    func becameWritable() {
+        stallTimer.take()?.cancel()
+        scheduleTurn()
+    }
 
-    func ended() { rest = nil }
+    func ended() {
+        stallTimer.take()?.cancel()
+        rest = nil
+    }
 
     private func sendSome() {
         for _ in 0..<Self.messagesPerTurn where call.isWritable { sendMessage() }
-        if call.isWritable { scheduleTurn() }
+        guard !call.isWritable else { return scheduleTurn() }
+        guard rest != nil, stallTimer == nil else { return }
+        stallTimer = v3.loop.eventLoop.assumeIsolated().scheduleTask(in: Self.stallMax) { [self] in
+            call.finish(V3Error.unavailable("the client did not read the range for a minute"))
+            v3.loop.flush()
+        }
     }
 
     private func sendMessage() {

@@ -20,16 +20,16 @@ final class LockService: V3Service {
 
     var methods: [String: Method] {
         [
-            "/v3lockpb.Lock/Lock": v3.serverStream { [v3, hub] in
+            "/v3lockpb.Lock/Lock": v3.serverStream(isUnary: true) { [unowned v3, hub] in
                 Contender<LockRequest>($0, v3, hub)
             },
             "/v3lockpb.Lock/Unlock": v3.unary(unlock),
-            "/v3electionpb.Election/Campaign": v3.serverStream { [v3, hub] in
+            "/v3electionpb.Election/Campaign": v3.serverStream(isUnary: true) { [unowned v3, hub] in
                 Contender<CampaignRequest>($0, v3, hub)
             },
             "/v3electionpb.Election/Proclaim": v3.unary(proclaim),
             "/v3electionpb.Election/Leader": v3.unary(leader),
-            "/v3electionpb.Election/Observe": v3.serverStream { [v3, hub] in
+            "/v3electionpb.Election/Observe": v3.serverStream { [unowned v3, hub] in
                 LeaderObserver($0, v3, hub)
             },
             "/v3electionpb.Election/Resign": v3.unary(resign),

@@ -18,8 +18,8 @@ struct EventBatch {
     private(set) var lastRevision: Int64
     /// nil if there are too many.
     private(set) var events: [WatchEvent]? = []
-    /// The version that has the events, if they are not kept.
-    private var history: RevisionView?
+    /// Stands at the first revision, if the events are not kept.
+    private var history: ChangeCursor?
     /// The encoded size of the events in each fragment but the last.
     private var fullFragments: [Int] = []
     /// The encoded size of the events in the last fragment.
@@ -45,7 +45,9 @@ struct EventBatch {
             lastBytes = 0
         }
         lastBytes += size
-        if events?.count == Self.keptMax { (events, history) = (nil, view) }
+        if events?.count == Self.keptMax {
+            (events, history) = (nil, view.changes(from: firstRevision))
+        }
         events?.append(event)
     }
 
@@ -78,7 +80,7 @@ struct EventBatch {
 
     /// Returns a function that gives the events one by one. Only their sizes tell their end.
     private func makeReader(_ filter: EventFilter) -> () -> WatchEvent? {
-        guard var cursor = history?.changes(from: firstRevision) else {
+        guard var cursor = history else {
             var kept = (events ?? []).makeIterator()
             return { kept.next() }
         }

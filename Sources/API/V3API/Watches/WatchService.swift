@@ -13,7 +13,11 @@ final class WatchService: V3Service {
     }
 
     var methods: [String: Method] {
-        ["/etcdserverpb.Watch/Watch": v3.streaming { [v3, hub] in WatchStream($0, v3, hub) }]
+        [
+            "/etcdserverpb.Watch/Watch": v3.streaming { [unowned v3, hub] in
+                WatchStream($0, v3, hub)
+            }
+        ]
     }
 
     func deliver(_ changes: StateChanges) { hub.deliver(changes.v3Keys) }
