@@ -95,7 +95,7 @@ import Testing
             hearbeat-interval: 200
             client-cert-auth: true
             "name": b
-            max-txn-ops: 5
+            backend-batch-limit: 5
             name: c
             ---
             name: d
@@ -110,7 +110,7 @@ import Testing
                 #"f:3: unknown key "client-cert-auth" is unused (did you mean "#
                     + "client-transport-security.client-cert-auth?)",
                 "f:4: name is unused: a later line repeats it",
-                "f:5: max-txn-ops has no effect: \(FlagTable.v3Only)",
+                "f:5: backend-batch-limit has no effect: \(FlagTable.v3Only)",
             ])
     }
 
