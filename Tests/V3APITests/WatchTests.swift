@@ -74,6 +74,23 @@ import V3Model
         #expect(try watches.next().watchID == -1)
     }
 
+    @Test func aWatcherThatIsUpToDateGetsWhatTheSameBatchCompacts() throws {
+        let keys = try KeysCluster().keys
+        let watches = try keys.watches()
+        var revision = try keys.put("a")
+        try watches.create(WatchCreateRequest(prefix: "a", prevKv: true))
+        for _ in 0..<20 {
+            let puts = try (0..<3).map { _ in
+                try keys.grpc.start("/etcdserverpb.KV/Put", PutRequest(key: [97]))
+            }
+            try keys.compact(revision + 3)
+            #expect(
+                try watches.events(3).map { $0.prevKv?.modRevision }
+                    == [0, 1, 2].map { revision + $0 })
+            revision += Int64(puts.count)
+        }
+    }
+
     @Test func aProgressRequestNeedsWatchersThatHaveStarted() throws {
         let keys = try KeysCluster().keys
         let watches = try keys.watches()
@@ -205,21 +222,30 @@ import V3Model
         #expect(revisions == revisions.indices.map { Int64($0) + 2 })
     }
 
-    @Test func aMemberThatWasPausedGoesOnWithItsWatchers() throws {
+    @Test func aSnapshotEndsOnlyTheWatchersWhoseEventsItLacks() throws {
         let server = try KeysCluster(
-            size: 3, ["--snapshot-count", "20", "--snapshot-bytes", "65536"])
-        try server.keys.put("first")
+            size: 3, ["--snapshot-count", "5", "--snapshot-bytes", "65536"])
+        let first = try server.keys.put("first")
         let member = try #require(server.cluster.members[2])
-        let watches = try server.connect(2).watches()
-        try watches.create(WatchCreateRequest(prefix: "k", from: 3))
+        let client = try server.connect(2)
+        let (early, late) = (try client.watches(), try client.watches())
+        try early.create(WatchCreateRequest(prefix: "k", from: first + 1))
+        try late.create(WatchCreateRequest(prefix: "k", from: first + 60))
         member.kill(SIGSTOP)
-        try waitUntil("a write without the paused member") {
-            (try? server.keys.put("other")) != nil
+        try waitUntil("a read without the paused member") {
+            (try? server.keys.range(RangeRequest(key: [1]))) != nil
         }
         let value = [UInt8](repeating: 1, count: 1 << 20)
-        let revisions = try (0..<30).map { _ in try server.keys.put("k", value) }
+        for _ in 1...60 { try server.keys.compact(server.keys.put("k", value)) }
         member.kill(SIGCONT)
-        #expect(try watches.events(30).map(\.kv.modRevision) == revisions)
+        #expect(try late.events(1).map(\.kv.modRevision) == [first + 60])
+        var (response, revisions) = (try early.next(), [Int64]())
+        while !response.canceled {
+            revisions += response.events.map(\.kv.modRevision)
+            response = try early.next()
+        }
+        #expect(revisions == revisions.indices.map { first + 1 + Int64($0) })
+        #expect(response.compactRevision > revisions.last ?? first)
     }
 
     @Test func aStreamThatRequiresALeaderEndsWithoutOne() throws {

@@ -1,0 +1,100 @@
+import BlockingGRPC
+import ProcessSupport
+import Testing
+import V3Model
+
+@Suite(.serialized) struct LockTests {
+    private static let name = Array("n".utf8)
+
+    @Test func contendersOfAllMembersGetALockInTheirOrder() throws {
+        let server = try KeysCluster(size: 3)
+        let clients = try (0..<4).map { try server.connect($0 % 3) }
+        let calls = try clients.enumerated().map { number, client in
+            let lease = try client.grant(Int64(40 - number))
+            return try client.contend(
+                "/v3lockpb.Lock/Lock", LockRequest(name: Self.name, lease: lease))
+        }
+        let first: LockResponse = try next(of: calls[0])
+        #expect(first.key == Array("n/28".utf8))
+        // A contender that gives up leaves the queue, and one whose lease ends is told so.
+        calls[1].cancel()
+        try waitUntil("three contenders") {
+            try server.keys.range(RangeRequest(prefix: "n/")).count == 3
+        }
+        try server.keys.revoke(38)
+        #expect(throws: V3Error(code: 2, message: "mutex: session is expired")) {
+            let _: LockResponse = try next(of: calls[2])
+        }
+        let unlocked: UnlockResponse = try server.keys.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: first.key))
+        let last: LockResponse = try next(of: calls[3])
+        #expect(last.key == Array("n/25".utf8) && last.header.revision == unlocked.header.revision)
+    }
+
+    @Test func aLockWithoutALeaseGetsOne() throws {
+        let keys = try KeysCluster().keys
+        let lock: LockResponse = try keys.grpc.call(
+            "/v3lockpb.Lock/Lock", LockRequest(name: Self.name))
+        let kv = try #require(keys.range(RangeRequest(key: lock.key)).kvs.first)
+        #expect(kv.lease > 0 && kv.name == "n/" + String(kv.lease, radix: 16))
+    }
+
+    @Test func anObserverSeesEachLeaderAndItsValues() throws {
+        let keys = try KeysCluster().keys
+        let service = "/v3electionpb.Election/"
+        let observer = try keys.grpc.open(service + "Observe")
+        try observer.send(LeaderRequest(name: Self.name))
+        observer.closeSending()
+        func observed() throws -> ArraySlice<UInt8>? {
+            (try next(of: observer) as LeaderResponse).kv?.value
+        }
+        let campaigns = try [1, 2].map { (number: UInt8) in
+            let lease = try keys.grant(Int64(number))
+            return try keys.contend(
+                service + "Campaign",
+                CampaignRequest(name: Self.name, lease: lease, value: [number]))
+        }
+        let first = (try next(of: campaigns[0]) as CampaignResponse).leader
+        #expect(first == LeaderKey(name: Self.name, key: Array("n/1".utf8), rev: 2, lease: 1))
+        #expect(try observed() == [1])
+        let proclamation = ProclaimRequest(leader: first, value: [9])
+        let _: ProclaimResponse = try keys.grpc.call(service + "Proclaim", proclamation)
+        #expect(try observed() == [9])
+        let _: ResignResponse = try keys.grpc.call(service + "Resign", ResignRequest(leader: first))
+        #expect(try (next(of: campaigns[1]) as CampaignResponse).leader?.lease == 2)
+        #expect(try observed() == [2])
+        let leader: LeaderResponse = try keys.grpc.call(
+            service + "Leader", LeaderRequest(name: Self.name))
+        #expect(leader.kv?.name == "n/2")
+        #expect(throws: V3Error(code: 2, message: "election: not leader")) {
+            let _: ProclaimResponse = try keys.grpc.call(service + "Proclaim", proclamation)
+        }
+    }
+
+    private func next<Response: WireMessage>(of stream: GRPCStream) throws -> Response {
+        let response: Response? = try stream.receive(timeout: .seconds(30))
+        return try #require(response)
+    }
+}
+
+extension KeysClient {
+    fileprivate func grant(_ id: Int64) throws -> Int64 {
+        let request = LeaseGrantRequest(ttl: 600, id: id)
+        return (try grpc.call("/etcdserverpb.Lease/LeaseGrant", request) as LeaseGrantResponse).id
+    }
+
+    fileprivate func revoke(_ id: Int64) throws {
+        let _: HeaderResponse = try grpc.call(
+            "/etcdserverpb.Lease/LeaseRevoke", LeaseRevokeRequest(id: id))
+    }
+
+    /// Starts a call, and waits until its key stands in the queue.
+    fileprivate func contend(_ path: String, _ request: some WireMessage) throws -> GRPCStream {
+        let before = try range(RangeRequest(prefix: "n/")).count
+        let stream = try grpc.open(path)
+        try stream.send(request)
+        stream.closeSending()
+        try waitUntil("a new contender") { try range(RangeRequest(prefix: "n/")).count > before }
+        return stream
+    }
+}
