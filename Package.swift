@@ -303,7 +303,10 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "DifferentialTests",
-        ["BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
+        [
+            "BlockingGRPC", "BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport",
+            "StorageIO", "V3Model", "kvd",
+        ]),
     tests(
         "DiscoveryTests",
         [
