@@ -110,7 +110,8 @@ import Testing
                 #"f:3: unknown key "client-cert-auth" is unused (did you mean "#
                     + "client-transport-security.client-cert-auth?)",
                 "f:4: name is unused: a later line repeats it",
-                "f:5: backend-batch-limit has no effect: \(FlagTable.v3Only)",
+                "f:5: backend-batch-limit has no effect: kvd has no database file to tune or to "
+                    + "defragment",
             ])
     }
 

@@ -29,7 +29,7 @@ struct V3DifferentialTests {
         }
         let met = pair.met.sorted { $0.key < $1.key }.map { "  \($0.value) \($0.key)" }
         print(
-            "differential: v3 of etcd \(pair.version): \(pair.callsCount) calls, \(eventsCount) events"
+            "differential: \(pair.version), \(pair.callsCount) v3 calls, \(eventsCount) events"
         )
         print(met.joined(separator: "\n"))
         let errors: [V3Error] = [
