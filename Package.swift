@@ -63,6 +63,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CKvd"),
     cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
+    cModule("Sources/Base/CWebToken", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
@@ -187,6 +188,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/V3Gateway",
         ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
+    module(
+        "Sources/API/V3Identity",
+        ["CWebToken", "Passwords", "TextFormats", "V3Auth", "V3Model", deque]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
@@ -260,7 +264,8 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel",
             "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", "V3JSON", "V3Model", nioCore, nioEmbedded,
+            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Identity", "V3JSON", "V3Model", nioCore,
+            nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -435,6 +440,9 @@ let swiftTargets: [Target] = [
             "Processes", "V3API", "V3JSON", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
+    tests(
+        "V3IdentityTests",
+        ["Passwords", "Platform", "Processes", "V3Auth", "V3Identity", "V3Model"]),
     tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 

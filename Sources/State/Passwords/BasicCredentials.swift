@@ -19,6 +19,11 @@ package struct BasicCredentials: Equatable, Sendable {
         password = Array(decoded[(colon + 1)...])
     }
 
+    /// The value of the header.
+    package var header: String {
+        "Basic " + Base64Text.standard.encode(name + [UInt8(ascii: ":")] + password)
+    }
+
     private static func decoded(_ header: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
         let scheme: StaticString = "basic "
         guard header.count > scheme.utf8CodeUnitCount else { return nil }
