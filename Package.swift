@@ -176,14 +176,15 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
             "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
-            "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
+            "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log, nioCore,
+            nioHTTP, nioPosix,
         ]),
     module(
         "Sources/API/V3API",
         [
-            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Platform",
-            "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model", "V3Store", deque,
-            nioCore, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Passwords",
+            "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V2Auth", "V3Auth",
+            "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/V3Gateway",
@@ -208,7 +209,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
             "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", "V3Gateway", log, nioCore, nioPosix,
+            "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",

@@ -170,6 +170,7 @@ private func perm(_ type: Permission.Access, _ key: String, _ end: String = "") 
         let expiry = V3Command.leaseRevoke(.init(id: 2))
         #expect(log.refusal(expiry, by: Caller(username: "root", authRevision: 1)) == nil)
         #expect(log.refusal(expiry) == .permissionDenied)
+        #expect(log.refusal(.leaseRevoke(.init(id: 3)), by: Caller()) == .userNameEmpty)
         #expect(log.refusal(.compaction(.init()), by: Caller()) == nil)
         #expect(throws: V3Error.permissionDenied) {
             try log.table.authorize(proposing: .compaction(.init()), by: log.app)

@@ -76,6 +76,9 @@ extension ClientServer {
         case .endpoint(.webPage(let route), let target):
             current.kind = .page
             return webPage(route, request, target, ticket: ticket)
+        case .endpoint(.logLevel, _):
+            current.kind = RequestKind(.logLevel)
+            return checkRootUnderV3Auth(request, ticket: ticket) ?? .answer(setLogLevel(request))
         case .endpoint(let endpoint, let target):
             current.kind = RequestKind(endpoint)
             return answer(endpoint, request, target)
@@ -90,13 +93,12 @@ extension ClientServer {
         -> Handling
     {
         switch endpoint {
-        case .keys, .members, .auth, .webPage:
+        case .keys, .members, .auth, .webPage, .logLevel:
             preconditionFailure("these have functions of their own")
         case .machines: .answer(machines())
         case .invalidAuthPath: .answer(invalidAuthPath())
         case .version: .answer(version())
         case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
-        case .logLevel: .answer(setLogLevel(request))
         case .monitoring(let endpoint): .report(endpoint)
         }
     }

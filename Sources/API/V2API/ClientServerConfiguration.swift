@@ -1,6 +1,7 @@
 package import HTTPServer
 package import LogOutput
 package import NIOCore
+package import Passwords
 package import WebPage
 
 /// The v2 API's limits and settings.
@@ -37,6 +38,12 @@ package struct ClientServerConfiguration: Sendable {
 
     /// Serves further paths.
     package var foreignAPI: (any ForeignAPI)?
+
+    /// False if common names stand only for users of the v3 API.
+    package var hasCommonNamesForV2 = true
+
+    /// Checks the passwords of v3 users.
+    package var v3Passwords = PasswordChecker(waitingMax: 64, cost: PasswordHash.usualCost)
 
     /// Set by `/config/local/log`.
     package var logLevels = LogLevels.shared

@@ -5,6 +5,7 @@ import Monitoring
 import V2API
 import V3Gateway
 import V3API
+import V3Identity
 import Cluster
 import MemberEngine
 import Logging
@@ -168,6 +169,7 @@ final class Server: Sendable {
     ) -> (ClientPort, MemberMonitor, MetricsPort) {
         var settings = seed.configuration.clientPort()
         settings.foreignAPI = seed.configuration.gateway
+        settings.v3Passwords = seed.security.authenticator.passwords
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: wake)
@@ -176,7 +178,9 @@ final class Server: Sendable {
         let router = seed.configuration.makeRouter()
         let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
         port.add(v2)
-        let v3 = V3Member(engine.configuration, settings: seed.configuration.v3Settings)
+        var v3Settings = seed.configuration.v3Settings
+        v3Settings.authenticator = seed.security.authenticator
+        let v3 = V3Member(engine.configuration, settings: v3Settings)
         port.add(V3Protocol(v3, transport: seed.configuration.grpcSettings))
         return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
     }

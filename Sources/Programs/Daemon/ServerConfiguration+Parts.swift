@@ -61,7 +61,8 @@ extension ServerConfiguration {
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
-        if etcd3Sign != nil, clientTLS.isCertificateDemandedByFlag {
+        port.hasCommonNamesForV2 = etcd3Sign != nil
+        if clientTLS.isCertificateDemandedByFlag {
             port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
         let kept = DescriptorLimit.kept + uncountedConnectionsMax

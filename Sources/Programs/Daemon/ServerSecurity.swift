@@ -7,8 +7,9 @@ import NIOPosix
 import ServerSettings
 import Sockets
 import TLS
+import V3Identity
 
-/// TLS of both ports.
+/// TLS of both ports, and the keys for tokens.
 struct ServerSecurity: Sendable {
     private var client: PortSecurity?
     private var peer: PortSecurity?
@@ -17,6 +18,7 @@ struct ServerSecurity: Sendable {
     private var lent: PortSecurity?
     private let protocolPolicy: TLSProtocolPolicy
     private let peerSource: SocketAddress?
+    private(set) var authenticator = Authenticator()
 
     private init(_ configuration: ServerConfiguration) {
         protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)
@@ -42,6 +44,9 @@ struct ServerSecurity: Sendable {
         _ findings: inout ConfigurationProblems
     ) -> ServerSecurity {
         var security = ServerSecurity(configuration)
+        do { security.authenticator = try .load(configuration) } catch {
+            findings.faults.append(error)
+        }
         let listening = configuration.urlsWithClientTLS
         let isLending =
             configuration.mayBeProxy && !configuration.peerTLS.isUsed

@@ -3,7 +3,7 @@
 extension FlagTable {
     static let ofEtcd3 =
         v2Switches + logging + raftTuning + grpcTuning + WatchProgress.definitions + keySpace
-        + refused + withoutEffect + superseded
+        + refused + withoutEffect + superseded + tokens
 
     private static let v2Switches: [FlagDefinition] = [
         .init(
@@ -31,7 +31,7 @@ extension FlagTable {
         + without(
             v3Only,
             """
-            auth-token auth-token-ttl bcrypt-cost client-cert-file
+            client-cert-file
             client-key-file experimental-distributed-tracing-address
             experimental-distributed-tracing-instance-id
             experimental-distributed-tracing-sampling-rate

@@ -52,6 +52,9 @@ struct ServerArguments: ParsableArguments {
     @Option var caFile: String = ""
     @Option var autoTls: Bool
     @Option var selfSignedCertValidity: UInt64
+    @Option var authToken: String = ""
+    @Option var authTokenTtl: UInt64
+    @Option var bcryptCost: UInt64
     @Option var hostWhitelist: String = ""
     @Option var peerCertFile: String = ""
     @Option var peerKeyFile: String = ""

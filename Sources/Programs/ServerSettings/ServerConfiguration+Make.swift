@@ -91,6 +91,7 @@ extension ServerConfiguration {
         clientTLS = arguments.clientTLS
         peerTLS = arguments.peerTLS
         tlsProtocol = TLSProtocolSettings(arguments)
+        tokens = TokenSettings(arguments)
         // etcd takes 0 while it makes no certificate. A certificate's year has four digits.
         selfSignedYears = Int(min(max(arguments.selfSignedCertValidity, 1), 1000))
         skipsPeerAddressCheck =

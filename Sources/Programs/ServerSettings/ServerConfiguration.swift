@@ -88,6 +88,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var peerTLS: TLSSettings
     package var tlsProtocol: TLSProtocolSettings
     package var selfSignedYears: Int
+    package var tokens = TokenSettings()
     /// The flag or file that shows that kvd replaces an etcd 3, or nil. See `followEtcd3`.
     package internal(set) var etcd3Sign: String?
     var skipsPeerAddressCheck: Bool

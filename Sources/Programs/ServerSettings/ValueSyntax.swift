@@ -9,6 +9,7 @@ enum ValueSyntax: Sendable, Equatable {
     case retention
     case logLevel
     case logRotation
+    case authToken
     case featureGates
     /// One of these words.
     case word([String])
@@ -30,6 +31,7 @@ enum ValueSyntax: Sendable, Equatable {
                     "parse error", advice: "Write a number, or a duration such as 30m.")
             }
         case .logLevel: _ = try LogSettings.level(named: text)
+        case .authToken: _ = try TokenSettings(parsing: text)
         case .logRotation: _ = try LogSettings.rotation(parsing: text)
         case .featureGates: _ = try FeatureGates(parsing: text)
         case .word(let words):
@@ -47,6 +49,7 @@ enum ValueSyntax: Sendable, Equatable {
         case .integer: "NUMBER"
         case .retention: "NUMBER|DURATION"
         case .logLevel: "debug|info|warn|error|panic|fatal"
+        case .authToken: "simple|jwt,OPTION=VALUE,…"
         case .logRotation: "JSON"
         case .featureGates: "GATE=true|false,…"
         case .word(let words): words.joined(separator: "|")

@@ -151,6 +151,8 @@ package final class MemberState {
             case .other:
                 guard let field = V3Entry.unknownField(in: bytes) else { return .nothing }
                 return .unknown(problem: "its field \(field) is no command of the v3 API")
+            // A login changes no rights, and a new revision makes the v2 API check all watches.
+            case .auth(.authenticate): break
             case .auth: authRevision += 1
             default: break
             }

@@ -24,7 +24,9 @@ extension UserTable {
         case .put(let put): try check.require(put, keysOfLease)
         case .deleteRange(let deletion): try check.require(deletion)
         case .txn(let txn): try check.require(txn, keysOfLease)
-        case .leaseRevoke(let request): try check.require(lease: request.id, keysOfLease)
+        case .leaseRevoke(let request):
+            try authorizeUser(caller)
+            try check.require(lease: request.id, keysOfLease)
         case .auth(.authenticate): break
         case .auth: try authorizeRoot(caller)
         case .compaction, .alarm, .leaseGrant, .leaseCheckpoint, .other: break

@@ -7,7 +7,7 @@
 ///     V3Command or KeyRange, Caller ─▶ UserTable.authorize ─▶ nothing, or etcd's error
 ///
 /// The checks are those of etcd 3.5.33. While auth is off, each is one test of a flag. The table
-/// does not find out who a caller is: `V3Identity` does, from a token or a certificate.
+/// does not find out who a caller is: the API does, from a token or a certificate.
 package enum V3Auth {
     /// The user that must exist while auth is on, and the role with all permissions.
     package static let rootName = "root"

@@ -39,15 +39,15 @@ extension ClientServer {
 
     /// Returns the user that the common name of the connection's certificate names, if any.
     private func certificateHolder(_ ticket: Ticket) throws(AuthError) -> AuthDirectory.Identity? {
-        guard configuration.commonName != nil,
+        guard configuration.hasCommonNamesForV2, configuration.commonName != nil,
             let name = connection(of: ticket)?.commonName,
             let user = try gate.directory.user(name, engine.tree)
         else { return nil }
         return .user(name, hash: user.value.passwordHash)
     }
 
-    /// For requests that only the role root may make.
-    func checkRoot(_ request: ClientRequest, ticket: Ticket) -> Handling? {
+    /// Passes every request while v2 auth is off.
+    func checkRootOfV2(_ request: ClientRequest, ticket: Ticket) -> Handling? {
         if engine.authRevision == gate.openRevision { return nil }
         do throws(AuthRefusal) {
             return try check(request, ticket) { identity throws(AuthError) in

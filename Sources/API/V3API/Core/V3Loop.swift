@@ -24,6 +24,7 @@ package final class V3Loop {
             LeaseService.self,
             ClusterService.self,
             MaintenanceService.self,
+            AuthService.self,
         ]
     }
     private static let tickInterval = TimeAmount.milliseconds(100)
@@ -37,6 +38,7 @@ package final class V3Loop {
     let engine: EngineAccess
     private var services: [any V3Service] = []
     private let waiters: Waiters
+    private(set) lazy var callers = Callers(self)
     private lazy var firstWrite = FirstWrite(self)
     private var ticker: RepeatedTask?
 
@@ -45,6 +47,7 @@ package final class V3Loop {
         waiters = Waiters(on: loop)
         services = Self.serviceTypes.map { $0.init(self) }
         for service in services { methods.merge(service.methods) { first, _ in first } }
+        methods = V2RootGuard(v3: self).guarding(methods)
         let (bound, interval) = (NIOLoopBound(self, eventLoop: loop.eventLoop), Self.tickInterval)
         ticker = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             bound.value.tick()
@@ -189,7 +192,7 @@ package final class V3Loop {
     }
 
     /// Runs a task that no socket and no delivery has started, as a batch of its own.
-    private func resume(_ task: () -> Void) {
+    func resume(_ task: () -> Void) {
         loop.resumeRequest()
         task()
         loop.flush()

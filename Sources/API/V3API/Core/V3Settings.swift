@@ -1,3 +1,5 @@
+package import V3Identity
+
 /// The flags that concern the v3 API.
 package struct V3Settings: Sendable {
     /// `--max-request-bytes`: the size of a write's entry in the log.
@@ -8,6 +10,8 @@ package struct V3Settings: Sendable {
     package var watchersMax: Int?
     /// `--watch-progress-notify-interval`
     package var progressInterval = Duration.seconds(600)
+    /// `--auth-token`, `--auth-token-ttl` and `--bcrypt-cost`
+    package var authenticator = Authenticator()
 
     package init() {}
 }

@@ -1,0 +1,90 @@
+internal import ClientPort
+internal import HTTPServer
+internal import LogOutput
+internal import Logging
+internal import MemberEngine
+internal import NIOCore
+internal import NIOHTTP1
+internal import Passwords
+internal import Platform
+internal import StateMachine
+internal import V3Auth
+internal import V3Model
+
+/// Guards the routes that show v3 data or change the cluster, so that they undo neither API's auth.
+///
+///     v2 auth   v3 auth   may use them
+///     off       off       all clients
+///     on        off       v2's root
+///     off       on        v3's root
+///     on        on        either root
+///
+/// v2's users are among these routes: a client that could change them would become v2's root.
+extension ClientServer {
+    private enum RootCheck { case isRoot, isNotRoot, waits, busy }
+
+    /// For requests that only the role root may make.
+    func checkRoot(_ request: ClientRequest, ticket: Ticket) -> Handling? {
+        guard engine.view.v3.users.isEnabled else { return checkRootOfV2(request, ticket: ticket) }
+        return checkRootUnderV3Auth(request, ticket: ticket)
+    }
+
+    /// For requests that v2 auth alone leaves open, as etcd 2.3 does.
+    func checkRootUnderV3Auth(_ request: ClientRequest, ticket: Ticket) -> Handling? {
+        let users = engine.view.v3.users
+        // After a restart, the entry that enabled auth may not be applied yet.
+        guard engine.isReadable() || !engine.view.v3.isOn else { return waitForStore(ticket) }
+        guard users.isEnabled else { return nil }
+        let check = checkRoot(of: users, request, ticket)
+        if check == .isRoot { return nil }
+        if check == .waits { return .waitsForCheck }
+        refreshGate()
+        if case .on = gate.mode { return checkRootOfV2(request, ticket: ticket) }
+        if check == .busy { return .answer(answer(to: AuthRefusal.mustWait(seconds: 1))) }
+        let text = "\(AuthGate.deniedText): v3 auth is on, so this needs the password of its root"
+        return .answer(message(text: text, Answer(.unauthorized, .json)))
+    }
+
+    private func checkRoot(of users: UserTable, _ request: ClientRequest, _ ticket: Ticket)
+        -> RootCheck
+    {
+        func root(_ name: [UInt8]) -> User? {
+            let name = String(decoding: name, as: UTF8.self)
+            let isRoot = (try? users.authorizeRoot(Caller(timeless: name))) != nil
+            return isRoot ? users.user(name) : nil
+        }
+        guard let header = request.head.headers.first(name: "Authorization") else {
+            return connection(of: ticket)?.commonName.flatMap(root) == nil ? .isNotRoot : .isRoot
+        }
+        guard let credentials = BasicCredentials(header: header),
+            let hash = root(credentials.name)?.password
+        else { return .isNotRoot }
+        if let checked = request.checked, checked.hash == hash {
+            return checked.isRight ? .isRoot : .isNotRoot
+        }
+        return check(credentials, against: hash, ticket)
+    }
+
+    private func check(_ credentials: BasicCredentials, against hash: [UInt8], _ ticket: Ticket)
+        -> RootCheck
+    {
+        let server = NIOLoopBound(self, eventLoop: eventLoop)
+        let name = String(decoding: credentials.name, as: UTF8.self)
+        let verdict = configuration.v3Passwords.check(
+            credentials, against: hash, now: MachineClock.monotonicNanoseconds
+        ) { [eventLoop, authLog] verdict in
+            if verdict == .wrong { authLog.warning("v3: wrong password: \(name)") }
+            let checked = CheckedCredentials(hash: hash, isRight: verdict == .right)
+            eventLoop.execute {
+                server.value.connection(of: ticket)?.resume(checked, number: ticket.request)
+                server.value.loop.flush()
+            }
+        }
+        return switch verdict {
+        case nil: .waits
+        case .right: .isRoot
+        case .wrong: .isNotRoot
+        case .busy: .busy
+        }
+    }
+}

@@ -1,0 +1,86 @@
+internal import ClientPort
+internal import GRPCServer
+internal import MemberEngine
+internal import Passwords
+internal import Platform
+internal import StateMachine
+internal import V3Auth
+internal import V3Identity
+internal import V3Model
+
+/// Identifies the callers of one event loop. The first of these that a call has decides:
+///
+///     a token, bare or after `Bearer`    TokenVerifier
+///     `Basic` and a password             PasswordChecks; etcd does not take this
+///     a verified certificate             its common name
+final class Callers {
+    typealias Completion = (Result<Caller, V3Error>) -> Void
+
+    private unowned let v3: V3Loop
+    private let authenticator: Authenticator
+    private var verifier: TokenVerifier
+    let passwords: PasswordChecks
+
+    init(_ v3: V3Loop) {
+        (self.v3, authenticator) = (v3, v3.member.settings.authenticator)
+        verifier = TokenVerifier(authenticator)
+        passwords = PasswordChecks(v3, authenticator.passwords)
+    }
+
+    /// - Parameter mayWait: false once this member has caught up for the call.
+    func identify(
+        _ metadata: CallMetadata, in users: UserTable, mayWait: Bool = true,
+        then: @escaping Completion
+    ) {
+        guard let header = metadata.token, !header.isEmpty else {
+            return then(.success(certificateHolder(metadata, users)))
+        }
+        let token = header.hasPrefix("Bearer ") ? String(header.dropFirst(7)) : header
+        if users.isEnabled, let caller = caller(of: token, users) { return then(.success(caller)) }
+        // Another member may have given the token out, or even switched auth on, a moment ago.
+        if mayWait, let simple = SimpleToken(token), simple.index > v3.engine.appliedAt.raftIndex {
+            return identifyAfterCatchingUp(metadata, then)
+        }
+        guard users.isEnabled else { return then(.success(Caller())) }
+        guard let credentials = BasicCredentials(header: token), authenticator.takesPasswords else {
+            return then(.failure(.invalidAuthToken))
+        }
+        identify(credentials, users, then)
+    }
+
+    private func certificateHolder(_ metadata: CallMetadata, _ users: UserTable) -> Caller {
+        guard users.isEnabled, let name = metadata.commonName, !name.isEmpty else {
+            return Caller()
+        }
+        return Caller(timeless: name)
+    }
+
+    private func caller(of token: String, _ users: UserTable) -> Caller? {
+        verifier.caller(
+            of: token, in: users, now: MachineClock.monotonicNanoseconds,
+            unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
+    }
+
+    private func identifyAfterCatchingUp(_ metadata: CallMetadata, _ then: @escaping Completion) {
+        let ticket = v3.ticket { [self] outcome in
+            if case .refused(let refusal) = outcome { return then(.failure(V3Error(refusal))) }
+            identify(metadata, in: v3.view.users, mayWait: false, then: then)
+        }
+        v3.engine.readLinearizably(ticket: ticket)
+    }
+
+    private func identify(
+        _ credentials: BasicCredentials, _ users: UserTable, _ then: @escaping Completion
+    ) {
+        let name = String(decoding: credentials.name, as: UTF8.self)
+        // With this revision, a change of the password during the check refuses the call.
+        let caller = Caller(username: name, authRevision: users.revision)
+        passwords.check(credentials, against: users.user(name)?.password) { verdict in
+            switch verdict {
+            case .right: then(.success(caller))
+            case .wrong: then(.failure(.invalidAuthToken))
+            case .busy: then(.failure(.tooManyRequests))
+            }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+internal import ClientPort
+internal import GRPCServer
+internal import Passwords
+internal import StateMachine
+internal import V2Auth
+internal import V3Auth
+internal import V3Model
+
+/// Keeps the v3 API from undoing the auth of the v2 API.
+///
+/// While v2 auth is on and v3 auth is off, the calls that change the cluster or v3's users need
+/// v2's root. Otherwise any client could remove a member, or make itself the root of v3 and take a
+/// backup.
+struct V2RootGuard {
+    unowned let v3: V3Loop
+
+    private static let refusal = V3Error(
+        code: 7,
+        message: "etcdserver: permission denied: auth of the v2 API is on, so this call needs the "
+            + "password of its root until v3 auth is on (etcdctl --user root)")
+
+    private static func isGuarded(_ path: String) -> Bool {
+        let name = path.split(separator: "/").last ?? ""
+        if path.hasPrefix("/etcdserverpb.Auth/") {
+            return name != "Authenticate" && name != "AuthStatus"
+        }
+        if path.hasPrefix("/etcdserverpb.Cluster/") { return name != "MemberList" }
+        return ["MoveLeader", "Downgrade", "Alarm"].contains(name)
+    }
+
+    /// Returns the methods, with the check in front of those that need it.
+    func guarding(_ methods: [String: Method]) -> [String: Method] {
+        var methods = methods
+        for case (let path, .unary(let serve)) in methods where Self.isGuarded(path) {
+            let isAlarm = path.hasSuffix("/Alarm")
+            methods[path] = .unary { call, bytes in
+                if isAlarm, let request: AlarmRequest = try? v3.decode(bytes),
+                    request.action == .get
+                {
+                    return serve(call, bytes)
+                }
+                let request = Array(bytes)
+                admit(call) { request.withUnsafeBytes { serve(call, $0) } }
+            }
+        }
+        return methods
+    }
+
+    private func admit(_ call: any Call, then: @escaping () -> Void) {
+        v3.read(isSerializable: true, for: call) { view throws(V3Error) in
+            guard !view.users.isEnabled, isV2AuthOn else { return then() }
+            guard let credentials = call.metadata.token.flatMap(BasicCredentials.init) else {
+                throw Self.refusal
+            }
+            check(credentials) { verdict in
+                guard verdict != .right else { return then() }
+                call.finish(verdict == .busy ? .tooManyRequests : Self.refusal)
+            }
+        }
+    }
+
+    /// A malformed switch counts as on, as in the v2 API.
+    private var isV2AuthOn: Bool {
+        (try? AuthDirectory().isEnabled(v3.engine.view.v2Tree)) ?? true
+    }
+
+    /// The verdict is `right` if v2 auth is on and these are the credentials of a user with its
+    /// role `root`.
+    func check(_ credentials: BasicCredentials, then: @escaping (PasswordChecker.Verdict) -> Void) {
+        var directory = AuthDirectory()
+        let (name, tree) = (credentials.name, v3.engine.view.v2Tree)
+        guard isV2AuthOn, let hash = (try? directory.user(name, tree))?.value.passwordHash,
+            (try? directory.isRoot(.user(name, hash: hash), tree)) == true
+        else { return then(.wrong) }
+        v3.callers.passwords.check(credentials, against: hash, then: then)
+    }
+}
