@@ -197,8 +197,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Client/KVClient",
         [
-            "CertificateRules", "Metrics", "TextFormats", httpClient, nioCore, nioHTTP, nioPosix,
-            nioSSL,
+            "CertificateRules", "Metrics", "TextFormats", "V3JSON", "V3Model", httpClient, nioCore,
+            nioHTTP, nioPosix, nioSSL,
         ]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),

@@ -49,3 +49,30 @@ enum Examples {
         return secureClient
     }
 }
+
+enum V3Examples {
+    static func keys() async throws {
+        let store = try KVClient(endpoints: ["http://127.0.0.1:2379"]).v3
+        try await store.put("/app/color", "green")
+        for entry in try await store.get(.prefix("/app/")).keyValues {
+            print(entry.key, entry.value, entry.modRevision)
+        }
+    }
+
+    static func lease(_ store: KVClient.V3) async throws {
+        let lease = try await store.grantLease(ttl: .seconds(10))
+        let election = try await store.transaction(
+            if: [.isMissing("/app/leader")], then: [.put("/app/leader", "w1", lease: lease.id)])
+        if election.succeeded { try await store.keepAlive(lease.id) }
+    }
+
+    static func watch(_ store: KVClient.V3) async throws {
+        let settings = try await store.get(.prefix("/app/"))
+        for try await event in store.watch(.prefix("/app/"), after: settings.revision) {
+            switch event {
+            case .changes(let changes): print(changes.map(\.key))
+            case .missed: print("read /app/ again")
+            }
+        }
+    }
+}

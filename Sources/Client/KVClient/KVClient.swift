@@ -1,6 +1,6 @@
 internal import Foundation
 
-/// A client of the etcd v2 API, as kvd and etcd 2.x serve it.
+/// A client of kvd and etcd. Its own calls use the v2 API, and those of ``v3`` the v3 API.
 ///
 /// The client fails over to the next member when one does not answer. It is safe to use from
 /// concurrent tasks. It closes its connections when it is deinitialized.
@@ -8,6 +8,7 @@ public final class KVClient: Sendable {
     public let configuration: Configuration
     let transport: HTTPTransport
     let members: EndpointSelector
+    let v3Token = V3Token()
 
     /// Creates a client, which connects on its first request.
     ///

@@ -51,6 +51,7 @@ struct LoadedCertificates: Equatable, Sendable {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.acceptKeysOfGo()
         configuration.trustRoots = roots
+        if files.acceptsAnyServer { configuration.certificateVerification = .none }
         configuration.certificateChain = chain.map { .certificate($0) }
         configuration.privateKey = key.map { .privateKey($0) }
         return configuration

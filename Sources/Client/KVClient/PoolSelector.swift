@@ -30,7 +30,7 @@ struct PoolSelector: Sendable {
 
     /// - Parameter host: nil without TLS.
     mutating func pool(for host: String?) -> ConnectionPool {
-        guard let host else { return usual }
+        guard let host, !certificates.files.acceptsAnyServer else { return usual }
         if let anchors, time(nil) >= anchors.changesAt { replace(certificates) }
         if let pool = pinned[host] ?? underscored[host] { return pool }
         if tls.trustRoots == .certificates([]), let pool = pin(host) { return pool }

@@ -11,6 +11,9 @@ public struct TLSFiles: Sendable, Hashable {
     /// Whether an unreadable or empty file of authorities means that no server is trusted, instead
     /// of an error.
     package var acceptsNoAuthorities = false
+    /// Whether servers' certificates are not verified, as with etcdctl's
+    /// `--insecure-skip-tls-verify`.
+    package var acceptsAnyServer = false
 
     public init(
         trustedAuthorities: String? = nil, certificate: String? = nil, key: String? = nil

@@ -32,8 +32,8 @@ package struct FuzzTarget: Sendable {
     package static let all: [FuzzTarget] = [
         .wire, .appendStream, .messageStream, .httpRequest, .grpc, .peerRequest, .keysForm,
         .requestTarget, .tokens,
-        .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log, .segments,
-        .archive, .configurationFile,
+        .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log,
+        .segments, .archive, .configurationFile,
         .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
     ]
 
