@@ -206,6 +206,27 @@ import V3Model
         }
     }
 
+    /// One event fills the stream, so most watchers fall behind at each.
+    @Test func manyWatchersOfOneKeyOnOneStreamGetEveryEvent() throws {
+        let server = try KeysCluster()
+        let watches = try server.connect().watches()
+        for _ in 0..<1000 {
+            try watches.stream.send(WatchRequest.create(WatchCreateRequest(key: [107])))
+        }
+        for _ in 0..<1000 { #expect(try watches.next().created) }
+        let written = try (0..<8).map { _ in
+            try server.keys.put("k", [UInt8](repeating: 1, count: 1000))
+        }
+        var (seen, count) = ([Int64: [Int64]](), 0)
+        while count < 1000 * written.count {
+            let response = try watches.next()
+            try #require(!response.events.isEmpty)
+            seen[response.watchID, default: []] += response.events.map(\.kv.modRevision)
+            count += response.events.count
+        }
+        #expect(seen.values.allSatisfy { $0 == written })
+    }
+
     @Test func aReaderThatStallsPastACompactionIsToldSoWithoutAGap() throws {
         let server = try KeysCluster()
         let watches = try server.connect().watches()
