@@ -249,7 +249,10 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Proof/BenchSuite",
-        ["BlockingHTTP", "CEpoll", "LoadGenerator", "Platform", "Processes", histogram]),
+        [
+            "BlockingHTTP", "CEpoll", "GRPCLoad", "LoadGenerator", "Platform", "Processes",
+            histogram,
+        ]),
     module("Sources/Proof/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
     module("Sources/Proof/BlockingHTTP"),
     module(
@@ -268,6 +271,12 @@ let swiftTargets: [Target] = [
             "TextFormats", "V2API", "V2Auth", "V2Store", "V3Identity", "V3JSON", "V3Model", nioCore,
             nioEmbedded,
         ]),
+    module(
+        "Sources/Proof/GRPCLoad",
+        [
+            "CEpoll", "CNghttp2", "LoadGenerator", "Platform", "ProtoWire", "V3Model", histogram,
+            nioCore, nioEmbedded, nioSSL,
+        ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
     module("Sources/Proof/ProcessSupport", ["BlockingHTTP", "Processes"]),
@@ -280,7 +289,7 @@ let swiftTargets: [Target] = [
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Sources/Proof/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
+    program("Sources/Proof/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
     program(
         "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
@@ -437,8 +446,8 @@ let swiftTargets: [Target] = [
     tests(
         "V3APITests",
         [
-            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
-            "Processes", "V3API", "V3JSON", "V3Model",
+            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "GRPCLoad", "LoadGenerator",
+            "Platform", "ProcessSupport", "Processes", "V3API", "V3JSON", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
     tests(

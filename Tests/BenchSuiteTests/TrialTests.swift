@@ -23,6 +23,23 @@ import Testing
         #expect(CatchUpTrials.table([catchUp]).hasSuffix("| 8 | 2.00 s | 4 | 4.0 MiB | 0 MiB |"))
     }
 
+    @Test func theV3TableComparesMediansAndShowsEveryFault() {
+        var results = V3Results(servers: ["a", "b"], largeStore: StoreSize(keys: 9))
+        for (rate, faults) in [(100.0, 2), (900, 0), (400, 0)] {
+            results.add(
+                .init(figure: rate, cpuMicroseconds: 5, faultsCount: faults), .put, server: "a")
+        }
+        results.add(.init(figure: 100, cpuMicroseconds: 50), .put, server: "b")
+        results.add(.init(figure: 1e6, peakBytes: 1 << 20), .restart, server: "a")
+        results.add(.init(figure: 3e6), .restart, server: "b")
+        let rows = results.table.split(separator: "\n").dropFirst(2)
+        #expect(rows.count == 2)
+        #expect(
+            rows[2].hasSuffix(
+                "| 400/s, 5.0 µs of CPU, **2 failed** | 100/s, 50.0 µs of CPU | 4.0 × |"))
+        #expect(rows[3].hasSuffix("| 1.00 s, peak 1 MiB | 3.00 s, peak 0 MiB | 3.0 × |"))
+    }
+
     @Test func delayLineForwardsEverythingLateInBothDirections() throws {
         let (listener, port) = try Socket.listening(at: Endpoint(url: "127.0.0.1:0"))
         defer { Socket.close(listener) }

@@ -20,6 +20,7 @@ package final class ServerCluster {
     package private(set) var members: [Member] = []
     private let folder: String
     private let delayLine: DelayLine?
+    private let takesWrite: (Endpoint) -> Bool
 
     private static let portMin = 23791
     private static let startPatience: Duration = .seconds(30)
@@ -32,10 +33,13 @@ package final class ServerCluster {
     ///   - folder: must not exist.
     ///   - otherClientURL: a further URL for clients, and the flags that it needs.
     ///   - roundTrip: is added to the traffic between members; nil for direct connections.
+    ///   - takesWrite: makes a write on a member; nil for one of the v2 API.
     package init(
         _ server: ServerProgram, memberCount: Int = 1, folder: String,
-        otherClientURL: String? = nil, flags: [String] = [], roundTrip: Duration? = nil
+        otherClientURL: String? = nil, flags: [String] = [], roundTrip: Duration? = nil,
+        takesWrite: ((Endpoint) -> Bool)? = nil
     ) throws(BenchError) {
+        self.takesWrite = takesWrite ?? Self.isReady
         self.server = server
         self.folder = folder
         let urls = Self.freePorts(2 * memberCount).map { "http://127.0.0.1:\($0)" }
@@ -130,7 +134,7 @@ package final class ServerCluster {
 
     private func awaitReady() throws(BenchError) {
         for index in members.indices {
-            try wait(for: index, to: "get ready", patience: Self.startPatience, Self.isReady)
+            try wait(for: index, to: "get ready", patience: Self.startPatience, takesWrite)
         }
     }
 
@@ -149,7 +153,7 @@ package final class ServerCluster {
 
     /// Returns free ports. They lie below those that the kernel gives to
     /// outgoing connections.
-    private static func freePorts(_ count: Int) -> [Int] {
+    static func freePorts(_ count: Int) -> [Int] {
         var ports: [Int] = []
         var port = portMin
         while ports.count < count, port <= UInt16.max {

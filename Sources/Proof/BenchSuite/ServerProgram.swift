@@ -48,6 +48,11 @@ package struct ServerProgram: Codable, Sendable, Equatable {
         try kvd(with: [line("etcd", "ETCD", "--enable-v2")] + peers)
     }
 
+    /// As `chosen`, without the flag for the v2 API, which etcd 3.6 lacks.
+    package static func chosenForV3(peers: [String]) throws(BenchError) -> [ServerProgram] {
+        try kvd(with: [line("etcd", "ETCD")] + peers)
+    }
+
     /// kvd and the peers, each with a name of its own.
     package static func kvd(with peers: [String]) throws(BenchError) -> [ServerProgram] {
         var servers = [kvd]

@@ -32,13 +32,7 @@ package struct TLSComparison: Sendable {
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> String {
         let folder = testbed.folder
-        // One certificate for all servers: the kind of key decides what a handshake costs.
-        _ = try Program.output(of: [
-            "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-            "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=bench", "-addext",
-            "subjectAltName=IP:127.0.0.1", "-days", "2", "-keyout", "\(folder)/key.pem", "-out",
-            "\(folder)/cert.pem",
-        ])
+        let (certificate, key) = try testbed.makeCertificate()
         for load in Self.loads {
             try FileText.write(load.script + "\n", to: "\(folder)/\(load.name).lua")
         }
@@ -48,7 +42,7 @@ package struct TLSComparison: Sendable {
                 let secureURL = "https://127.0.0.1:23790"
                 let cluster = try testbed.cluster(
                     server, otherClientURL: secureURL,
-                    flags: ["--cert-file", "\(folder)/cert.pem", "--key-file", "\(folder)/key.pem"])
+                    flags: ["--cert-file", certificate, "--key-file", key])
                 for url in [cluster.endpoints[0].url, secureURL] {
                     let scheme = url == secureURL ? "https" : "http"
                     for load in Self.loads {

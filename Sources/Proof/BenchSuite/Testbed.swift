@@ -6,7 +6,7 @@ package import LoadGenerator
 /// when it is released.
 package final class Testbed {
     package let folder: String
-    private let valueKind: ValueKind
+    let valueKind: ValueKind
     private let generator: BenchRun
     private let observer: Observer
     private var clusterCount = 0
@@ -32,12 +32,25 @@ package final class Testbed {
 
     package func cluster(
         _ server: ServerProgram, memberCount: Int = 1, otherClientURL: String? = nil,
-        flags: [String] = [], roundTrip: Duration? = nil
+        flags: [String] = [], roundTrip: Duration? = nil, takesWrite: ((Endpoint) -> Bool)? = nil
     ) throws(BenchError) -> ServerCluster {
         clusterCount += 1
         return try ServerCluster(
             server, memberCount: memberCount, folder: "\(folder)/\(clusterCount)",
-            otherClientURL: otherClientURL, flags: flags, roundTrip: roundTrip)
+            otherClientURL: otherClientURL, flags: flags, roundTrip: roundTrip,
+            takesWrite: takesWrite)
+    }
+
+    /// Makes a self-signed certificate for 127.0.0.1. All servers of a comparison get the same one,
+    /// because the kind of key decides what a handshake costs.
+    func makeCertificate() throws(BenchError) -> (certificate: String, key: String) {
+        let (certificate, key) = ("\(folder)/cert.pem", "\(folder)/key.pem")
+        _ = try Program.output(of: [
+            "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
+            "-nodes", "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2",
+            "-keyout", key, "-out", certificate,
+        ])
+        return (certificate, key)
     }
 
     /// Runs a load. Throws `.interrupted` after SIGINT or SIGTERM.
@@ -64,6 +77,6 @@ package final class Testbed {
         return plan
     }
 
-    private static let interrupted = BenchError(
+    static let interrupted = BenchError(
         .interrupted, advice: "Start again to get a result.")
 }

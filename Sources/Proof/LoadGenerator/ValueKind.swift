@@ -14,7 +14,7 @@ package enum ValueKind: String, CaseIterable, Sendable {
     private static let periodBytes = 128
 
     /// Returns the text that all values start from.
-    func filler(count: Int, seed: UInt64) -> [UInt8] {
+    package func filler(count: Int, seed: UInt64) -> [UInt8] {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
         var random = SplitMix64(seed: seed ^ 0x76616C7565)
         let period = self == .half ? min(count, Self.periodBytes) : count
@@ -23,7 +23,7 @@ package enum ValueKind: String, CaseIterable, Sendable {
     }
 
     /// Writes the random part of the value of `key` over a copy of the filler.
-    func vary(_ value: UnsafeMutableRawBufferPointer, key: Int, seed: UInt64) {
+    package func vary(_ value: UnsafeMutableRawBufferPointer, key: Int, seed: UInt64) {
         guard self == .half else { return }
         var random = SplitMix64(seed: seed, purpose: UInt64(key))
         for start in stride(from: 0, to: value.count, by: Self.periodBytes) {

@@ -9,7 +9,7 @@ internal import LoadGenerator
 struct KvdBench: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvd-bench",
-        abstract: "Load generator for the etcd v2 HTTP API (kvd, etcd 2.x, etcd 3.x --enable-v2).",
+        abstract: "Load generator for etcd's v2 HTTP API and, with the command v3, for its v3 API.",
         discussion: """
             Figures count answers with status 200 and 201 only; everything else is listed as an \
             error. With --rate the load is an open loop: latency counts from the moment a request \
@@ -19,7 +19,8 @@ struct KvdBench: ParsableCommand {
         subcommands: [
             Put.self, Get.self, QuorumGet.self, Mixed.self, Watch.self, Trivial.self,
             Compared.self, RunSuite.self, Report.self, Compare.self, Snapshot.self, TLS.self,
-            Restart.self, CatchUp.self, Distance.self, TestGenerator.self,
+            Restart.self, CatchUp.self, Distance.self, TestGenerator.self, LoadV3.self,
+            CompareV3.self,
         ])
 }
 

@@ -1,0 +1,82 @@
+import BlockingGRPC
+import CertificateSupport
+import GRPCLoad
+import LoadGenerator
+import ProcessSupport
+import Testing
+import V3Model
+
+/// `kvd-bench v3` counts what a real member does.
+@Suite struct LoadTests {
+    private let cluster: KvdCluster
+
+    init() throws { cluster = try KvdCluster(size: 1) }
+
+    private func start(_ flags: [String] = []) throws -> V3Servers {
+        try cluster.start(0, adding: flags)
+        try cluster.waitReady()
+        return V3Servers(["http://127.0.0.1:\(cluster.clientPorts[0])"])
+    }
+
+    private func run(_ kind: V3Plan.Kind, _ servers: V3Servers, preloads: Bool = true) throws
+        -> V3Report
+    {
+        var plan = V3Plan(kind, servers)
+        (plan.connectionCount, plan.depth, plan.keyCount) = (2, 4, 20)
+        (plan.watchCount, plan.watchStreamCount, plan.duration) = (60, 7, .milliseconds(200))
+        let run = try V3Run(plan)
+        if plan.readsKeys, preloads { try run.preload() }
+        return try run.measure()
+    }
+
+    private func revision() throws -> Int {
+        let response: RangeResponse = try GRPCClient(port: cluster.clientPorts[0])
+            .call("/etcdserverpb.KV/Range", RangeRequest(key: [0]))
+        return Int(response.header.revision)
+    }
+
+    @Test func eachPutHasARevisionAndItsEvents() throws {
+        let servers = try start()
+        let puts = try run(.put, servers)
+        #expect(puts.requests > 0 && puts.faultsCount == 0)
+        #expect(try revision() == 1 + puts.requests)
+        let watched = try run(.watch, servers)
+        #expect(watched.requests > 0 && watched.requests + watched.unsent <= 200)
+        #expect(watched.events == 3 * watched.requests && watched.missedEvents == 0)
+    }
+
+    @Test func readsCountOnlyIfTheyFindAKey() throws {
+        let servers = try start()
+        for kind in [V3Plan.Kind.get, .range] {
+            let empty = try run(kind, servers, preloads: false)
+            #expect(empty.requests == 0 && Array(empty.errors.keys) == ["no key found"])
+        }
+        for kind in [V3Plan.Kind.get, .range] {
+            let report = try run(kind, servers)
+            #expect(report.requests > 0 && report.faultsCount == 0)
+        }
+    }
+
+    @Test func refusedPutsAreErrors() throws {
+        let report = try run(.put, start(["--max-request-bytes=100", "--compatibility=etcd3"]))
+        #expect(report.requests == 0)
+        #expect(Array(report.errors.keys) == ["code 3, etcdserver: request is too large"])
+    }
+
+    @Test func kubernetesMixRunsWithMutualTLS() throws {
+        let authority = try TestAuthority("ca", in: cluster.folder.path("ca"))
+        let (own, client) = (try authority.issue("server"), try authority.issue("client"))
+        let url = "https://127.0.0.1:\(try FreePorts.take(1)[0])"
+        var servers = try start([
+            "--listen-client-urls=\(url),http://127.0.0.1:\(cluster.clientPorts[0])",
+            "--cert-file", own.certificate, "--key-file", own.key, "--client-cert-auth",
+            "--trusted-ca-file", authority.certificate,
+        ])
+        (servers.urls, servers.authority) = ([url], authority.certificate)
+        #expect(throws: BenchError.self) { try run(.kubernetes, servers) }
+        (servers.certificate, servers.key) = (client.certificate, client.key)
+        let report = try run(.kubernetes, servers)
+        #expect(report.faultsCount == 0 && report.events > 0 && report.events < report.requests)
+        #expect(try revision() >= 21 + report.events)
+    }
+}
