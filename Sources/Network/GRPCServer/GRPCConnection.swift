@@ -17,6 +17,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     /// Each check of deadlines visits all calls, so they are at least this far apart.
     private static let deadlineSpacing: Int64 = 5_000_000
 
+    private(set) var channel: (any Channel)?
     private let loop: ClientLoop
     private let session: GRPCSession
     private let isSecure: Bool
@@ -45,7 +46,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     // MARK: - From the channel
 
     func handlerAdded(context: ChannelHandlerContext) {
-        self.context = context
+        (self.context, channel) = (context, context.channel)
         socket = ConnectionSocket(context, isSecure: isSecure)
         ticket = loop.add(self)
         session.events = GRPCSession.Events(
@@ -68,17 +69,20 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
 
     private func leave() {
         guard context.take() != nil else { return }
+        isClosing = true
         deadlineTimer.take()?.cancel()
-        loop.remove(next: ticket)
         // A write may have failed in the middle of a service's work, which expects no `ended` then.
+        // The slot is kept meanwhile, so that a stopping loop keeps its services until then.
         loop.eventLoop.assumeIsolated().execute { [self] in
             session.close()
+            channel = nil
+            loop.remove(next: ticket)
             loop.flush()
         }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !isClosing, self.context != nil else { return }
+        guard !isClosing else { return }
         let now = MachineClock.monotonicNanoseconds
         keepalive.heard(at: now)
         unwrapInboundIn(data).withUnsafeReadableBytes { session.receive($0, now: now) }
@@ -161,7 +165,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     }
 
     private func close(_ context: ChannelHandlerContext) {
-        guard !isClosing, self.context != nil else { return }
+        guard !isClosing else { return }
         isClosing = true
         context.closeGracefully(.stall(.seconds(2)))
     }
@@ -198,8 +202,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
 
     // MARK: - PortConnection
 
-    var channel: (any Channel)? { context?.channel }
-    var descriptor: CInt? { socket.descriptor }
+    var descriptor: CInt? { context == nil ? nil : socket.descriptor }
     var idleSince: Int64? { session.callsCount == 0 && !isClosing ? timeouts.lastUsedAt : nil }
 
     /// Drops a late answer for an earlier connection in this slot. Services have their own tickets.

@@ -78,7 +78,8 @@ package final class V3Run {
             isDone: { MonotonicClock.now() >= end },
             nextDue: { pacer.isOpenLoop ? pacer.nextDue ?? end : nil },
             next: { now in pacer.take(now: now).map { (workload.next(), $0) } })
-        tally.unsentCount = wasInterrupted ? 0 : pacer.overdueCount(now: end)
+        // The last calls may become due while this thread wakes.
+        tally.unsentCount = wasInterrupted ? 0 : pacer.overdueCount(now: end - Self.pollTimeMax)
     }
 
     /// Starts calls until `isDone`, and then waits for those in flight.
