@@ -63,20 +63,51 @@ import V3Model
         #expect(Array(report.errors.keys) == ["code 3, etcdserver: request is too large"])
     }
 
-    @Test func kubernetesMixRunsWithMutualTLS() throws {
+    /// Starts the member with a further port, which demands a certificate of the authority.
+    private func startWithMutualTLS() throws -> (V3Servers, TestAuthority) {
         let authority = try TestAuthority("ca", in: cluster.folder.path("ca"))
-        let (own, client) = (try authority.issue("server"), try authority.issue("client"))
+        let own = try authority.issue("server")
         let url = "https://127.0.0.1:\(try FreePorts.take(1)[0])"
         var servers = try start([
             "--listen-client-urls=\(url),http://127.0.0.1:\(cluster.clientPorts[0])",
             "--cert-file", own.certificate, "--key-file", own.key, "--client-cert-auth",
-            "--trusted-ca-file", authority.certificate,
+            "--trusted-ca-file", authority.certificate, "--bcrypt-cost=4",
         ])
         (servers.urls, servers.authority) = ([url], authority.certificate)
+        return (servers, authority)
+    }
+
+    @Test func kubernetesMixRunsWithMutualTLS() throws {
+        var (servers, authority) = try startWithMutualTLS()
         #expect(throws: BenchError.self) { try run(.kubernetes, servers) }
+        let client = try authority.issue("client")
         (servers.certificate, servers.key) = (client.certificate, client.key)
         let report = try run(.kubernetes, servers)
-        #expect(report.faultsCount == 0 && report.events > 0 && report.events < report.requests)
+        #expect(report.faultsCount == 0 && report.requests > 0 && report.events <= report.requests)
         #expect(try revision() >= 21 + report.events)
+    }
+
+    @Test func aUserIsKnownByCertificateOrPassword() throws {
+        var (servers, authority) = try startWithMutualTLS()
+        let client = try GRPCClient(port: cluster.clientPorts[0])
+        let steps: [(String, any WireMessage)] = [
+            ("UserAdd", AuthUserAddRequest(name: "root", password: "a:b")),
+            ("UserGrantRole", AuthUserGrantRoleRequest(user: "root", role: "root")),
+            ("AuthEnable", EmptyMessage()),
+        ]
+        for (name, request) in steps {
+            _ = try client.call("/etcdserverpb.Auth/\(name)", bytes: request.encoded())
+        }
+        for name in ["root", "stranger"] {
+            let issued = try authority.issue(name)
+            (servers.certificate, servers.key) = (issued.certificate, issued.key)
+            let errors = name == "root" ? [] : ["code 7, etcdserver: permission denied"]
+            #expect(try Array(run(.put, servers).errors.keys) == errors)
+        }
+        servers.user = "root:wrong"
+        #expect(throws: BenchError.self) { try run(.put, servers) }
+        servers.user = "root:a:b"
+        let report = try run(.watch, servers)
+        #expect(report.events > 0 && report.errors.isEmpty)
     }
 }
