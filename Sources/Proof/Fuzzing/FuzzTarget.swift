@@ -31,7 +31,7 @@ package struct FuzzTarget: Sendable {
 
     package static let all: [FuzzTarget] = [
         .wire, .appendStream, .messageStream, .httpRequest, .grpc, .peerRequest, .keysForm,
-        .requestTarget, .tokens,
+        .requestTarget, .tokens, .questions,
         .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log,
         .segments, .archive, .configurationFile,
         .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
