@@ -1,12 +1,14 @@
 import Chaos
 import Linearizability
 import Testing
+import V3Model
 
 /// Runs each mode for a short time. `Scripts/chaos` has the long runs.
 @Suite(.serialized) struct ChaosTests {
-    @Test(arguments: [3, 5]) func nothingBreaks(size: Int) throws {
+    @Test(arguments: [(3, KeyAPI.v2), (5, .v2), (3, .v3)])
+    func nothingBreaks(size: Int, api: KeyAPI) throws {
         var options = ChaosRun.Options(seed: 20_261_128)
-        (options.sizes, options.rounds) = ([size], 1)
+        (options.sizes, options.apis, options.rounds) = ([size], [api], 1)
         let run = ChaosRun(options) { print($0) }
         try run.run()
         #expect(run.report.rounds == 1 && run.report.operations > 100, "the load was real")
@@ -38,6 +40,24 @@ import Testing
             bad.history.answer(last, .value(value), at: 101)
             #expect(throws: ChaosError.self) { try ClusterCheck.check(bad) }
         }
+    }
+
+    @Test func aMissedEventAndAnEarlyEndOfALeaseAreFound() throws {
+        let versions = (Int64(2)...3).map {
+            KeyValue(
+                key: [1], createRevision: 2, modRevision: $0, version: $0 - 1, value: [], lease: 0)
+        }
+        var good = V3Record(watchers: 1)
+        good.events[0] = [
+            WatchEvent(kv: versions[0]), WatchEvent(kv: versions[1], prevKv: versions[0]),
+        ]
+        good.promisedUntil[7] = 100
+        good.sawEnd(of: 7, at: 100)
+        try good.check(revisions: 2..<4, keys: [versions[1]])
+        #expect(throws: ChaosError.self) { try good.check(revisions: 2..<5, keys: [versions[1]]) }
+        #expect(throws: ChaosError.self) { try good.check(revisions: 2..<4, keys: [versions[0]]) }
+        good.sawEnd(of: 7, at: 99)
+        #expect(throws: ChaosError.self) { try good.check(revisions: 2..<4, keys: [versions[1]]) }
     }
 
     @Test func quantilesAreOfThoseThatWereSeen() {

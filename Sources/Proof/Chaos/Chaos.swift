@@ -7,6 +7,7 @@
 ///        ├─ ClientLoad     clients that read, write and compare, one thread each
 ///        │     ├─ HistoryBook    their operations and results, by key
 ///        │     └─ Availability   the time to the first successful write after a fault
+///        ├─ V3Observers    with the v3 API: watchers get each change once, and no lease ends early
 ///        └─ after each round   all faults end, and every key is read once more. Each key's
 ///                              history must be linearizable (`Linearizability`, as in kvd-sim),
 ///                              and all members must reach the same store

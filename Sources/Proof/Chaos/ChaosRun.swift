@@ -10,6 +10,8 @@ package final class ChaosRun {
         package var seed: UInt64
         /// The sizes of the clusters, one after the other.
         package var sizes = [3, 5]
+        /// The clients' API, which changes when all sizes have had their turn.
+        package var apis = [KeyAPI.v2, .v3]
         package var roundsPerCluster = 6
         /// The run ends after this time or this number of rounds.
         package var rounds = Int.max
@@ -53,12 +55,13 @@ package final class ChaosRun {
         var clusters = 0
         while !isOver() {
             let size = options.sizes[clusters % options.sizes.count]
+            let api = options.apis[clusters / options.sizes.count % options.apis.count]
             clusters += 1
             let cluster = try ChaosCluster(size: size, hasSmallDisk: true)
             if cluster.smallDisk == nil { skipDisks() }
             do {
                 try cluster.startAll()
-                for _ in 0..<options.roundsPerCluster where !isOver() { try round(cluster) }
+                for _ in 0..<options.roundsPerCluster where !isOver() { try round(cluster, api) }
             } catch {
                 cluster.folder.isKept = true
                 throw ChaosError(
@@ -80,14 +83,17 @@ package final class ChaosRun {
     }
 
     /// Runs a round: load, a fault, its repair, recovery and checks.
-    private func round(_ cluster: ChaosCluster) throws {
+    private func round(_ cluster: ChaosCluster, _ api: KeyAPI) throws {
         let fault = ChaosFault.draw(&faults, hasSmallDisk: cluster.smallDisk != nil)
         let number = report.rounds + 1
         let size = cluster.members.count
         let folder = "/chaos/\(number)"
+        let seed = options.seed &+ UInt64(number) << 20
+        let observers = api == .v3 ? try V3Observers(folder: folder, cluster, seed: seed) : nil
+        defer { observers?.stop() }
         let load = ClientLoad(
             HistoryBook(folder: folder, keys: options.keys), clients: options.clients,
-            ports: cluster.members.map(\.clientPort), seed: options.seed &+ UInt64(number) << 20)
+            ports: cluster.members.map(\.clientPort), seed: seed, api: api)
         let watchers = cluster.members.map { $0.watch() }
         defer { withExtendedLifetime(watchers) {} }
         var random = SplitMix64(seed: faults.next())
@@ -106,7 +112,8 @@ package final class ChaosRun {
         let restedAt = MachineClock.monotonicNanoseconds
         try cluster.waitUntilEqual()
         let rest = MachineClock.monotonicNanoseconds - restedAt
-        try ClusterCheck.check(load.book, cluster)
+        try ClusterCheck.check(load.book, cluster, api: api)
+        let observed = try observers?.finish(cluster) ?? ""
         for member in cluster.members { try member.checkSnapshots() }
         let gap = load.availability.gap ?? .zero
         let silence = load.availability.longestSilence
@@ -118,10 +125,10 @@ package final class ChaosRun {
         report.silences[fault.kind, default: Distribution()].add(silence)
         say(
             """
-            round \(number), \(size) members: \(fault.kind)\(note): next write after \
-            \(gap.milliseconds) ms, longest wait \(silence.milliseconds) ms; \
+            round \(number), \(size) members, v\(api.rawValue): \(fault.kind)\(note): next write \
+            after \(gap.milliseconds) ms, longest wait \(silence.milliseconds) ms; \
             \(counts.operations) operations, \(counts.unknown) without an \
-            answer; equal after \(rest / Chaos.millisecond) ms
+            answer; equal after \(rest / Chaos.millisecond) ms\(observed)
             """)
     }
 

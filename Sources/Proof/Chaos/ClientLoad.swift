@@ -1,8 +1,6 @@
-import BlockingHTTP
 import Foundation
 import Linearizability
 import Platform
-import ProcessSupport
 import StorageIO
 import Synchronization
 
@@ -21,6 +19,7 @@ package final class ClientLoad: Sendable {
     }
 
     package let book: HistoryBook
+    let api: KeyAPI
     package let availability = Availability()
     private let state: Mutex<State>
     private let isStopped = Atomic(false)
@@ -29,8 +28,8 @@ package final class ClientLoad: Sendable {
     private let timeoutMilliseconds = 1500
 
     /// Starts the clients.
-    package init(_ book: HistoryBook, clients: Int, ports: [Int], seed: UInt64) {
-        self.book = book
+    package init(_ book: HistoryBook, clients: Int, ports: [Int], seed: UInt64, api: KeyAPI = .v2) {
+        (self.book, self.api) = (book, api)
         state = Mutex(State(ports: ports))
         for client in 0..<clients {
             group.enter()
@@ -60,7 +59,7 @@ package final class ClientLoad: Sendable {
     static var now: UInt64 { UInt64(MachineClock.monotonicNanoseconds) }
 
     private func run(_ client: Int, _ random: inout SplitMix64) {
-        var connection: HTTPConnection?
+        var connection: KeyAPI.Connection?
         var turn = client
         while !isStopped.load(ordering: .relaxed) {
             // Pauses, so that the members get processor time.
@@ -74,7 +73,7 @@ package final class ClientLoad: Sendable {
             }
             guard let open = connection, let call = begin(client, &random) else { continue }
             do {
-                let answer = try KeyClient.ask(call.input, call.path, on: open)
+                let answer = try open(call.input, call.path)
                 note(answer, call)
                 if answer == .unknown { turn += 1 }
                 // Changes the member at random, so that new ones are used, too.
@@ -93,13 +92,10 @@ package final class ClientLoad: Sendable {
         }
     }
 
-    private func connect(_ turn: Int) -> HTTPConnection? {
+    private func connect(_ turn: Int) -> KeyAPI.Connection? {
         let ports = state.withLock { $0.ports }
-        guard let connection = try? HTTPConnection(port: ports[turn % ports.count]) else {
-            return nil
-        }
-        connection.timeout = .milliseconds(timeoutMilliseconds)
-        return connection
+        return api.connect(
+            port: ports[turn % ports.count], timeout: .milliseconds(timeoutMilliseconds))
     }
 
     private func begin(_ client: Int, _ random: inout SplitMix64) -> HistoryBook.Call? {

@@ -27,6 +27,9 @@ struct KvdChaos: ParsableCommand {
     @Option(help: "Clusters of this size only.")
     var members: Int?
 
+    @Option(help: "Clients of this API only: 2 or 3.")
+    var api: Int?
+
     @Option(help: "Kill the leader of three so often, and measure until the next write.")
     var leaderKills: Int?
 
@@ -44,6 +47,9 @@ struct KvdChaos: ParsableCommand {
         }
         guard members.map({ [3, 5, 7].contains($0) }) ?? true else {
             throw ValidationError("--members takes 3, 5 or 7")
+        }
+        guard api.map({ KeyAPI(rawValue: $0) != nil }) ?? true else {
+            throw ValidationError("--api takes 2 or 3")
         }
     }
 
@@ -70,6 +76,7 @@ struct KvdChaos: ParsableCommand {
     private func runRounds(_ seed: UInt64) throws {
         var options = ChaosRun.Options(seed: seed)
         if let members { options.sizes = [members] }
+        if let api = api.flatMap(KeyAPI.init) { options.apis = [api] }
         if let rounds { options.rounds = rounds }
         if let minutes { options.seconds = minutes * 60 }
         let run = ChaosRun(options, say: Self.say)
