@@ -63,7 +63,6 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CKvd"),
     cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
-    cModule("Sources/Base/CWebToken", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
@@ -103,7 +102,6 @@ let swiftTargets: [Target] = [
     module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
-    module("Sources/State/V3JSON", ["ProtoWire", "TextFormats", "V3Model"]),
     module("Sources/State/V3Model", ["ProtoWire"]),
     module("Sources/State/V3Store", ["CKvd", "V3Model"]),
 
@@ -133,7 +131,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Network/GRPCServer",
         [
-            "CGzip", "CNghttp2", "ClientPort", "HTTPServer", "MemberEngine", "Platform",
+            "CGzip", "CNghttp2", "ClientPort", "HTTPServer", "MemberEngine", "Metrics", "Platform",
             "ProtoWire", deque, nioCore,
         ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
@@ -176,30 +174,20 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
             "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
-            "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log, nioCore,
-            nioHTTP, nioPosix,
+            "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
         ]),
     module(
         "Sources/API/V3API",
         [
-            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Passwords",
-            "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V2Auth", "V3Auth",
-            "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Metrics",
+            "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model",
+            "V3Store", deque, nioCore, nioPosix,
         ]),
-    module(
-        "Sources/API/V3Gateway",
-        ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
-    module(
-        "Sources/API/V3Identity",
-        ["CWebToken", "Passwords", "TextFormats", "V3Auth", "V3Model", deque]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
         "Sources/Client/KVClient",
-        [
-            "CertificateRules", "Metrics", "TextFormats", "V3JSON", "V3Model", httpClient, nioCore,
-            nioHTTP, nioPosix, nioSSL,
-        ]),
+        ["CertificateRules", "Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),
     module(
@@ -209,7 +197,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
             "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore, nioPosix,
+            "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -225,10 +213,7 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Programs/KvctlCommands",
-        [
-            "CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO",
-            "TextFormats", arguments,
-        ]),
+        ["CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO", arguments]),
     module(
         "Sources/Programs/ServerSettings",
         [
@@ -249,33 +234,23 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Proof/BenchSuite",
-        [
-            "BlockingHTTP", "CEpoll", "GRPCLoad", "LoadGenerator", "Platform", "Processes",
-            histogram,
-        ]),
+        ["BlockingHTTP", "CEpoll", "LoadGenerator", "Platform", "Processes", histogram]),
     module("Sources/Proof/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
     module("Sources/Proof/BlockingHTTP"),
     module(
         "Sources/Proof/Chaos",
         [
-            "BlockingHTTP", "Linearizability", "Platform", "ProcessSupport", "Processes",
-            "StorageIO",
+            "BlockingGRPC", "BlockingHTTP", "Linearizability", "Platform", "ProcessSupport",
+            "Processes", "StorageIO", "V3Model",
         ]),
     module("Sources/Proof/FixtureSupport", ["Processes"]),
     module(
         "Sources/Proof/Fuzzing",
         [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
-            "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft", "RaftModel",
-            "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Identity", "V3JSON", "V3Model", nioCore,
-            nioEmbedded,
-        ]),
-    module(
-        "Sources/Proof/GRPCLoad",
-        [
-            "CEpoll", "CNghttp2", "LoadGenerator", "Platform", "ProtoWire", "V3Model", histogram,
-            nioCore, nioEmbedded, nioSSL,
+            "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
+            "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
+            "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -289,7 +264,7 @@ let swiftTargets: [Target] = [
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Sources/Proof/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
+    program("Sources/Proof/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
     program(
         "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
@@ -307,7 +282,7 @@ let swiftTargets: [Target] = [
         "ChaosTests",
         [
             "BlockingHTTP", "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO",
-            "kvd", "kvd-chaos",
+            "V3Model", "kvd", "kvd-chaos",
         ]),
     tests("ClusterTests", ["Addresses", "Cluster", "RaftModel", "TextFormats"]),
     tests(
@@ -318,10 +293,7 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "DifferentialTests",
-        [
-            "BlockingGRPC", "BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport",
-            "StorageIO", "V3Model", "kvd",
-        ]),
+        ["BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
     tests(
         "DiscoveryTests",
         [
@@ -360,8 +332,8 @@ let swiftTargets: [Target] = [
     tests(
         "KvctlTests",
         [
-            "BlockingHTTP", "CommandSupport", "EtcdctlCommands", "GoldenSupport", "KVClient",
-            "KvctlCommands", "Platform", "ProcessSupport", "Processes", "TextFormats",
+            "BlockingHTTP", "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands",
+            "Platform", "ProcessSupport", "Processes", "TextFormats",
         ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
     tests("LogOutputTests", ["LogOutput", "ProcessSupport", "Processes", log]),
@@ -446,14 +418,10 @@ let swiftTargets: [Target] = [
     tests(
         "V3APITests",
         [
-            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "GRPCLoad", "LoadGenerator",
-            "Platform", "ProcessSupport", "Processes", "V3API", "V3JSON", "V3Model",
+            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
+            "Processes", "V3API", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
-    tests(
-        "V3IdentityTests",
-        ["Passwords", "Platform", "Processes", "V3Auth", "V3Identity", "V3Model"]),
-    tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 
     module(

@@ -85,6 +85,28 @@ import V3Model
             try clients[0].failure("KV/Range", RangeRequest(key: [1], revision: 2)) == .compacted)
     }
 
+    @Test func theMetricsHaveEtcdsNames() throws {
+        let (cluster, clients) = try KvdCluster.operated(["--client-threads", "2"])
+        for client in [clients[0], try OperatorClient(cluster, 0)] {
+            #expect(try client.failure("KV/Txn", TxnRequest(success: [.put(Self.put)])) == nil)
+            #expect(try client.failure("Lease/LeaseRevoke") == .leaseNotFound)
+        }
+        try clients[0].grant(ttl: 600)
+        let page = try cluster.client(0).request("GET", "/metrics").text.split(separator: "\n")
+        let labels =
+            #"grpc_method="LeaseRevoke",grpc_service="etcdserverpb.Lease",grpc_type="unary""#
+        for line in [
+            "grpc_server_started_total{\(labels)} 2",
+            #"grpc_server_handled_total{grpc_code="NotFound",\#(labels)} 2"#,
+            "etcd_mvcc_put_total 2", "etcd_debugging_mvcc_keys_total 1",
+            "etcd_debugging_mvcc_current_revision 3", "etcd_debugging_lease_granted_total 1",
+            "etcd_mvcc_db_total_size_in_bytes \(try clients[0].status().dbSize)",
+            "etcd_server_quota_backend_bytes \(2 << 30)",
+        ] { #expect(page.contains(line[...]), "\(line)") }
+        let families = page.filter { $0.hasPrefix("# TYPE") }
+        #expect(Set(families).count == families.count)
+    }
+
     @Test func aCorruptAlarmFailsReadinessUntilItIsDisarmed() throws {
         let (cluster, clients) = try KvdCluster.operated()
         var request = AlarmRequest(action: .activate, memberID: 7, alarm: .corrupt)

@@ -2,6 +2,7 @@ package import ClientPort
 package import Cluster
 internal import Logging
 internal import MemberEngine
+package import Metrics
 package import NIOCore
 internal import Platform
 internal import StateMachine
@@ -27,6 +28,8 @@ package final class MemberMonitor {
     package weak var backupProvider: (any BackupProvider)?
     /// Without one, the reports describe the requests, the store and the engine only.
     package weak var reporter: (any MemberReporter)?
+    /// Each adds the metrics of a protocol.
+    package var metricsWriters: [(inout MetricsPage) -> Void] = []
 
     /// nil if the form of answers follows the data.
     package let fixedCompatibility: Compatibility?
@@ -109,7 +112,8 @@ package final class MemberMonitor {
     private func metrics(_ requests: RequestCounts) -> Document {
         checkForProblems()
         return MemberMetrics(
-            engine: engine, meter: requests, connections: connections, compatibility: compatibility
+            engine: engine, meter: requests, connections: connections, compatibility: compatibility,
+            additions: metricsWriters
         ).document(
             problems, probes, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
     }

@@ -18,7 +18,8 @@ package final class GRPCService {
 
     /// - Parameter methods: by path, such as `/etcdserverpb.KV/Put`. The health service is added.
     package init(loop: ClientLoop, settings: GRPCSettings, methods: [String: Method]) {
-        (self.loop, self.settings, self.methods) = (loop, settings, MethodTable(methods))
+        (self.loop, self.settings) = (loop, settings)
+        self.methods = MethodTable(methods, meter: settings.meter)
         memory = CallMemory(bytesMax: settings.memoryBytesMax)
     }
 

@@ -29,5 +29,7 @@ package struct GRPCSettings: Sendable {
     /// port verifies none.
     package var commonName: (@Sendable (any Channel) -> String?)?
 
+    package var meter: CallMeter?
+
     package init() {}
 }

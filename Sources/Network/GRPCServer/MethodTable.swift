@@ -2,9 +2,10 @@ internal import Glibc
 
 /// Finds a method by the bytes of its path, without making a string.
 package struct MethodTable {
-    private struct Entry {
-        let path: [UInt8]
+    struct Entry {
+        fileprivate let path: [UInt8]
         let method: Method
+        let counter: CallCounter?
     }
 
     /// Indexed by the length of the path.
@@ -12,23 +13,26 @@ package struct MethodTable {
     private let refusal: CallStatus?
 
     /// Serves `methods` and the health service.
-    package init(_ methods: [String: Method]) {
+    package init(_ methods: [String: Method], meter: CallMeter? = nil) {
         refusal = nil
         for (path, method) in methods.merging(
             HealthService.methods, uniquingKeysWith: { a, _ in a })
         {
             while entries.count <= path.utf8.count { entries.append([]) }
-            entries[path.utf8.count].append(Entry(path: Array(path.utf8), method: method))
+            entries[path.utf8.count].append(
+                Entry(
+                    path: Array(path.utf8), method: method, counter: meter?.makeCounter(path: path))
+            )
         }
     }
 
     /// Ends every call with `status`.
     init(refusing status: CallStatus) { refusal = status }
 
-    func method(at path: UnsafeRawBufferPointer) -> Result<Method, CallStatus> {
+    func method(at path: UnsafeRawBufferPointer) -> Result<Entry, CallStatus> {
         if path.count < entries.count, let start = path.baseAddress {
             for entry in entries[path.count] where memcmp(entry.path, start, path.count) == 0 {
-                return .success(entry.method)
+                return .success(entry)
             }
         }
         return .failure(refusal ?? unknown(path.prefix(200)))

@@ -2,7 +2,7 @@ internal import Glibc
 
 /// What the headers of one request say. It is filled field by field.
 struct RequestHeaders {
-    private(set) var method: Method?
+    private(set) var method: MethodTable.Entry?
     private(set) var token: String?
     private(set) var requiresLeader = false
     /// `grpc-timeout`, in nanoseconds.

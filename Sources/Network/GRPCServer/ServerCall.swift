@@ -46,6 +46,8 @@ final class ServerCall: Call {
 
     /// nil after the stream has closed.
     private var session: GRPCSession?
+    /// nil after the call has ended.
+    private var counter: CallCounter?
     private var chargedBytes = 0
     private var isResumeScheduled = false
 
@@ -74,9 +76,11 @@ final class ServerCall: Call {
         (self.deadline, self.isGzip) = (deadline, isGzip)
     }
 
-    func start(_ method: Method) {
+    func start(_ entry: MethodTable.Entry) {
+        counter = entry.counter
+        counter?.countStart()
         updateCharge()
-        switch method {
+        switch entry.method {
         case .unary(let body): (reader, incompleteSince) = (.unary(body), session?.now)
         case .streaming(let makeHandler):
             isStreaming = true
@@ -146,6 +150,7 @@ final class ServerCall: Call {
     }
 
     private func deliver(_ message: UnsafeRawBufferPointer) {
+        counter?.countReceived(bytes: message.count)
         switch reader {
         case .unary(let body):
             reader = .none
@@ -220,6 +225,7 @@ final class ServerCall: Call {
             finish(.tooManyRequests)
             return nil
         }
+        counter?.countSent(bytes: size)
         return session
     }
 
@@ -332,6 +338,8 @@ final class ServerCall: Call {
     }
 
     private func end() {
+        // A call without a status was cancelled.
+        counter.take()?.countEnd(code: status?.code ?? 1)
         let handler = handler
         (isOpen, isWritable, reader, incompleteSince) = (false, false, .none, nil)
         handler?.ended()

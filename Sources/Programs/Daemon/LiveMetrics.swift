@@ -3,6 +3,7 @@ import Cluster
 import MemberEngine
 import Metrics
 import RaftModel
+import StateMachine
 import Storage
 import StorageIO
 import PeerTransport
@@ -89,13 +90,7 @@ final class LiveMetrics: MemberReporter {
         page.histogram(
             "etcd_disk_wal_fsync_duration_seconds",
             "The same under etcd 3's name.", log.syncDurations)
-        let diskBytes = DiskUsage.bytes(of: storagePaths)
-        page.gauge(
-            "etcd_mvcc_db_total_size_in_bytes", "What log and snapshots take up on the disk.",
-            diskBytes)
-        page.gauge(
-            "etcd_debugging_mvcc_db_total_size_in_bytes", "The same under its name up to etcd 3.4.",
-            diskBytes)
+        writeDiskUsage(&page)
         page.gauge(
             "etcd_wal_last_index_saved", "Last entry handed to the log.", engine.lastLogIndex)
         page.counter(
@@ -122,6 +117,17 @@ final class LiveMetrics: MemberReporter {
         page.counter(
             "kvd_wal_archive_failures_total", "Failed tries at archiving.",
             log.archiveFailureCount)
+    }
+
+    private func writeDiskUsage(_ page: inout MetricsPage) {
+        let bytes = DiskUsage.bytes(of: storagePaths)
+        page.gauge("kvd_data_dir_bytes", "What log and snapshots take up on the disk.", bytes)
+        // With v3 data, alerts compare etcd's names with the quota.
+        guard !engine.state.v3.isOn else { return }
+        page.gauge("etcd_mvcc_db_total_size_in_bytes", "The same under etcd's name.", bytes)
+        page.gauge(
+            "etcd_debugging_mvcc_db_total_size_in_bytes", "The same under its name up to etcd 3.4.",
+            bytes)
     }
 
     private func writeSnapshots(_ page: inout MetricsPage) {

@@ -6,6 +6,7 @@ import V2API
 import V3Gateway
 import V3API
 import V3Identity
+import GRPCServer
 import Cluster
 import MemberEngine
 import Logging
@@ -178,11 +179,20 @@ final class Server: Sendable {
         let router = seed.configuration.makeRouter()
         let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
         port.add(v2)
-        var v3Settings = seed.configuration.v3Settings
-        v3Settings.authenticator = seed.security.authenticator
-        let v3 = V3Member(engine.configuration, settings: v3Settings)
-        port.add(V3Protocol(v3, transport: seed.configuration.grpcSettings))
+        port.add(makeV3(seed, engine, monitor))
         return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
+    }
+
+    private static func makeV3(
+        _ seed: Seed, _ engine: Engine, _ monitor: MemberMonitor
+    ) -> V3Protocol {
+        var settings = seed.configuration.v3Settings
+        settings.authenticator = seed.security.authenticator
+        let (member, meter) = (V3Member(engine.configuration, settings: settings), CallMeter())
+        var transport = seed.configuration.grpcSettings
+        transport.meter = meter
+        monitor.metricsWriters = [meter.write, member.write]
+        return V3Protocol(member, transport: transport)
     }
 
     private static func makeWriter(

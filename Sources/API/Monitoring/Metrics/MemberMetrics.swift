@@ -14,6 +14,7 @@ struct MemberMetrics {
     let meter: RequestCounts
     let connections: ConnectionCounts
     let compatibility: Compatibility
+    let additions: [(inout MetricsPage) -> Void]
 
     /// - Parameter startedAt: in Unix nanoseconds.
     func document(
@@ -34,6 +35,8 @@ struct MemberMetrics {
             refusedProposals: meter.refusedProposals,
             versions: compatibility.versions(cluster: engine.clusterVersion)
         ).write(&page)
+        KeySpaceMetrics(engine: engine).write(&page)
+        for write in additions { write(&page) }
         probes.write(into: &page)
         page.family("kvd_problem", .gauge, "1 for each problem that /v2/status tells of.")
         for entry in problems.entries { page.sample([("name", entry.problem.name)], UInt64(1)) }

@@ -1,4 +1,5 @@
 package import MemberEngine
+package import Metrics
 package import RaftModel
 
 /// The facts about this member that the services of all event loops share.
@@ -13,5 +14,9 @@ package final class V3Member: Sendable {
         (memberID, clusterID) = (configuration.member, configuration.cluster)
         (self.configuration, self.settings) = (configuration, settings)
         watchQuota = WatchQuota(countMax: settings.watchersMax)
+    }
+
+    package func write(into page: inout MetricsPage) {
+        page.gauge("etcd_debugging_mvcc_watcher_total", "v3 watchers.", UInt64(watchQuota.count))
     }
 }

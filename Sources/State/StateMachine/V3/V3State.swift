@@ -10,6 +10,7 @@ package final class V3State {
     package private(set) var isOn = false
     /// See `V3View.skipsThrough`.
     package private(set) var skipsThrough: UInt64 = 0
+    package private(set) var counts = V3Counts()
     /// Dropped before each change, so that the store need not copy what only this refers to.
     private var newest: V3View? = .off
     private var reportedRevision: Int64 = 1
@@ -37,7 +38,9 @@ package final class V3State {
             try users.authorize(entry.command, by: entry.header.caller) {
                 store.view.keys(ofLease: $0)
             }
-            return .success(try apply(entry.command, index: index))
+            let result = try apply(entry.command, index: index)
+            counts.count(entry.command, result)
+            return .success(result)
         } catch {
             return .failure(error)
         }
