@@ -102,6 +102,7 @@ let swiftTargets: [Target] = [
     module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
+    module("Sources/State/V3JSON", ["ProtoWire", "TextFormats", "V3Model"]),
     module("Sources/State/V3Model", ["ProtoWire"]),
     module("Sources/State/V3Store", ["CKvd", "V3Model"]),
 
@@ -183,11 +184,17 @@ let swiftTargets: [Target] = [
             "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model",
             "V3Store", deque, nioCore, nioPosix,
         ]),
+    module(
+        "Sources/API/V3Gateway",
+        ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
         "Sources/Client/KVClient",
-        ["CertificateRules", "Metrics", httpClient, nioCore, nioHTTP, nioPosix, nioSSL]),
+        [
+            "CertificateRules", "Metrics", "TextFormats", httpClient, nioCore, nioHTTP, nioPosix,
+            nioSSL,
+        ]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),
     module(
@@ -197,7 +204,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
             "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
+            "TextFormats", "V2API", "V3API", "V3Gateway", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -213,7 +220,10 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Programs/KvctlCommands",
-        ["CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO", arguments]),
+        [
+            "CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO",
+            "TextFormats", arguments,
+        ]),
     module(
         "Sources/Programs/ServerSettings",
         [
@@ -250,7 +260,7 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
             "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", nioCore, nioEmbedded,
+            "TextFormats", "V2API", "V2Auth", "V2Store", "V3JSON", "V3Model", nioCore, nioEmbedded,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -293,7 +303,10 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "DifferentialTests",
-        ["BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport", "StorageIO", "kvd"]),
+        [
+            "BlockingGRPC", "BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport",
+            "StorageIO", "V3Model", "kvd",
+        ]),
     tests(
         "DiscoveryTests",
         [
@@ -332,8 +345,8 @@ let swiftTargets: [Target] = [
     tests(
         "KvctlTests",
         [
-            "BlockingHTTP", "EtcdctlCommands", "GoldenSupport", "KVClient", "KvctlCommands",
-            "Platform", "ProcessSupport", "Processes", "TextFormats",
+            "BlockingHTTP", "CommandSupport", "EtcdctlCommands", "GoldenSupport", "KVClient",
+            "KvctlCommands", "Platform", "ProcessSupport", "Processes", "TextFormats",
         ]),
     tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
     tests("LogOutputTests", ["LogOutput", "ProcessSupport", "Processes", log]),
@@ -419,9 +432,10 @@ let swiftTargets: [Target] = [
         "V3APITests",
         [
             "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
-            "Processes", "V3API", "V3Model",
+            "Processes", "V3API", "V3JSON", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
+    tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 
     module(
