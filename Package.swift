@@ -175,25 +175,29 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
             "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
-            "TextFormats", "V2Auth", "V2Store", "WebPage", log, nioCore, nioHTTP, nioPosix,
+            "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log, nioCore,
+            nioHTTP, nioPosix,
         ]),
     module(
         "Sources/API/V3API",
         [
             "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Metrics",
-            "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V3Auth", "V3Model",
-            "V3Store", deque, nioCore, nioPosix,
+            "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V2Auth",
+            "V3Auth", "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/V3Gateway",
         ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
+    module(
+        "Sources/API/V3Identity",
+        ["CWebToken", "Passwords", "TextFormats", "V3Auth", "V3Model", deque]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
         "Sources/Client/KVClient",
         [
-            "CertificateRules", "Metrics", "TextFormats", httpClient, nioCore, nioHTTP, nioPosix,
-            nioSSL,
+            "CertificateRules", "Metrics", "TextFormats", "V3JSON", "V3Model", httpClient, nioCore,
+            nioHTTP, nioPosix, nioSSL,
         ]),
 
     module("Sources/Programs/CommandSupport", ["TextFormats"]),
@@ -204,7 +208,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
             "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", "V3Gateway", log, nioCore, nioPosix,
+            "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -244,7 +248,10 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Proof/BenchSuite",
-        ["BlockingHTTP", "CEpoll", "LoadGenerator", "Platform", "Processes", histogram]),
+        [
+            "BlockingHTTP", "CEpoll", "GRPCLoad", "LoadGenerator", "Platform", "Processes",
+            histogram,
+        ]),
     module("Sources/Proof/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
     module("Sources/Proof/BlockingHTTP"),
     module(
@@ -260,7 +267,14 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
             "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", "V3JSON", "V3Model", nioCore, nioEmbedded,
+            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Identity", "V3JSON", "V3Model", nioCore,
+            nioEmbedded,
+        ]),
+    module(
+        "Sources/Proof/GRPCLoad",
+        [
+            "CEpoll", "CNghttp2", "LoadGenerator", "Platform", "ProtoWire", "V3Model", histogram,
+            nioCore, nioEmbedded, nioSSL,
         ]),
     module("Sources/Proof/Linearizability"),
     module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
@@ -274,7 +288,7 @@ let swiftTargets: [Target] = [
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Sources/Proof/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
+    program("Sources/Proof/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
     program(
         "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
@@ -431,10 +445,13 @@ let swiftTargets: [Target] = [
     tests(
         "V3APITests",
         [
-            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "Platform", "ProcessSupport",
-            "Processes", "V3API", "V3JSON", "V3Model",
+            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "GRPCLoad", "LoadGenerator",
+            "Platform", "ProcessSupport", "Processes", "V3API", "V3JSON", "V3Model",
         ]),
     tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
+    tests(
+        "V3IdentityTests",
+        ["Passwords", "Platform", "Processes", "V3Auth", "V3Identity", "V3Model"]),
     tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
 

@@ -94,6 +94,43 @@ private func basic(_ credentials: String) -> String {
         #expect(isLogged("/app/a") && !isLogged("-secret") && !isLogged(token.prefix(16)))
     }
 
+    @Test func leasesMembersAndMaintenanceCheckTheirUsers() throws {
+        let (cluster, _) = try start(1)
+        let (root, app) = (try OperatorClient(cluster, 0), try OperatorClient(cluster, 0))
+        try root.grpc.enableAuth()
+        for method in [
+            "Lease/LeaseGrant", "Lease/LeaseTimeToLive", "Lease/LeaseLeases", "Cluster/MemberList",
+            "Maintenance/Status", "Maintenance/Alarm",
+        ] { #expect(try app.failure(method) == .userNameEmpty, "\(method)") }
+        try root.grpc.logIn("root")
+        try app.grpc.logIn("app")
+        try root.grant(ttl: 600, id: 7)
+        #expect(try root.failure("KV/Put", PutRequest(key: [1], lease: 7)) == nil)
+        let urls = ["http://127.0.0.1:\(try FreePorts.take(1)[0])"]
+        for (method, request) in [
+            ("Lease/LeaseRevoke", LeaseRevokeRequest(id: 7)),
+            ("Lease/LeaseKeepAlive", LeaseKeepAliveRequest(id: 7)),
+            ("Lease/LeaseTimeToLive", LeaseTimeToLiveRequest(id: 7, keys: true)),
+            ("Cluster/MemberAdd", MemberAddRequest(peerURLs: urls)),
+            ("Cluster/MemberUpdate", MemberUpdateRequest(id: 1, peerURLs: urls)),
+            ("Maintenance/Alarm", AlarmRequest(action: .activate, alarm: .noSpace)),
+        ] as [(String, any WireMessage)] {
+            #expect(try app.failure(method, request) == .permissionDenied, "\(method)")
+        }
+        for method in [
+            "Lease/LeaseLeases", "Cluster/MemberRemove", "Cluster/MemberPromote",
+            "Maintenance/Hash",
+            "Maintenance/HashKV", "Maintenance/Defragment", "Maintenance/MoveLeader",
+            "Maintenance/Downgrade",
+        ] { #expect(try app.failure(method) == .permissionDenied, "\(method)") }
+
+        // The member's own revocation needs no user.
+        let short = try app.grant(ttl: 2).id
+        #expect(
+            try app.failure("KV/Put", PutRequest(key: Array("/app/a".utf8), lease: short)) == nil)
+        try waitUntil("it expires") { try app.timeToLive(short).ttl == -1 }
+    }
+
     @Test func usersOutliveARestartAndAnUnusedTokenEnds() throws {
         let (cluster, clients) = try start(1)
         try clients[0].enableAuth()
