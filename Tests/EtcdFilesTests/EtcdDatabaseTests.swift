@@ -19,8 +19,7 @@ import Testing
         var bytes = try Data(contentsOf: URL(filePath: path))
         change(&bytes)
         try bytes.write(to: URL(filePath: path))
-        return try EtcdDatabase(
-            path, walPath: "\(directory.path)/\(name)/member/wal", storage: PosixStorage())
+        return try EtcdDatabase(path, storage: PosixStorage())
     }
 
     @Test func findsALiveKeyBehindDeletedOnes() throws {
@@ -33,11 +32,7 @@ import Testing
     func deletedKeysAndV2DataAreNoV3Keys(_ name: String) throws {
         let store = try read(name)
         #expect(store.newestKey == nil && !store.isAuthEnabled)
-    }
-
-    @Test func findsKeysThatOnlyTheLogHas() throws {
-        let whole = try #require(try read("v3.5.16-v2-log-only").newestKey)
-        #expect(try read("v3.5.16-v2-log-only") { $0 = Data() }.newestKey == whole)
+        #expect(store.hasV3Data == (name == "v3.4.23-v3-unused"), "its revision has grown")
     }
 
     @Test(arguments: [40, 4096 + 40]) func oneIntactMetaPageIsEnough(_ offset: Int) throws {

@@ -1,0 +1,134 @@
+package import StorageIO
+package import V3Auth
+import V3Model
+package import V3Store
+
+/// The v3 state in etcd 3's database, or in a file of `etcdctl snapshot save`.
+package struct DatabaseContents: Sendable {
+    package var keys = RevisionView()
+    package var users = UserTable()
+    /// The last log entry that the file contains.
+    package private(set) var consistentIndex: UInt64 = 0
+    /// Whether the file ends with a SHA-256, as a snapshot does. A copied database has none.
+    package private(set) var hasChecksum = false
+    package private(set) var fileBytes = 0
+
+    /// Whether the file at `path` is meant to be a database, even if it is damaged.
+    package static func recognizes(_ path: String, storage: some FileStorage) -> Bool {
+        (try? storage.open(path, for: .reading)).map { BoltFile.recognizes($0) } ?? false
+    }
+
+    /// Reads the file as a stream. A file without bytes is an empty database, as for etcd.
+    ///
+    /// - Parameter progress: is called with the bytes of the records that were read so far, and
+    ///   with an upper bound of them.
+    package init(
+        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void = { _, _ in }
+    ) throws(EtcdDatabaseError) {
+        let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in
+            let file = try storage.open(path, for: .reading)
+            return (file, try file.sizeBytes())
+        }
+        guard sizeBytes > 0 else { return }
+        let hasChecksum = try Self.verifyChecksum(of: file, sizeBytes: sizeBytes)
+        self = try BoltFile.readConsistently(file) { database throws(EtcdDatabaseError) in
+            try DatabaseContents(database, progress)
+        }
+        (self.hasChecksum, fileBytes) = (hasChecksum, sizeBytes)
+    }
+
+    private init(
+        _ database: BoltFile<some StorageFile>, _ progress: (Int, Int) -> Void
+    ) throws(EtcdDatabaseError) {
+        let settings = try DatabaseSettings(database)
+        consistentIndex = settings.consistentIndex
+        let accounts: [User] = try database.messages(in: DatabaseFormat.users)
+        let roles: [Role] = try database.messages(in: DatabaseFormat.roles)
+        guard (accounts.map(\.name) + roles.map(\.name)).allSatisfy({ !$0.isEmpty }) else {
+            throw database.damage("a user or role has no name")
+        }
+        users = UserTable(
+            isEnabled: settings.isAuthEnabled, revision: settings.authRevision, users: accounts,
+            roles: roles)
+        var builder = RevisionBuilder(compactRevision: settings.compactRevision)
+        let leases: [StoredLease] = try database.messages(in: DatabaseFormat.leases)
+        let alarms: [AlarmMember] = try database.messages(in: DatabaseFormat.alarms, areKeys: true)
+        for lease in leases {
+            builder.add(Lease(id: lease.id, ttl: lease.ttl, remainingTTL: lease.remainingTTL))
+        }
+        for alarm in alarms { builder.add(alarm) }
+        try Self.addRecords(of: database, to: &builder, progress)
+        do { keys = try builder.finish(revision: builder.leastRevision) } catch {
+            throw database.damage("\(error)")
+        }
+    }
+
+    private static func addRecords(
+        of database: BoltFile<some StorageFile>, to builder: inout RevisionBuilder,
+        _ progress: (Int, Int) -> Void
+    ) throws(EtcdDatabaseError) {
+        var (last, readBytes) = (Int64(0), 0)
+        try database.forEach(in: DatabaseFormat.keys) { key, value throws(EtcdDatabaseError) in
+            guard let revision = StoredRevision.decode(key), let kv = try? KeyValue.decode(value)
+            else { throw database.damage("the record after revision \(last) is unreadable") }
+            last = revision.main
+            readBytes += BoltFormat.elementBytes + key.count + value.count
+            progress(readBytes, database.usedBytes)
+            // `etcdutl snapshot restore --bump-revision` leaves an empty record.
+            guard !kv.keyBounds.isEmpty || value.isEmpty else {
+                throw database.damage("the record of revision \(last) has no key")
+            }
+            do {
+                try builder.add(
+                    Record(
+                        main: revision.main, sub: revision.sub, kv: kv,
+                        isDeletion: revision.isDeletion))
+            } catch {
+                throw database.damage("\(error)")
+            }
+            return true
+        }
+    }
+
+    /// Returns whether the file has a checksum.
+    private static func verifyChecksum(
+        of file: some StorageFile, sizeBytes: Int
+    ) throws(EtcdDatabaseError) -> Bool {
+        let rest = sizeBytes % DatabaseFormat.sectorBytes
+        guard rest != 0 else { return false }
+        guard rest == SHA256.sizeBytes else {
+            throw .damaged(
+                file: file.path,
+                "its \(sizeBytes) bytes are no whole pages, so it is cut short or was copied as text"
+            )
+        }
+        let isIntact = try EtcdDatabaseError.disk { () throws(StorageError) in
+            let (end, pieceBytes) = (sizeBytes - rest, 1 << 20)
+            var hash = SHA256()
+            for offset in stride(from: 0, to: end, by: pieceBytes) {
+                hash.add(try file.read(count: min(pieceBytes, end - offset), at: offset))
+            }
+            return try file.read(count: rest, at: end) == hash.digest
+        }
+        guard isIntact else {
+            throw .damaged(file: file.path, "its content does not have the SHA-256 at its end")
+        }
+        return true
+    }
+}
+
+extension BoltFile {
+    fileprivate func messages<Message: WireMessage>(
+        in bucket: String, areKeys: Bool = false
+    ) throws(EtcdDatabaseError) -> [Message] {
+        var messages: [Message] = []
+        try forEach(in: bucket) { key, value throws(EtcdDatabaseError) in
+            guard let message = try? Message.decode(areKeys ? key : value) else {
+                throw damage("a record of the bucket `\(bucket)` is unreadable")
+            }
+            messages.append(message)
+            return true
+        }
+        return messages
+    }
+}

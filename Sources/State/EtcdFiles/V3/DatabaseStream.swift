@@ -1,0 +1,72 @@
+package import V3Auth
+import V3Model
+package import V3Store
+
+/// Encodes a v3 state as a snapshot of etcd 3, piece by piece: a bbolt file, then its SHA-256.
+///
+/// The file has neither members nor versions, so that every etcd from 3.4 on restores it. It
+/// copies no key before its page is due. To be used by one thread at a time.
+package struct DatabaseStream {
+    /// The size of all pieces together.
+    package let sizeBytes: Int
+    private var writer: BoltWriter
+    /// nil after the last piece.
+    private var hash: SHA256? = SHA256()
+
+    /// Walks all records once, so it blocks.
+    package init(keys: RevisionView, users: UserTable) {
+        let empty = [DatabaseFormat.members, DatabaseFormat.removedMembers, DatabaseFormat.cluster]
+        writer = BoltWriter(
+            Self.buckets(of: keys) + Self.buckets(of: users) + empty.map { BoltBucket($0, []) })
+        sizeBytes = writer.sizeBytes + SHA256.sizeBytes
+    }
+
+    /// Returns the next piece, or nil at the end. The checksum is a piece of its own.
+    package mutating func next(bytesMin: Int) -> [UInt8]? {
+        guard let piece = writer.next(bytesMin: bytesMin) else { return hash.take()?.digest }
+        hash?.add(piece)
+        return piece
+    }
+
+    private static func buckets(of keys: RevisionView) -> [BoltBucket] {
+        // The compact revision also keeps the store's revision when its last record is gone.
+        let compaction = DatabaseFormat.compactRevisions.map {
+            ($0, StoredRevision(main: keys.compactRevision).encoded)
+        }
+        let leases = keys.leases.map { lease in
+            (
+                DatabaseFormat.bytes(UInt64(bitPattern: lease.id)),
+                StoredLease(id: lease.id, ttl: lease.ttl, remainingTTL: lease.remainingTTL)
+                    .encoded()
+            )
+        }
+        return [
+            BoltBucket(DatabaseFormat.keys) { records(of: keys) },
+            BoltBucket(DatabaseFormat.meta, keys.compactRevision < 0 ? [] : compaction),
+            BoltBucket(DatabaseFormat.leases, leases),
+            BoltBucket(DatabaseFormat.alarms, keys.alarms.map { ($0.encoded(), []) }),
+        ]
+    }
+
+    private static func records(of keys: RevisionView) -> AnyIterator<BoltBucket.Record> {
+        var cursor = keys.records()
+        return AnyIterator {
+            guard let record = cursor.next() else { return nil }
+            let revision = StoredRevision(
+                main: record.main, sub: record.sub, isDeletion: record.isDeletion)
+            return (revision.encoded, record.kv.bytes)
+        }
+    }
+
+    private static func buckets(of users: UserTable) -> [BoltBucket] {
+        let settings = [
+            (DatabaseFormat.isAuthEnabled, [UInt8(users.isEnabled ? 1 : 0)]),
+            (DatabaseFormat.authRevision, DatabaseFormat.bytes(users.revision)),
+        ]
+        return [
+            BoltBucket(DatabaseFormat.auth, settings),
+            BoltBucket(DatabaseFormat.users, users.users.map { ($0.name, $0.encoded()) }),
+            BoltBucket(DatabaseFormat.roles, users.roles.map { ($0.name, $0.encoded()) }),
+        ]
+    }
+}
