@@ -93,8 +93,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/State/EtcdFiles",
         [
-            "Cluster", "ProtoWire", "RaftModel", "StateMachine", "Storage", "StorageIO",
-            "TextFormats", "V2Store",
+            "CSHA256", "Cluster", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
+            "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
         ]),
     module("Sources/State/Passwords", ["CCrypt", "COpenSSL"]),
     module(
@@ -120,7 +120,7 @@ let swiftTargets: [Target] = [
         "Sources/Member/StateRecovery",
         [
             "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO",
-            log,
+            "V3Auth", "V3Store", log,
         ]),
 
     module("Sources/Network/CertificateRules", [nioSSL]),
@@ -182,9 +182,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/API/V3API",
         [
-            "Addresses", "ClientPort", "Cluster", "GRPCServer", "MemberEngine", "Metrics",
-            "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine", "V2Auth",
-            "V3Auth", "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
+            "Addresses", "ClientPort", "Cluster", "EtcdFiles", "GRPCServer", "MemberEngine",
+            "Metrics", "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine",
+            "V2Auth", "V3Auth", "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/V3Gateway",
@@ -216,6 +216,7 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel",
             "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
+            "V3Auth", "V3Model", "V3Store",
         ]),
     module(
         "Sources/Programs/EtcdctlCommands",
@@ -268,8 +269,8 @@ let swiftTargets: [Target] = [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
             "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Identity", "V3JSON", "V3Model", nioCore,
-            nioEmbedded,
+            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Auth", "V3Identity", "V3JSON",
+            "V3Model", "V3Store", nioCore, nioEmbedded,
         ]),
     module(
         "Sources/Proof/GRPCLoad",
@@ -313,8 +314,9 @@ let swiftTargets: [Target] = [
     tests(
         "DataDirToolsTests",
         [
-            "Cluster", "DataDirTools", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
-            "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+            "Cluster", "DataDirTools", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model",
+            "V3Store", log,
         ]),
     tests(
         "DifferentialTests",
@@ -341,8 +343,8 @@ let swiftTargets: [Target] = [
     tests(
         "EtcdFilesTests",
         [
-            "Cluster", "EtcdFiles", "FixtureSupport", "RaftModel", "StateMachine", "Storage",
-            "StorageIO", "V2Store",
+            "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
+            "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model", "V3Store",
         ]),
     tests(
         "FuzzingTests",
@@ -415,8 +417,8 @@ let swiftTargets: [Target] = [
     tests(
         "StateRecoveryTests",
         [
-            "Cluster", "Platform", "RaftModel", "StateMachine", "StateRecovery", "Storage",
-            "StorageIO", "V2Store", log,
+            "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "StateRecovery",
+            "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model", "V3Store", log,
         ]),
     tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "Processes", "StorageIO"]),
     tests(

@@ -48,7 +48,8 @@ import Testing
     }
 
     /// Each record fills a leaf.
-    @Test(arguments: [120, 121, 122, 123, 241]) func everyBranchHasTwoChildren(_ count: Int) throws {
+    @Test(arguments: [120, 121, 122, 123, 241])
+    func everyBranchHasTwoChildren(_ count: Int) throws {
         let bytes = Self.file([BoltBucket("b", Self.records(count) { _ in 17_000 })])
         #expect(try read(bytes).count == count)
         let counts = bytes.withUnsafeBytes { bytes in
@@ -78,7 +79,8 @@ import Testing
         for _ in 0..<1500 {
             var damaged = bytes
             let page = Int(random.next() % UInt64(bytes.count / 4096))
-            damaged[page * 4096 + Int(random.next() % 64)] = UInt8(truncatingIfNeeded: random.next())
+            let offset = page * 4096 + Int(random.next() % 64)
+            damaged[offset] = UInt8(truncatingIfNeeded: random.next())
             guard let found = try? read(damaged) else {
                 errorCount += 1
                 continue

@@ -11,10 +11,10 @@ import V3Store
     private let storage = SimulatedStorage(seed: 1)
 
     private static func file(_ keys: RevisionView, _ users: UserTable = UserTable()) -> [UInt8] {
-        var stream = DatabaseStream(keys: keys, users: users)
+        var stream = DatabaseStream(keys: keys, users: users, index: 9)
         var bytes: [UInt8] = []
         while let piece = stream.next(bytesMin: 4096) { bytes += piece }
-        #expect(bytes.count == stream.sizeBytes)
+        #expect(bytes.count == stream.databaseBytes + 32)
         return bytes
     }
 

@@ -2,6 +2,7 @@ import Cluster
 import MemberEngine
 import Logging
 package import RaftModel
+import StateMachine
 import Storage
 import StorageIO
 
@@ -22,6 +23,7 @@ extension MemberDriver {
         engine.setIsKvd(member, abilities.isKvd)
         engine.setOrdersProposals(member, abilities.ordersProposals)
         engine.setSupportsV3(member, abilities.supportsV3)
+        noteV3(abilities.supportsV3, of: member)
         engine.setToleratesExpirySteps(member, abilities.toleratesExpirySteps)
         if !abilities.isKvd, knownKvds.remove(member) != nil {
             log.warning(
@@ -31,6 +33,25 @@ extension MemberDriver {
                 """)
         }
         updateFeatures()
+    }
+
+    var excludesMembers: Bool { !membersWithoutV3.isEmpty && engine.state.v3.isOn }
+
+    /// A member without the v3 API would skip etcd's v3 entries. As a leader it would replace the
+    /// others' states by one without v3 data. So it gets no message, and none of its own counts.
+    func isExcluded(_ member: MemberID) -> Bool { membersWithoutV3.contains(member) }
+
+    private func noteV3(_ isSupported: Bool, of member: MemberID) {
+        guard !isSupported else {
+            membersWithoutV3.remove(member)
+            return
+        }
+        guard membersWithoutV3.insert(member).inserted, excludesMembers else { return }
+        log.error(
+            """
+            member \(member) is an older kvd or an etcd 2, and cannot hold this cluster's v3 data: \
+            it takes no part until it runs this kvd
+            """)
     }
 
     /// Called while messages to `member` get lost.

@@ -58,6 +58,9 @@ package final class MemberDriver<IO: MemberIO> {
     /// The members in the data dir's note.
     var notedKvds: Set<MemberID>
 
+    /// The members that have said that they lack the v3 API: see `isExcluded`.
+    var membersWithoutV3: Set<MemberID> = []
+
     /// Set during a clean stop.
     var retirement: Retirement?
 
@@ -107,6 +110,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// Takes messages from other members.
     package func receive(_ messages: [Message]) {
         advance()
+        let messages = excludesMembers ? messages.filter { !isExcluded($0.from) } : messages
         for message in messages where message.kind == .snapshot { receiveSnapshot(message) }
         engine.receive(messages)
         needsTurn()
@@ -165,6 +169,7 @@ package final class MemberDriver<IO: MemberIO> {
         io.note(.logHandedOver)
         // The peers are next, because their answers commit the entries. Messages go out before the
         // members change, so that a removed member still gets the last ones.
+        if excludesMembers { effects.messages.removeAll { isExcluded($0.to) } }
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }
         io.deliver(answers: effects.answers, changes: effects.changes)

@@ -67,6 +67,8 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case clusterVersionTooHigh(String)
     /// A committed entry cannot be decoded. Skipping it would make this member's store differ.
     case unknownCommand(index: UInt64, problem: String)
+    /// See `EtcdAdoption`.
+    case etcdDataAbandoned(index: UInt64)
 
     package var description: String {
         switch self {
@@ -74,6 +76,13 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
             "the member has been permanently removed from the cluster"
         case .clusterVersionTooHigh(let version):
             "the cluster runs version \(version), which this kvd does not speak. Start a newer kvd"
+        case .etcdDataAbandoned(let index):
+            """
+            this member has the v3 data of an etcd 3, but at entry \(index) its cluster went on \
+            without them, as a kvd without the v3 API does. Remove this member, and add it again \
+            with an empty data dir. `kvd-dump restore --at-index \(index - 1)` makes a new cluster \
+            with those data from this dir
+            """
         case .unknownCommand(let index, let problem):
             """
             entry \(index) of the log is no command of this kvd (\(problem)). It was written by \

@@ -49,6 +49,8 @@ package final class Engine {
     private var confChanges: ConfChanges
     private var learners = Learners()
     private var v3Support = V3Support()
+    /// The last term in which this member has proposed the `EtcdAdoption`.
+    private var adoptionTerm: UInt64 = 0
     private(set) var publication = Publication()
     private var versions: VersionMonitor
     private(set) var leaders: LeaderTracker
@@ -255,12 +257,21 @@ extension Engine {
     }
 
     private func performDuties() {
+        if state.v3.awaitsAdoption { proposeAdoption() }
         if publication.isDue, leader != .none, isMember {
             proposals.add(publication.begin(configuration), owner: .publication, now: now)
         }
         let isLeading = isEstablishedLeader
         if isLeading { syncIfDue() }
         if versions.beginCheck(isLeading: isLeading, now: now) { effects.wantsVersions = true }
+    }
+
+    /// No other command of this term may come first: see `EtcdAdoption`.
+    private func proposeAdoption() {
+        guard isLeader, adoptionTerm != term,
+            (try? raft.propose([Entry(data: EtcdAdoption.entryData)])) != nil
+        else { return }
+        adoptionTerm = term
     }
 
     private func syncIfDue() {
@@ -551,7 +562,7 @@ extension Engine {
 
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
     package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
-        guard isEstablishedLeader,
+        guard isEstablishedLeader, !state.v3.awaitsAdoption,
             let command = versions.decide(current: clusterVersion, others: others)
         else { return }
         proposals.add(command, now: now)
@@ -726,6 +737,11 @@ extension Engine {
             case .confChange(let change, let result): confChangeApplied(change, result, entry)
             case .unknown(let problem):
                 return stopServing(.unknownCommand(index: entry.index, problem: problem))
+            case .conflict(.abandonedByCluster):
+                return stopServing(.etcdDataAbandoned(index: entry.index))
+            case .conflict(.missingHere):
+                log.warning("\(EtcdDataConflict.missingHere): it fetches the leader's state")
+                return requestStateTransfer()
             }
             let entryBytes = entry.data.count + SnapshotPolicy.entryOverheadBytes
             snapshots.applied(entryBytes: entryBytes)
@@ -768,6 +784,8 @@ extension Engine {
         case .synced(let time):
             if !isLeader { followerClock.synced(time, &state.clock, term: term, now: now) }
         case .hashReported(let report): compareHash(report)
+        // The members have read different files, so they compare their states at once.
+        case .etcdDataAdopted: reportHash(at: appliedIndex)
         case .leaseChanged(let id): v3.leaseChanged(id, raft, state, now: now)
         case .learner(let id, .success(let effect)):
             updateMembership()
@@ -833,7 +851,12 @@ extension Engine {
 
     private func reportHashIfDue(at index: UInt64) {
         let every = configuration.verifyEntryCount
-        guard every > 0, index % every == 0, membership.members.count > 1 else { return }
+        // An imported v3 state can be ahead of the applied index.
+        if every > 0, index % every == 0, !state.v3.awaitsAdoption { reportHash(at: index) }
+    }
+
+    private func reportHash(at index: UInt64) {
+        guard configuration.verifyEntryCount > 0, membership.members.count > 1 else { return }
         let report = HashReport(member: memberID, index: index, hash: state.contentHash)
         hashes.record(own: report.hash, at: index)
         // etcd 2.3 would take the report for a SYNC, and has no hash to compare.
@@ -844,7 +867,10 @@ extension Engine {
         let verdict = hashes.report(
             report.hash, at: report.index, by: report.member, voters: membership.ids)
         clusterLog.write(verdict)
-        guard case .differs = verdict else { return }
+        if case .differs = verdict { requestStateTransfer() }
+    }
+
+    private func requestStateTransfer() {
         raft.requestStateTransfer()
         effects.stateIsVoid = true
         refuseReads(.stateIsVoid)

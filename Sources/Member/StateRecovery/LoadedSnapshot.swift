@@ -11,6 +11,28 @@ package struct LoadedSnapshot: Sendable {
     package let fileBytes: Int
     /// The size of the uncompressed state.
     package let stateBytes: Int
+    /// Whether the file is a database or snapshot of etcd 3, which has only the v3 state.
+    package private(set) var isDatabase = false
+
+    /// Reads a database or snapshot of etcd 3.
+    package static func readDatabase(
+        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void
+    ) throws(SnapshotLoadError) -> LoadedSnapshot {
+        let contents: DatabaseContents
+        do throws(EtcdDatabaseError) {
+            contents = try DatabaseContents(path, storage: storage, progress: progress)
+        } catch {
+            guard case .damaged(_, let problem) = error else { throw .unreadable("\(error).") }
+            throw .damaged("\(path): \(problem). Use another snapshot or a backup.")
+        }
+        var image = MemberState().image()
+        (image.term, image.index) = (1, max(1, contents.consistentIndex))
+        let view = V3View(keys: contents.keys, users: contents.users)
+        if !view.isEmpty { image.v3 = view }
+        return LoadedSnapshot(
+            image: image, header: nil, fileBytes: contents.fileBytes,
+            stateBytes: contents.fileBytes, isDatabase: true)
+    }
 
     /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
     ///

@@ -1,5 +1,4 @@
 import Logging
-import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -101,11 +100,9 @@ extension Recovery {
 
     /// Logs a line every few seconds.
     private static func reportProgress(_ options: Options) -> (Int, Int) -> Void {
-        var reportedAt = MachineClock.monotonicNanoseconds
+        var pace = ProgressPace()
         return { read, total in
-            let now = MachineClock.monotonicNanoseconds
-            guard now - reportedAt > 3_000_000_000 else { return }
-            reportedAt = now
+            guard pace.isDue() else { return }
             options.logger.info("reading the log: \(read >> 20) of \(total >> 20) MB")
         }
     }

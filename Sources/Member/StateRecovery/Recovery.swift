@@ -10,13 +10,13 @@ package import StorageIO
 ///
 ///     newest snapshot that the log contains ─▶ the log after it ─▶ are applied entries missing?
 ///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
-///       ─▶ StreamedReplay: the committed entries
+///       ─▶ StreamedReplay: the committed entries; once, around it, the import from an etcd 3
 ///       ─▶ the first entries of a new cluster ─▶ --force-new-cluster ─▶ the vote record
 package struct Recovery<IO: FileStorage> {
     package let state: MemberState
     /// The snapshot that the state was loaded from. Its index is 0 if there is none.
-    package let snapshot: SnapshotMetadata
-    package let snapshotStateBytes: Int
+    package internal(set) var snapshot: SnapshotMetadata
+    package internal(set) var snapshotStateBytes: Int
     package let wal: WAL<IO>
     /// The entries that were applied to the snapshot's state.
     package internal(set) var replayed: ReplayedLog
@@ -28,7 +28,7 @@ package struct Recovery<IO: FileStorage> {
     /// Whether this start writes the first entries of a new cluster.
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
-    package let hasOwnSnapshot: Bool
+    package internal(set) var hasOwnSnapshot: Bool
 
     /// Whether etcd wrote the data dir.
     package var isEtcds: Bool {
@@ -126,7 +126,10 @@ package struct Recovery<IO: FileStorage> {
     ) throws(RecoveryError) {
         for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
         if log.report.writer != .kvd { describeEtcd(options.logger) }
-        try replay(directory.storage, options)
+        let isImporting = try importEtcdData(directory, options.logger)
+        let tail = isImporting ? KeptTail(entryCount: 0) : options.keptTail
+        try replay(directory.storage, keeping: tail, options)
+        if isImporting { try saveImport(directory, options) }
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
@@ -135,12 +138,14 @@ package struct Recovery<IO: FileStorage> {
         recallVote()
     }
 
-    private mutating func replay(_ storage: IO, _ options: Options) throws(RecoveryError) {
+    private mutating func replay(
+        _ storage: IO, keeping tail: KeptTail, _ options: Options
+    ) throws(RecoveryError) {
         let replay = StreamedReplay(
             replayed, state, monotonic: options.monotonic,
             wall: options.unixSeconds &* 1_000_000_000, options.logger)
         try RecoveryError.log { [log] () throws(WALError) in
-            try replay.run(log, keeping: options.keptTail, storage: storage)
+            try replay.run(log, keeping: tail, storage: storage)
         }
         (replayed, log.entries, log.storedEntries) = (replay.replayed, replay.kept, nil)
         guard replayed.entryCount > 0 else { return }

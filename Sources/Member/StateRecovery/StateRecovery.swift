@@ -3,6 +3,7 @@
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
+///     etcd 3's database ─▶ EtcdImport           its v3 data, unless the cluster has left them
 ///     snapshot file ─▶ LoadedSnapshot           kvd's or etcd's, completely checked
 ///     StateImage ─▶ SnapshotSave ─▶ file        a member's own snapshot, in the background
 ///     StateImage ─▶ SnapshotStream ─▶ bytes     for a socket, or a file of any name

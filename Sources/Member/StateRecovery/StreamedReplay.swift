@@ -1,5 +1,4 @@
 import Logging
-import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -30,7 +29,7 @@ final class StreamedReplay {
     private let monotonic: Int64
     private let wall: Int64
     private let logger: Logger
-    private var reportedAt = MachineClock.monotonicNanoseconds
+    private var pace = ProgressPace()
 
     init(
         _ replayed: ReplayedLog, _ state: MemberState, monotonic: Int64, wall: Int64,
@@ -78,9 +77,7 @@ final class StreamedReplay {
 
     /// Logs a line every few seconds.
     private func report(lastIndex: UInt64) {
-        let now = MachineClock.monotonicNanoseconds
-        guard now - reportedAt > 3_000_000_000 else { return }
-        reportedAt = now
+        guard pace.isDue() else { return }
         logger.info("applying the log: at index \(replayed.end.index) of \(lastIndex)")
     }
 }

@@ -34,6 +34,13 @@ extension PeerLink {
                 peer \(id) at \(url) does not know this member, \(configuration.member) (\(text)); \
                 trying again until it does
                 """)
+        // Only an etcd 3 asks for a higher version than kvd's.
+        case .mismatch("incompatible version"):
+            transport.logger.error(
+                """
+                peer \(id) at \(url) refuses this member: incompatible version. It runs etcd 3, \
+                and \(ClusterVersion.etcd3Refusal)
+                """)
         case .mismatch(let text):
             transport.logger.error(
                 """

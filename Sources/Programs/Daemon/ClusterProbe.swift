@@ -109,6 +109,14 @@ struct ClusterProbe {
             throw StartError("etcdmain", "\(error)")
         }
         guard !ClusterVersion.canJoin(Array(versions.values)) else { return }
+        if let etcd = versions.values.compactMap({ $0?.server }).first(
+            where: ClusterVersion.isOfEtcd3)
+        {
+            throw StartError(
+                "etcdmain",
+                "incomptible with current running cluster: it runs etcd \(etcd). "
+                    + ClusterVersion.etcd3Refusal)
+        }
         let found = hosts.map { host in
             let version = versions[host.id]??.cluster?.majorMinor ?? "unknown"
             return "\(host.name) (\(host.peerURLs.joined(separator: ", "))): \(version)"
@@ -125,6 +133,37 @@ struct ClusterProbe {
                         + "\(SemanticVersion.served.majorMinor). A cluster that has just been "
                         + "formed decides on one within seconds: then start this member again."),
             ])
+    }
+
+    // MARK: The dir of an etcd 3
+
+    /// Refuses to take a dir over while other members run etcd 3, because etcd could not go on with
+    /// it afterwards. Waits for members that are ending.
+    func checkNoEtcd3Runs(among members: [Member]) throws(StartError) {
+        let deadline = ContinuousClock.now + StartupReservation.patience
+        var hasSaid = false
+        while true {
+            let versions = try? client.fetchVersions(of: members.compactMap(Peer.init)).wait()
+            let running = members.compactMap { member -> String? in
+                guard let version = versions?[member.id]??.server, ClusterVersion.isOfEtcd3(version)
+                else { return nil }
+                return "member \(member.id) at \(member.peerURLs.joined(separator: ", ")) runs "
+                    + "etcd \(version)"
+            }.joined(separator: ", and ")
+            guard !running.isEmpty else { return }
+            guard ContinuousClock.now < deadline else {
+                throw StartError(
+                    "etcdmain",
+                    "\(running). \(ClusterVersion.etcd3Refusal). The data dir is unchanged, so "
+                        + "etcd can go on with it")
+            }
+            if !hasSaid {
+                let seconds = StartupReservation.patience.components.seconds
+                log.notice("\(running). Waiting up to \(seconds) s for its end")
+                hasSaid = true
+            }
+            for _ in 0..<10 { StartupReservation.rest() }
+        }
     }
 
     // MARK: A new cluster

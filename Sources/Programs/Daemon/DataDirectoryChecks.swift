@@ -109,7 +109,7 @@ struct DataDirectoryChecks {
     private var lostLog: ConfigurationProblems {
         var findings = ConfigurationProblems()
         let database = EtcdDatabase.path(in: path)
-        let hasMembers = (try? EtcdDatabase(database, walPath: nil, storage: storage))?.hasMembers
+        let hasMembers = (try? EtcdDatabase(database, storage: storage))?.hasMembers
         do throws(RecoveryError) {
             try MemberStart.checkNoMemberLived(
                 in: path, walPath: configuration.walPath, storage: storage,

@@ -1,17 +1,17 @@
+import Cluster
 import DataDirTools
 import EtcdFiles
 import ServerSettings
+import StateRecovery
 import Storage
 import StorageIO
 import TextFormats
 
 /// A data dir that an etcd 3 has used. Its database stays there, so each start sees the same.
 ///
-/// From 3.4 on, etcd serves the v2 API only with `--enable-v2`. Without that flag:
-///
-///     v3 auth is on, or the database is unreadable     no start: v2 would bypass the passwords
-///     no v2 data, and kvd has never run here           no start: v2 was never in use
-///     otherwise                                        a warning
+/// The start imports its v3 data, unless an earlier kvd has continued without them. Then their
+/// users protect nothing. From 3.4 on, etcd serves the v2 API only with `--enable-v2`, so such a
+/// dir with v3 auth needs that flag.
 struct Etcd3DataDirectory {
     let databasePath: String
     private let configuration: ServerConfiguration
@@ -24,34 +24,68 @@ struct Etcd3DataDirectory {
         guard (try? storage.kind(of: databasePath)) == .file else { return nil }
     }
 
-    /// Reads the database, and without `--enable-v2` possibly the log. Blocks.
+    /// Whether kvd has never run here. Only kvd writes the vote record.
+    var isUntouched: Bool {
+        (try? storage.kind(of: "\(configuration.dataDirectory)/member/vote")) != .file
+    }
+
+    /// Reads the database's first pages, and possibly the log. Blocks.
     var findings: ConfigurationProblems {
         var findings = ConfigurationProblems()
-        var store: EtcdDatabase?
-        do throws(EtcdDatabaseError) {
-            store = try EtcdDatabase(databasePath, walPath: configuration.walPath, storage: storage)
+        let (base, hasV3) = newestSnapshot
+        guard !hasV3 else { return findings }
+        let source: EtcdImport?
+        do throws(RecoveryError) {
+            source = try EtcdImport(
+                snapPath: snapPath, walPath: configuration.walPath, after: base, storage: storage)
         } catch {
-            findings.warn("\(error). It may hold v3 keys, which kvd does not serve")
+            findings.refuse("\(error)")
+            return findings
         }
-        if let key = store?.newestKey {
-            findings.warn(
-                """
-                \(configuration.dataDirectory) holds v3 keys, such as \
-                \(String(decoding: key.prefix(200), as: UTF8.self).quotedAsGo). kvd serves the v2 \
-                API only: THE PROGRAMS THAT USE THESE KEYS DO NOT GET THEM. Keep an etcd for those \
-                programs. The keys stay in \(databasePath)
-                """)
-        }
+        guard let source, source.fate != .imported else { return findings }
+        if source.fate == .abandoned { findings.warn(abandonment(source)) }
         if !configuration.setFlags.contains("enable-v2") {
-            addFindingsWithoutFlag(store, to: &findings)
-        } else if store?.isAuthEnabled == true {
+            addFindingsWithoutFlag(source.database, to: &findings)
+        } else if source.database?.isAuthEnabled == true {
             findings.warn(
                 """
-                v3 auth is on in \(databasePath). As in etcd, it protects neither the v2 keys nor \
-                /v2/members: the v2 API has users of its own (/v2/auth)
+                v3 auth is on in \(databasePath), which is not served. It protects neither the v2 \
+                keys nor /v2/members: the v2 API has users of its own (/v2/auth)
                 """)
         }
         return findings
+    }
+
+    /// The other members, or none if the log cannot be read, which the start reports. Blocks.
+    var peers: [Member] { preview?.peers ?? [] }
+
+    private var snapPath: String { parentPath(of: databasePath) }
+
+    private var preview: StartPreview? {
+        try? StartPreview(
+            configuration.dataDirectory, walPath: configuration.walPath, importsEtcdData: false,
+            storage: storage)
+    }
+
+    private var newestSnapshot: (EtcdImport.Base, hasV3: Bool) {
+        let snapshots = SnapshotDirectory(snapPath, storage: storage)
+        guard let name = try? snapshots.list().first else {
+            return (EtcdImport.Base(index: 0, isOwn: false), false)
+        }
+        let isOwn = name.format == .kvd
+        // The start deals with a snapshot that is damaged.
+        let hasV3 = isOwn && (try? snapshots.open(name).header.hasV3) != false
+        return (EtcdImport.Base(index: name.index, isOwn: isOwn), hasV3)
+    }
+
+    private func abandonment(_ source: EtcdImport) -> String {
+        let key = source.database?.newestKey.map { String(decoding: $0.prefix(200), as: UTF8.self) }
+        let data = key.map { "holds v3 keys, such as \($0.quotedAsGo)" } ?? "may hold v3 data"
+        return """
+            \(configuration.dataDirectory) \(data). An earlier kvd has continued this cluster \
+            without them, so THEY ARE NOT SERVED, and the v3 key space begins empty. \
+            `kvd-dump restore \(source.databasePath)` makes a new cluster with them
+            """
     }
 
     /// - Parameter store: nil if it is unreadable.
@@ -61,29 +95,13 @@ struct Etcd3DataDirectory {
         let situation =
             "\(configuration.dataDirectory) is of an etcd 3, which from 3.4 on serves no v2 API "
             + "without --enable-v2"
-        if store?.isAuthEnabled != false {
-            findings.refuse(
+        guard store?.isAuthEnabled == false else {
+            return findings.refuse(
                 "\(situation), and v3 auth \(store == nil ? "may be" : "is") on there. kvd would "
                     + "let callers without a password write keys and add members",
-                advice: "Keep etcd. If the v2 API is wanted, set --enable-v2, and protect it with "
+                advice: "If the v2 API is wanted, set --enable-v2, and protect it with "
                     + "certificates or with users of the v2 API.")
-        } else if wasV2NeverUsed {
-            findings.refuse(
-                "\(situation), and it holds no v2 keys. kvd would serve an empty store",
-                advice: "Keep etcd for programs that use the v3 API. If the v2 API is wanted, set "
-                    + "--enable-v2.")
-        } else {
-            findings.warn(
-                "\(situation). kvd serves it, because it has been in use there. Set --enable-v2")
         }
-    }
-
-    /// False if the log cannot be read, which the start reports.
-    private var wasV2NeverUsed: Bool {
-        let path = configuration.dataDirectory
-        // Only kvd writes this file.
-        if (try? storage.kind(of: "\(path)/member/vote")) == .file { return false }
-        let preview = try? StartPreview(path, walPath: configuration.walPath, storage: storage)
-        return preview?.hasV2Data == false
+        findings.warn("\(situation). kvd serves both APIs. Set --enable-v2")
     }
 }

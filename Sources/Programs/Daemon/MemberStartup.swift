@@ -27,6 +27,11 @@ struct MemberStartup {
         _ reservation: DataDirectoryReservation<PosixStorage>,
         _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
     ) throws(StartError) -> (MemberStart<PosixStorage>, hosts: [Member]) {
+        if let etcd3 = Etcd3DataDirectory(configuration), etcd3.isUntouched,
+            !configuration.forcesNewCluster
+        {
+            try inquiry.checkNoEtcd3Runs(among: etcd3.peers)
+        }
         let directory = try StartError.catching { () throws(DataDirectoryError) in
             try reservation.open()
         }

@@ -14,7 +14,7 @@ import StorageIO
 struct StartupReservation {
     /// How long another process may keep the data dir while it ends. An etcd that loses its quorum
     /// while it stops takes 7 s.
-    private static let patience = Duration.seconds(15)
+    static let patience = Duration.seconds(15)
 
     let group: MultiThreadedEventLoopGroup
     /// The client threads; nil if the thread of `group` serves clients.

@@ -18,7 +18,7 @@ extension FuzzTarget {
             let facts = try? EtcdDatabase("/db", storage: storage)
             try require((facts?.newestKey?.count ?? 0) <= input.count, "a key beyond the file")
             guard let found = try? DatabaseContents("/db", storage: storage) else { return false }
-            var stream = DatabaseStream(keys: found.keys, users: found.users)
+            var stream = DatabaseStream(keys: found.keys, users: found.users, index: 1)
             var snapshot: [UInt8] = []
             while let piece = stream.next(bytesMin: 1) { snapshot += piece }
             storage.replaceContents(of: "/db", with: snapshot)

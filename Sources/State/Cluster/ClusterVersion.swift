@@ -103,6 +103,11 @@ package enum ClusterVersion {
     /// Whether etcd 3 set this version. kvd continues such a log, and lowers the version.
     package static func isOfEtcd3(_ version: SemanticVersion) -> Bool { version.major == 3 }
 
+    /// The advice for a member that meets a running etcd 3.
+    package static let etcd3Refusal =
+        "kvd and etcd 3 cannot be members of one running cluster: stop all members of etcd, and "
+        + "then start kvd on each of their data dirs"
+
     /// Checks a cluster version from the log or a snapshot. Returns nil if this member supports it.
     /// Otherwise the data is newer than the program, and the member must stop with the returned
     /// text.

@@ -13,6 +13,8 @@ package enum Applied {
     /// The entry is of neither API. The member must stop, because its state would differ from
     /// that of other members.
     case unknown(problem: String)
+    /// The entry is not applied, because this member differs from its cluster.
+    case conflict(EtcdDataConflict)
 
     package struct Outcome {
         /// The request id, which leads to the waiting client.
@@ -30,6 +32,8 @@ package enum Applied {
         case versionUnreadable(String)
         case attributesUnreadable(MemberID)
         case hashReported(HashReport)
+        /// See `EtcdAdoption`.
+        case etcdDataAdopted
         /// The lease with this id was granted or revoked.
         case leaseChanged(Int64)
         /// The leader's time when it proposed the command.

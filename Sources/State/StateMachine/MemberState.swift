@@ -80,6 +80,7 @@ package final class MemberState {
         case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
         }
         if isWithinEntry { return .unfinished }
+        if case .conflict = applied { return applied }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
         if case .unknown = applied { return .nothing }
@@ -120,7 +121,14 @@ package final class MemberState {
 
     private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
         guard !entry.data.isEmpty else { return .nothing }
+        if v3.awaitsAdoption, let applied = applyBeforeAdoption(entry, monotonic, wall) {
+            return applied
+        }
         if v3.isOn, V3Entry.isMeant(by: entry.data) { return applyV3(entry) }
+        if entry.data.first == 0x12, entry.data == EtcdAdoption.entryData {
+            let isDecided = v3.isOn || clusterVersion.map(ClusterVersion.isOfEtcd3) == false
+            return isDecided ? .nothing : .conflict(.missingHere)
+        }
         if let id = V3Switch.id(in: entry.data) {
             v3.switchOn()
             return .command(Applied.Outcome(id: id))
@@ -232,6 +240,51 @@ package final class MemberState {
         let old = clusterVersion
         clusterVersion = version
         return .versionSet(version, old: old)
+    }
+
+    // MARK: The v3 state of an etcd 3
+
+    /// Takes the v3 state from etcd's database. See `EtcdAdoption`.
+    ///
+    /// - Parameters:
+    ///   - view: its `skipsThrough` is the last entry that it has after the `missed` ones.
+    ///   - missed: v3 entries that this state has passed, but the database lacks.
+    package func importEtcdData(_ view: V3View, missed: [Entry]) {
+        v3.restore(view)
+        for entry in missed {
+            guard let request = try? V3Entry.decode(entry.data) else { continue }
+            _ = v3.apply(request, index: entry.index)
+        }
+        authRevision += 1
+    }
+
+    /// Returns nil if the entry is applied as at any other time.
+    private func applyBeforeAdoption(_ entry: Entry, _ monotonic: Int64, _ wall: Int64) -> Applied?
+    {
+        if V3Entry.isMeant(by: entry.data) {
+            guard let command = EtcdAnnouncement(entry.data)?.command else { return nil }
+            let request = Entry(index: entry.index, data: command.entryData(id: 0))
+            return applyNormal(request, monotonic: monotonic, wall: wall)
+        }
+        switch EtcdLogSign(entry) {
+        case .adopted?:
+            adoptEtcdData()
+            return .command(Applied.Outcome(id: 0, note: .etcdDataAdopted))
+        // An earlier entry is of an etcd 2 that the cluster once ran.
+        case .abandoned? where entry.index > v3.skipsThrough:
+            guard v3.view.isEmpty else { return .conflict(.abandonedByCluster) }
+            v3.restore(.off)
+            return nil
+        default: return nil
+        }
+    }
+
+    private func adoptEtcdData() {
+        v3.switchOn()
+        guard let clusterVersion, clusterVersion >= RenumberedStore.firstVersion,
+            let image = RenumberedStore.make(from: v2Store.image)
+        else { return }
+        endedWatches += v2Store.restore(image, isContinuation: false)
     }
 
     // MARK: Membership

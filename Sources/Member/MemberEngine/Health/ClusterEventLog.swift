@@ -46,6 +46,7 @@ struct ClusterEventLog {
                 "updated the cluster version from \(old.majorMinor) to \(version.majorMinor)")
         case .versionSet(let version, nil):
             log.notice("set the initial cluster version to \(version.majorMinor)")
+        case .etcdDataAdopted: log.notice("the cluster continues the v3 data of etcd")
         case .synced, .hashReported, .leaseChanged, .learner(_, .failure): break
         }
     }

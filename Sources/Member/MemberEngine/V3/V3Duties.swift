@@ -83,7 +83,7 @@ package struct V3Duties {
     mutating func tick(
         _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
     ) -> [V3Command] {
-        guard !raft.needsStateTransfer else { return [] }
+        guard !raft.needsStateTransfer, !state.v3.awaitsAdoption else { return [] }
         let commands = quota.tick(state, raft, now: now)
         guard state.v3.isOn else { return commands }
         followRole(raft)
@@ -104,7 +104,7 @@ package struct V3Duties {
     mutating func serve(
         _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
     ) {
-        guard state.v3.isOn else { return }
+        guard state.v3.isOn, !state.v3.awaitsAdoption else { return }
         followRole(raft)
         send(repeatsOverdue: false, raft, now: now, into: &effects)
         leader?.advance(state, now: now)

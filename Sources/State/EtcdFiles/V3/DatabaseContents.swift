@@ -99,7 +99,7 @@ package struct DatabaseContents: Sendable {
         guard rest == SHA256.sizeBytes else {
             throw .damaged(
                 file: file.path,
-                "its \(sizeBytes) bytes are no whole pages, so it is cut short or was copied as text"
+                "its \(sizeBytes) bytes are no whole pages: it is cut short, or copied as text"
             )
         }
         let isIntact = try EtcdDatabaseError.disk { () throws(StorageError) in

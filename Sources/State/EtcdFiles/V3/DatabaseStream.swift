@@ -7,19 +7,22 @@ package import V3Store
 /// The file has neither members nor versions, so that every etcd from 3.4 on restores it. It
 /// copies no key before its page is due. To be used by one thread at a time.
 package struct DatabaseStream {
-    /// The size of all pieces together.
-    package let sizeBytes: Int
     private var writer: BoltWriter
     /// nil after the last piece.
     private var hash: SHA256? = SHA256()
 
     /// Walks all records once, so it blocks.
-    package init(keys: RevisionView, users: UserTable) {
+    ///
+    /// - Parameter index: the last log entry that the state has.
+    package init(keys: RevisionView, users: UserTable, index: UInt64) {
         let empty = [DatabaseFormat.members, DatabaseFormat.removedMembers, DatabaseFormat.cluster]
         writer = BoltWriter(
-            Self.buckets(of: keys) + Self.buckets(of: users) + empty.map { BoltBucket($0, []) })
-        sizeBytes = writer.sizeBytes + SHA256.sizeBytes
+            Self.buckets(of: keys, index: index) + Self.buckets(of: users)
+                + empty.map { BoltBucket($0, []) })
     }
+
+    /// The size of the file without its checksum.
+    package var databaseBytes: Int { writer.sizeBytes }
 
     /// Returns the next piece, or nil at the end. The checksum is a piece of its own.
     package mutating func next(bytesMin: Int) -> [UInt8]? {
@@ -28,11 +31,12 @@ package struct DatabaseStream {
         return piece
     }
 
-    private static func buckets(of keys: RevisionView) -> [BoltBucket] {
+    private static func buckets(of keys: RevisionView, index: UInt64) -> [BoltBucket] {
         // The compact revision also keeps the store's revision when its last record is gone.
         let compaction = DatabaseFormat.compactRevisions.map {
             ($0, StoredRevision(main: keys.compactRevision).encoded)
         }
+        let applied = (DatabaseFormat.consistentIndex, DatabaseFormat.bytes(index))
         let leases = keys.leases.map { lease in
             (
                 DatabaseFormat.bytes(UInt64(bitPattern: lease.id)),
@@ -42,7 +46,8 @@ package struct DatabaseStream {
         }
         return [
             BoltBucket(DatabaseFormat.keys) { records(of: keys) },
-            BoltBucket(DatabaseFormat.meta, keys.compactRevision < 0 ? [] : compaction),
+            BoltBucket(
+                DatabaseFormat.meta, keys.compactRevision < 0 ? [applied] : compaction + [applied]),
             BoltBucket(DatabaseFormat.leases, leases),
             BoltBucket(DatabaseFormat.alarms, keys.alarms.map { ($0.encoded(), []) }),
         ]

@@ -30,14 +30,16 @@ package final class V3State {
         return view
     }
 
-    func switchOn() { (isOn, newest) = (true, nil) }
+    /// See `V3View.awaitsAdoption`.
+    package var awaitsAdoption: Bool { skipsThrough > 0 }
+
+    func switchOn() { (isOn, skipsThrough, newest) = (true, 0, nil) }
 
     func apply(_ entry: V3Entry, index: UInt64) -> Result<V3Result, V3Error> {
         newest = nil
         do throws(V3Error) {
-            try users.authorize(entry.command, by: entry.header.caller) {
-                store.view.keys(ofLease: $0)
-            }
+            let checked = awaitsAdoption ? entry.command.checkedByEveryEtcd : entry.command
+            try users.authorize(checked, by: entry.header.caller) { store.view.keys(ofLease: $0) }
             let result = try apply(entry.command, index: index)
             counts.count(entry.command, result)
             return .success(result)
@@ -77,7 +79,7 @@ package final class V3State {
     }
 
     /// Lets go of the versions for watchers, while there are none.
-    func dropChanges() { beforeCompactions.removeAll() }
+    package func dropChanges() { beforeCompactions.removeAll() }
 
     func moveChanges(into changes: inout StateChanges) {
         guard isOn, isReplaced || view.keys.revision != reportedRevision else { return }

@@ -10,7 +10,7 @@ package final class V3View: Sendable {
     /// Whether the log has switched v3 on. Until then the state is empty.
     package let isOn: Bool
     /// The v3 entries up to this index are in the state already, because it came from etcd's
-    /// database.
+    /// database. 0 from the `EtcdAdoption` on.
     package let skipsThrough: UInt64
 
     package static let off = V3View(keys: RevisionView(), users: UserTable(), isOn: false)
@@ -19,6 +19,19 @@ package final class V3View: Sendable {
         keys: RevisionView, users: UserTable, isOn: Bool = true, skipsThrough: UInt64 = 0
     ) {
         (self.keys, self.users, self.isOn, self.skipsThrough) = (keys, users, isOn, skipsThrough)
+    }
+
+    /// Whether the state came from etcd, and the log has not confirmed yet that the cluster
+    /// continues it.
+    package var awaitsAdoption: Bool { skipsThrough > 0 }
+
+    /// Whether this member may propose v3 commands.
+    package var takesWrites: Bool { isOn && !awaitsAdoption }
+
+    /// Whether the state equals that of a new cluster.
+    package var isEmpty: Bool {
+        keys.revision == 1 && keys.compactRevision < 0 && keys.leaseCount == 0
+            && keys.alarms.isEmpty && users.revision == 1
     }
 
     /// Zero while v3 is off, so that older members compute the same hash of the whole state.

@@ -1,0 +1,177 @@
+import Cluster
+package import EtcdFiles
+import RaftModel
+package import StateMachine
+import Storage
+package import StorageIO
+
+/// Decides what becomes of the v3 data that an etcd 3 has left in a data dir, and loads them.
+///
+///     etcd's database     everything up to its consistent index, C
+///     snapshot            the v2 state up to its index, S; it has no v3 state
+///     log                 v3 entries in (C, S] are applied here, and later ones by the start
+///
+/// The log after C also shows whether a kvd has continued the cluster without them: see
+/// `EtcdAdoption`. Changes no file and takes no lock.
+package struct EtcdImport {
+    package enum Fate: Equatable, Sendable {
+        /// Neither the database nor the log has v3 data.
+        case noData
+        case imported
+        /// They stay in etcd's files, and are not served.
+        case abandoned
+    }
+
+    /// The snapshot from which the state is loaded.
+    package struct Base {
+        package var index: UInt64
+        /// Whether a kvd wrote it.
+        package var isOwn: Bool
+
+        package init(index: UInt64, isOwn: Bool) { (self.index, self.isOwn) = (index, isOwn) }
+    }
+
+    package let fate: Fate
+    package let databasePath: String
+    /// nil if it is unreadable.
+    package let database: EtcdDatabase?
+    private let base: Base
+    private let missed: [Entry]
+
+    /// False if a snapshot's state shows that the question is settled.
+    package static func isOpen(for state: MemberState) -> Bool {
+        !state.v3.isOn && state.clusterVersion.map(ClusterVersion.isOfEtcd3) != false
+    }
+
+    /// Returns nil if `snapPath` has no database. Throws if v3 data may be there and cannot be
+    /// read.
+    package init?(
+        snapPath: String, walPath: String, after base: Base, storage: some FileStorage
+    ) throws(RecoveryError) {
+        guard let (path, found) = try Self.newestDatabase(in: snapPath, base, storage) else {
+            return nil
+        }
+        (databasePath, database, self.base) = (path, try? found.get(), base)
+        let index = database?.consistentIndex ?? 0
+        let log = LogSurvey(walPath, after: index, base: base, storage)
+        missed = log.missed
+        let hasData = database?.hasV3Data != false || log.hasV3Writes
+        // Only an older kvd makes a snapshot without the v3 data, and then releases their log.
+        if log.decision == .abandoned || (base.isOwn && !log.reachesBase) {
+            fate = hasData ? .abandoned : .noData
+            return
+        }
+        if case .failure(let error) = found { throw Self.refusal("\(error)", path) }
+        guard log.reachesBase || database?.hasV3Data == false else {
+            throw Self.refusal(
+                "\(path) ends at index \(index), but the log goes on only from index \(base.index)",
+                path)
+        }
+        fate = hasData || log.decision == .adopted ? .imported : .noData
+    }
+
+    /// Puts the v3 data into `state`, which is that of the snapshot. Blocks.
+    ///
+    /// - Parameter progress: see `DatabaseContents.init`.
+    package func load(
+        into state: MemberState, storage: some FileStorage, progress: (Int, Int) -> Void
+    ) throws(RecoveryError) {
+        let contents: DatabaseContents
+        do throws(EtcdDatabaseError) {
+            contents = try DatabaseContents(databasePath, storage: storage, progress: progress)
+        } catch {
+            throw Self.refusal("\(error)", databasePath)
+        }
+        // A running etcd may have advanced the database since the first look.
+        let index = contents.consistentIndex
+        let view = V3View(
+            keys: contents.keys, users: contents.users, skipsThrough: max(1, index, base.index))
+        state.importEtcdData(view, missed: missed.filter { $0.index > index })
+    }
+
+    /// etcd renames a leader's database to `db` only after the log names its snapshot.
+    private static func newestDatabase(
+        in snapPath: String, _ base: Base, _ storage: some FileStorage
+    ) throws(RecoveryError) -> (String, Result<EtcdDatabase, EtcdDatabaseError>)? {
+        func read(_ name: String) -> (String, Result<EtcdDatabase, EtcdDatabaseError>) {
+            let path = "\(snapPath)/\(name)"
+            return (
+                path,
+                Result { () throws(EtcdDatabaseError) in try EtcdDatabase(path, storage: storage) }
+            )
+        }
+        let names = try RecoveryError.disk { () throws(StorageError) in
+            try storage.kind(of: "\(snapPath)/db") == .file ? try storage.list(snapPath) : []
+        }
+        guard !names.isEmpty else { return nil }
+        let own = read("db")
+        let ownIndex = (try? own.1.get().consistentIndex) ?? 0
+        let received = names.last { name in
+            guard name.hasSuffix(".snap.db"), let index = UInt64(name.dropLast(8), radix: 16) else {
+                return false
+            }
+            return index > ownIndex && index <= base.index
+        }
+        return received.map(read) ?? own
+    }
+
+    private static func refusal(_ problem: String, _ path: String) -> RecoveryError {
+        RecoveryError(
+            "etcdserver",
+            """
+            \(problem). kvd does not go on without etcd's v3 data. Restore a snapshot with \
+            `kvd-dump restore`, or remove this member from its cluster and add it again with an \
+            empty data dir. If only the v2 API was in use, move \(path) out of the data dir
+            """)
+    }
+}
+
+/// Reads the log after etcd's database, up to the entry that decides on its data. The start reports
+/// a log that cannot be read.
+private struct LogSurvey {
+    /// `.adopted`, `.abandoned` or nil.
+    private(set) var decision: EtcdLogSign?
+    private(set) var hasV3Writes = false
+    /// The v3 entries between the database and the snapshot.
+    private(set) var missed: [Entry] = []
+    private var decisionIndex: UInt64 = 0
+    private let firstIndex: UInt64
+    /// The log has all entries from `firstIndex` up to before this one.
+    private var nextIndex: UInt64
+    private let base: EtcdImport.Base
+
+    var reachesBase: Bool { nextIndex > base.index }
+
+    init(
+        _ walPath: String, after index: UInt64, base: EtcdImport.Base, _ storage: some FileStorage
+    ) {
+        (firstIndex, nextIndex, self.base) = (index + 1, index + 1, base)
+        _ = try? LogScan.run(walPath, storage: storage, from: index) { take($0) }
+    }
+
+    /// Returns whether further records can change the result.
+    private mutating func take(_ record: LogRecord) -> Bool {
+        guard record.isIntact else { return true }
+        if record.type == .state, decision != nil {
+            return (try? HardState.decode(record.data).commit) ?? 0 < decisionIndex
+        }
+        guard record.type == .entry, let entry = try? Entry.decode(record.data) else { return true }
+        // An entry replaces those from its index on.
+        if entry.index <= decisionIndex { (decision, decisionIndex) = (nil, 0) }
+        while let last = missed.last, last.index >= entry.index { missed.removeLast() }
+        guard entry.index >= firstIndex, decision == nil else { return true }
+        if entry.index <= nextIndex {
+            nextIndex = entry.index + 1
+        } else if base.isOwn, !reachesBase {
+            return false
+        }
+        switch EtcdLogSign(entry) {
+        case nil: break
+        case .v3Write?:
+            hasV3Writes = true
+            if entry.index <= base.index { missed.append(entry) }
+        case let sign?: (decision, decisionIndex) = (sign, entry.index)
+        }
+        return true
+    }
+}
