@@ -16,6 +16,7 @@ package final class V3Loop {
     private static var serviceTypes: [any V3Service.Type] {
         [
             // One on each line.
+            SnapshotService.self,
             LongReads.self,
             LeaderRequirement.self,
             KVService.self,
@@ -136,7 +137,7 @@ package final class V3Loop {
         guard entry.encodedSize <= member.settings.requestBytesMax else {
             return then(.failure(.requestTooLarge))
         }
-        guard !view.isOn else { return submit(entry, then) }
+        guard !view.takesWrites else { return submit(entry, then) }
         firstWrite.wait { [self] error in
             if let error { then(.failure(error)) } else { submit(entry, then) }
         }
@@ -155,7 +156,7 @@ package final class V3Loop {
 
     /// Switches v3 on if it is off. An error ends the call.
     func whenOn(for call: any Call, then: @escaping () -> Void) {
-        guard !view.isOn else { return then() }
+        guard !view.takesWrites else { return then() }
         firstWrite.wait { error in if let error { call.finish(error) } else { then() } }
     }
 

@@ -1,0 +1,141 @@
+import BlockingGRPC
+import BlockingHTTP
+import Foundation
+import ProcessSupport
+import Processes
+import Testing
+import V3Model
+
+/// From a real etcd 3 to kvd on its data dirs, and back by a snapshot.
+@Suite(.enabled(if: ExternalPrograms.etcd != nil && ExternalPrograms.etcdctl != nil, "no etcd"))
+struct MigrationTests {
+    private let folder: TemporaryFolder
+    private let ports: [Int]
+
+    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(8)) }
+
+    private func peerURL(_ n: Int) -> String { "http://127.0.0.1:\(ports[4 + n])" }
+
+    private func members(_ range: Range<Int>) -> String {
+        range.map { "m\($0)=\(peerURL($0))" }.joined(separator: ",")
+    }
+
+    private func start(
+        _ n: Int, of range: Range<Int>, asEtcd: Bool, _ flags: [String] = []
+    ) throws -> KvdProcess {
+        let client = "http://127.0.0.1:\(ports[n])"
+        return try KvdProcess(
+            executable: asEtcd
+                ? try #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"),
+            arguments: [
+                "--name", "m\(n)", "--data-dir", folder.path("m\(n)"), "--listen-client-urls",
+                client, "--advertise-client-urls", client, "--listen-peer-urls", peerURL(n),
+                "--initial-advertise-peer-urls", peerURL(n), "--initial-cluster", members(range),
+                "--heartbeat-interval", "50", "--election-timeout", "500",
+            ] + (asEtcd ? ["--enable-v2"] : flags),
+            clientPort: ports[n], logPath: folder.path("m\(n).log"))
+    }
+
+    private func startAll(_ range: Range<Int>, asEtcd: Bool) throws -> [KvdProcess] {
+        let members = try range.map { try start($0, of: range, asEtcd: asEtcd) }
+        for member in members { try member.waitReady() }
+        return members
+    }
+
+    private func killNine(_ members: [KvdProcess]) {
+        for member in members { member.kill(SIGKILL) }
+        for member in members { member.wait() }
+    }
+
+    /// Repeats a call that an election has made fail.
+    @discardableResult
+    private func call<Response: WireMessage>(
+        _ method: String, _ request: some WireMessage, on n: Int, as _: Response.Type
+    ) throws -> Response {
+        var result: Result<Response, any Error> = .failure(V3Error.timedOut)
+        try waitUntil("an answer of member \(n) to \(method)") {
+            result = Result {
+                try GRPCClient(port: ports[n]).call("/etcdserverpb.\(method)", request)
+            }
+            return (try? result.get()) != nil
+        }
+        return try result.get()
+    }
+
+    private func put(_ key: String, bytes: Int = 8, on n: Int) throws {
+        let request = PutRequest(key: Array(key.utf8), value: [UInt8](repeating: 7, count: bytes))
+        try call("KV/Put", request, on: n, as: PutResponse.self)
+    }
+
+    /// Returns the keys at the newest revision, and at revision 3.
+    private func keys(on n: Int) throws -> [[KeyValue]] {
+        try [Int64(0), 3].map {
+            let request = RangeRequest(prefix: "", revision: $0)
+            return try call("KV/Range", request, on: n, as: RangeResponse.self).kvs
+        }
+    }
+
+    private func etcdctl(_ arguments: String...) throws {
+        var invocation = Invocation([try #require(ExternalPrograms.etcdctl).path] + arguments)
+        invocation.environment["ETCDCTL_API"] = "3"
+        try invocation.output()
+    }
+
+    @Test func aKilledClusterGoesOnWithOneDatabaseLostAndGrows() throws {
+        let etcds = try startAll(0..<3, asEtcd: true)
+        for number in 0..<20 { try put("k\(number % 7)", on: number % 3) }
+        let expected = try keys(on: 0)
+        killNine(etcds)
+        try FileManager.default.removeItem(atPath: folder.path("m2/member/snap/db"))
+
+        var kvds = try (0..<2).map { try start($0, of: 0..<3, asEtcd: false) }
+        #expect(try keys(on: 0) == expected && keys(on: 1) == expected)
+        kvds.append(try start(2, of: 0..<3, asEtcd: false))
+        #expect(try keys(on: 2) == expected)
+
+        try waitUntil("a fourth member") {
+            try HTTPConnection(port: ports[0])
+                .json("POST", "/v2/members", #"{"peerURLs":["\#(peerURL(3))"]}"#).status == 201
+        }
+        kvds.append(try start(3, of: 0..<4, asEtcd: false, ["--initial-cluster-state=existing"]))
+        #expect(try keys(on: 3) == expected)
+        try put("new", on: 3)
+        #expect(try keys(on: 2)[0].last?.name == "new")
+        #expect(!kvds.contains { $0.log.contains("hashes to") || $0.log.contains("stores differ") })
+    }
+
+    @Test func etcdAndKvdStartOnASnapshotOfKvd() throws {
+        var running = try startAll(0..<1, asEtcd: false)
+        for number in 0..<12 { try put("k\(number % 9)", bytes: 30_000 * number, on: 0) }
+        let compaction = CompactionRequest(revision: 3)
+        try call("KV/Compact", compaction, on: 0, as: CompactionResponse.self)
+        let (expected, file) = (try keys(on: 0), folder.path("snapshot.db"))
+        try etcdctl("--endpoints", "127.0.0.1:\(ports[0])", "snapshot", "save", file)
+        try etcdctl("snapshot", "status", file)
+        for n in 1...2 {
+            try etcdctl(
+                "snapshot", "restore", file, "--data-dir", folder.path("m\(n)"), "--name", "m\(n)",
+                "--initial-cluster", members(n..<n + 1), "--initial-advertise-peer-urls", peerURL(n)
+            )
+            running += try startAll(n..<n + 1, asEtcd: n == 1)
+            #expect(try keys(on: n) == expected)
+            try put("new", on: n)
+        }
+        killNine(running)
+    }
+
+    @Test func aDirIsNotTakenOverWhileAnotherMemberRunsEtcd() throws {
+        let etcds = try startAll(0..<2, asEtcd: true)
+        try put("k", on: 0)
+        try put("k", on: 0)
+        killNine([etcds[0]])
+        let kvd = try start(0, of: 0..<2, asEtcd: false)
+        try waitUntil("kvd's wait") { kvd.log.contains("runs etcd 3.") }
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder.path("m0/member"))
+        #expect(names.sorted() == ["snap", "wal"])
+        killNine([etcds[1]])
+        let second = try start(1, of: 0..<2, asEtcd: false)
+        #expect(try keys(on: 0)[0].first?.version == 2)
+        killNine([kvd, second])
+    }
+}
