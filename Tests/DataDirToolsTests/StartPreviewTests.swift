@@ -14,7 +14,7 @@ import Testing
     @Test(
         arguments: [
             (version("3.4.0"), nil), (version("4.0.0"), "needs a newer kvd"),
-            ([0x22, 0], "is not of the v2 API"),
+            ([0x22, 0], "is no command of this kvd"),
         ] as [([UInt8], String?)])
     func judgesAnEntryAsAStartDoes(data: [UInt8], problem: String?) throws {
         let member = try MemberFixture()

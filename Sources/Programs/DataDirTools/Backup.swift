@@ -25,7 +25,8 @@ package struct Backup {
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         let source = try StateSource.load(
-            directory, wal: walDirectory, archive: archive, until: restorePoint, storage, progress)
+            directory, wal: walDirectory, archive: archive, .init(target: restorePoint), storage,
+            progress)
         let image = source.state.image()
         guard image.index > 0 else {
             throw DumpError(
@@ -37,6 +38,7 @@ package struct Backup {
         let fileBytes = try SnapshotFileWriter.write(
             image, header, to: file, storage: storage, progress)
         progress.end()
+        if !isJSON { for note in source.notes { output.line("\(directory): \(note)") } }
         report(image, fileBytes, to: output)
         return true
     }
@@ -46,7 +48,7 @@ package struct Backup {
         guard isJSON else {
             return output.line(
                 "\(file): index \(image.index) (term \(image.term)), \(image.nodeCount) nodes, "
-                    + "hash \(hash), \(bytes) bytes")
+                    + "hash \(hash), \(bytes) bytes\(V3Summary(image.v3).suffix)")
         }
         var line = JSONObject()
         line.string("file", file)
@@ -55,6 +57,7 @@ package struct Backup {
         line.number("nodes", image.nodeCount)
         line.string("hash", hash)
         line.number("bytes", bytes)
+        V3Summary(image.v3).add(to: &line)
         output.line(line)
     }
 }

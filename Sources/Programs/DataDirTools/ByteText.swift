@@ -87,6 +87,16 @@ package enum ByteText {
 }
 
 extension JSONObject {
+    /// Adds a value up to the limit, and its full size.
+    mutating func value(_ name: String, _ value: [UInt8], _ limit: ByteText.Limit) {
+        if case .bytes(let max) = limit, value.count > max {
+            bytes(name, Array(value.prefix(ByteText.wholeCharacters(value, max))))
+        } else {
+            bytes(name, value)
+        }
+        number("\(name)Bytes", value.count)
+    }
+
     /// Adds UTF-8 as a string. Adds other bytes in hex, under the name with `Hex` appended.
     mutating func bytes(_ name: String, _ value: [UInt8]) {
         if let string = String(validating: value, as: UTF8.self) {

@@ -9,6 +9,8 @@
 ///     Restoration      `restore`: the data dir of a new cluster's member, from a backup or a log
 ///     EtcdExport       `export`: a data dir that etcd 2.3 opens
 ///
+/// They show both key spaces. On the dir of an etcd 3 they import its v3 data as a start would.
+///
 /// The server's checks before a start use `LogSearch` and `StartPreview`.
 ///
 /// Data flow: `MemberFiles` finds the files. `LogScan` visits the log's records, `DecodedRecord`

@@ -61,10 +61,13 @@ extension DecodedRecord {
         case .confChange(let change):
             line.string("kind", "confchange")
             add(change, to: &line)
+        case .v3(let description):
+            line.string("kind", "v3")
+            description.add(to: &line, limit)
         case .foreign(let data, let problem):
             line.string("kind", "foreign")
             line.string("problem", problem)
-            add("data", data, to: &line, limit)
+            line.value("data", data, limit)
         }
     }
 
@@ -80,14 +83,14 @@ extension DecodedRecord {
         line.number("id", request.id)
         line.bytes("path", request.path)
         if (request.method == .put || request.method == .post) && !request.isDirectory {
-            add("value", request.value, to: &line, limit)
+            line.value("value", request.value, limit)
         }
         if request.isDirectory { line.flag("dir", true) }
         if request.recursive { line.flag("recursive", true) }
         if let exists = request.previousExists { line.flag("prevExist", exists) }
         if request.previousIndex > 0 { line.number("prevIndex", request.previousIndex) }
         if !request.previousValue.isEmpty {
-            add("prevValue", request.previousValue, to: &line, limit)
+            line.value("prevValue", request.previousValue, limit)
         }
         if request.expiration != 0 {
             line.string("expires", CivilTime(unixNanoseconds: request.expiration).rfc3339)
@@ -105,17 +108,5 @@ extension DecodedRecord {
         }
         line.string("name", member.name)
         line.strings("peerURLs", member.peerURLs)
-    }
-
-    /// Adds a value up to the limit, and its full size.
-    private static func add(
-        _ name: String, _ value: [UInt8], to line: inout JSONObject, _ limit: ByteText.Limit
-    ) {
-        if case .bytes(let max) = limit, value.count > max {
-            line.bytes(name, Array(value.prefix(ByteText.wholeCharacters(value, max))))
-        } else {
-            line.bytes(name, value)
-        }
-        line.number("\(name)Bytes", value.count)
     }
 }

@@ -40,6 +40,7 @@ extension DecodedRecord {
             "HASH member=\(report.member) after=\(report.index) hash="
                 + ByteText.hex(report.hash, digits: 16)
         case .confChange(let change): text(change)
+        case .v3(let description): "v3 \(description.text(limit))"
         case .foreign(let data, let problem):
             "not of the v2 API (\(problem)): \(ByteText.quoted(data, limit))"
         }

@@ -21,7 +21,8 @@ struct DecodedRecord {
         case command(Request)
         case hashReport(HashReport)
         case confChange(ConfChange)
-        /// Data that is not of the v2 API.
+        case v3(V3Description)
+        /// Data of neither API.
         case foreign([UInt8], problem: String)
     }
 
@@ -53,6 +54,7 @@ struct DecodedRecord {
             if entry.kind == .confChange {
                 return .confChange(try ConfChange.decode(entry.data))
             }
+            if let description = V3Description(entry: entry.data) { return .v3(description) }
             return try entry.data.withUnsafeBufferPointer { bytes throws(WireError) in
                 let view = try RequestView.decode(UnsafeRawBufferPointer(bytes))
                 guard view.method != .unknown else {
@@ -87,6 +89,7 @@ struct DecodedRecord {
         case .command(let request): "\(request.method.word)"
         case .hashReport: "HASH"
         case .confChange: "confchange"
+        case .v3(let description): "v3 \(description.name)"
         case .foreign: "foreign"
         }
     }

@@ -3,6 +3,8 @@ package struct DumpError: Error, Equatable, Sendable, CustomStringConvertible {
     package var description: String
     /// Whether the arguments are wrong, whatever the files contain.
     package var isUsage = false
+    /// Whether an export was refused for the v3 data that it would drop.
+    package var concernsV3 = false
 
     package init(_ description: String) { self.description = description }
 

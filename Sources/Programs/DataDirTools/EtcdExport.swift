@@ -1,5 +1,6 @@
 import EtcdFiles
 import V2Store
+import V3Model
 import RaftModel
 import StateMachine
 package import Storage
@@ -19,12 +20,17 @@ package struct EtcdExport {
     /// The member and cluster ids of the copy, or nil to keep those of the source.
     package var metadata: WALMetadata?
 
+    /// etcd 2.3 cannot hold v3 data. Without this they are an error.
+    package var dropsV3 = false
+
     package init() {}
 
     package func run(
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
-        let source = try StateSource.load(directory, wal: walDirectory, storage, progress)
+        let source = try StateSource.load(
+            directory, wal: walDirectory, .init(importsEtcdData: !dropsV3), storage, progress)
+        if !dropsV3 { try checkNoV3(in: source) }
         let image = source.state.image()
         guard image.index > 0 else {
             throw DumpError(
@@ -46,11 +52,32 @@ package struct EtcdExport {
         return true
     }
 
+    private func checkNoV3(in source: StateSource) throws(DumpError) {
+        let view = source.state.v3.view
+        let mayBeOn = view.isOn || source.tail.contains { V3Switch.id(in: $0.data) != nil }
+        guard !view.isEmpty || (mayBeOn && source.tail.contains { EtcdLogSign($0) == .v3Write })
+        else { return }
+        var error = DumpError(
+            "\(directory) has v3 data (\(V3Summary(view).text)), which etcd 2.3 cannot hold. Take "
+                + "them to an etcd 3 with `etcdctl snapshot save`. To export the v2 keys alone, "
+                + "add --drop-v3.")
+        error.concernsV3 = true
+        throw error
+    }
+
+    /// etcd 2.3 stops at an entry that is not of the v2 API.
+    private static func withoutV3(_ entry: Entry) -> Entry {
+        let isV3 =
+            V3Entry.isMeant(by: entry.data) || V3Switch.id(in: entry.data) != nil
+            || entry.data == EtcdAdoption.entryData
+        return entry.kind == .normal && isV3 ? Entry(term: entry.term, index: entry.index) : entry
+    }
+
     private func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {
         var log = EtcdLog(metadata ?? source.metadata)
         log.append(WALSnapshotRecord(index: image.index, term: image.term))
         for entry in source.tail {
-            log.append(Self.shifted(entry, by: source.state.clock.wallOffset))
+            log.append(Self.shifted(Self.withoutV3(entry), by: source.state.clock.wallOffset))
         }
         var state = source.hardState
         state.term = max(state.term, image.term)

@@ -30,7 +30,7 @@ final class LogFollower {
     init(_ state: MemberState, from snapshot: WALSnapshotRecord, until target: RestorePoint) {
         (self.state, self.snapshot, self.target) = (state, snapshot, target)
         replay = LogReplay(from: snapshot)
-        if case .index(snapshot.index) = target { isDone = snapshot.index > 0 }
+        isDone = snapshot.index > 0 && target.isReached(by: state)
     }
 
     /// Returns false if no more records are needed or can be used.
@@ -112,17 +112,11 @@ final class LogFollower {
             (isDone, laterTime) = (true, synced)
             return
         }
-        let applied = state.apply(entry, monotonic: 0, wall: 0)
-        if case .command(let outcome) = applied, case .versionTooHigh(_, let fault)? = outcome.note
-        {
-            problem = .broken("entry \(entry.index) needs a newer kvd: \(fault.dropLast())")
+        if let text = state.follow(entry) {
+            problem = .broken(text)
             return
         }
-        if case .unknown(let text) = applied {
-            problem = .broken("entry \(entry.index) is not of the v2 API: \(text)")
-            return
-        }
-        if case .index(entry.index) = target { isDone = true }
+        isDone = target.isReached(by: state)
     }
 
     private static func syncTime(_ entry: Entry) -> Int64? {

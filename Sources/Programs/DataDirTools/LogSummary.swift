@@ -61,8 +61,9 @@ struct LogSummary {
             if let range = terms[term] { output.line("term \(term): entries \(Self.text(range))") }
         }
         output.line("entries: \(indices.map(Self.text) ?? "none")")
+        let width = max(10, entries.keys.map(\.utf8.count).max() ?? 0)
         for (name, tally) in entries.sorted(by: { $0.key < $1.key }) {
-            output.line("  \(ByteText.filled(name, 10)) \(tally.text)")
+            output.line("  \(ByteText.filled(name, width)) \(tally.text)")
         }
         output.line("records:")
         for (name, tally) in records.sorted(by: { $0.key < $1.key }) {

@@ -95,6 +95,11 @@ package struct MemberFiles: Equatable, Sendable {
         }
     }
 
+    /// Returns nil unless an etcd 3 has left its database.
+    func databasePath(_ storage: some FileStorage) -> String? {
+        snapPath.flatMap { (try? storage.kind(of: "\($0)/db")) == .file ? "\($0)/db" : nil }
+    }
+
     /// The size of all segments of the log.
     func logBytes(_ storage: some FileStorage) throws(DumpError) -> Int {
         try DumpError.catching { () throws(StorageError) in

@@ -54,7 +54,7 @@ package struct MemberReport {
         // The log comes last, so it contains what the other files refer to.
         check = try LogCheck.run(files, storage, progress)
         do throws(DumpError) {
-            state = .success(try StateSource.load(files, until: .end, storage, progress).state)
+            state = .success(try StateSource.load(files, .init(), storage, progress).state)
         } catch {
             state = .failure(error)
         }
@@ -96,7 +96,10 @@ package struct MemberReport {
         }
         output.line("snapshots:   \(snapshots.count)")
         for (name, bytes) in snapshots { output.line("  \(name) \(bytes) bytes") }
-        for name in otherSnapshotFiles { output.line("  \(name) (not read by a start)") }
+        for name in otherSnapshotFiles {
+            let use = name == "db" ? "the database of an etcd 3" : "not read by a start"
+            output.line("  \(name) (\(use))")
+        }
         for line in start { output.line("start:       \(line)") }
     }
 
@@ -107,6 +110,10 @@ package struct MemberReport {
             "store:       index \(state.v2Store.currentIndex), "
                 + "\(state.image().nodeCount) nodes, hash "
                 + ByteText.hex(state.contentHash, digits: 16))
+        if state.v3.isOn {
+            output.line("v3:          \(V3Summary(state.v3.view).text)")
+            PrefixSizes(state.v3.view.keys).write(rowsMax: 10, indent: "  ", to: output)
+        }
         output.line("members:     \(state.membership.members.count)")
         for member in state.membership.members {
             output.line(
@@ -141,6 +148,9 @@ package struct MemberReport {
         }
         let from = snapshots.first.map { "loads snapshot \($0.name)" } ?? "starts from nothing"
         lines.append("\(from), then reads the log up to index \(check.lastIndex)")
+        if case .success(let state) = state, state.v3.awaitsAdoption {
+            lines.append("continues the v3 data of etcd's database")
+        }
         if writer != .kvd {
             lines.append(
                 "takes the dir over from \(writer.text); its files stay until a snapshot is safe")
@@ -174,6 +184,7 @@ package struct MemberReport {
             line.number("nodes", state.image().nodeCount)
             line.string("hash", ByteText.hex(state.contentHash, digits: 16))
             if let version = state.clusterVersion { line.string("version", "\(version)") }
+            V3Summary(state.v3.view).add(to: &line)
             line.objects("members", state.membership.members.map(Self.json))
         }
         line.strings("start", start)

@@ -1,3 +1,4 @@
+import EtcdFiles
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -24,10 +25,46 @@ extension Progress {
     func readSnapshot(
         _ path: String, _ storage: some FileStorage
     ) throws(DumpError) -> LoadedSnapshot {
+        // `etcdctl snapshot save` gives a file any name.
+        if DatabaseContents.recognizes(path, storage: storage) {
+            return try readDatabase(path, storage)
+        }
         begin("reading \(path)", totalBytes: 0)
         return try DumpError.catching { () throws(SnapshotLoadError) in
             try LoadedSnapshot.read(path, storage: storage) { add($0) }
         }
+    }
+
+    func readDatabase(
+        _ path: String, _ storage: some FileStorage
+    ) throws(DumpError) -> LoadedSnapshot {
+        begin("reading \(path)", totalBytes: 0)
+        return try DumpError.catching { () throws(SnapshotLoadError) in
+            try LoadedSnapshot.readDatabase(path, storage: storage, progress: reached)
+        }
+    }
+
+    /// Returns the state of `snapshot`, or the empty one.
+    ///
+    /// - Parameter importsEtcdData: adds the v3 data of an etcd 3, as a start does.
+    func makeState(
+        from snapshot: LoadedSnapshot?, _ files: MemberFiles, importsEtcdData: Bool,
+        _ storage: some FileStorage
+    ) throws(DumpError) -> MemberState {
+        let state = MemberState()
+        if let snapshot { state.restore(snapshot.image, monotonic: 0) }
+        guard importsEtcdData, EtcdImport.isOpen(for: state), let snapPath = files.snapPath else {
+            return state
+        }
+        let base = EtcdImport.Base(index: state.appliedIndex, isOwn: snapshot?.header != nil)
+        try DumpError.catching { () throws(RecoveryError) in
+            let source = try EtcdImport(
+                snapPath: snapPath, walPath: files.walPath, after: base, storage: storage)
+            guard let source, source.fate == .imported else { return }
+            begin("reading \(source.databasePath)", totalBytes: 0)
+            try source.load(into: state, storage: storage, progress: reached)
+        }
+        return state
     }
 
     /// Returns the newest intact snapshot, or nil if there is none.

@@ -35,6 +35,11 @@ package final class Progress {
         show("\(label)\(percent)  \(ByteText.size(done))")
     }
 
+    func reached(_ bytes: Int, of totalBytes: Int) {
+        total = totalBytes
+        add(bytes - done)
+    }
+
     package func end() {
         guard hasShown, let show else { return }
         hasShown = false

@@ -18,7 +18,7 @@ package import StorageIO
 /// members of the old cluster cannot join the new one. The snapshot is written first: an incomplete
 /// dir has no log, and kvd refuses to start from it.
 package struct Restoration {
-    /// A snapshot file or a member's dir.
+    /// A snapshot file of kvd or etcd, or a member's dir.
     package var source = ""
     package var walDirectory: String?
     /// The directory of compressed closed segments, or nil.
@@ -28,6 +28,12 @@ package struct Restoration {
     package var name = ""
     package var initialCluster = ""
     package var token = Cluster.defaultToken
+    /// Is added to the v3 revision, so that clients see none that goes back.
+    package var revisionBump: Int64 = 0
+    /// Compacts the v3 store at the raised revision, so that watchers must read again.
+    package var marksCompacted = false
+    /// Takes only the v2 state.
+    package var dropsV3 = false
     /// Unix nanoseconds. Times to live go on from here if the source does not tell its wall time.
     package var now = WallClock.unixNanoseconds
 
@@ -37,6 +43,7 @@ package struct Restoration {
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         let members = try newMembers()
+        try checkRevisionFlags()
         try checkTarget(storage)
         guard let own = members.first(where: { $0.name == name }) else {
             throw .usage(
@@ -48,7 +55,8 @@ package struct Restoration {
             throw DumpError(
                 "\(source): nothing is committed by then, so there is nothing to restore.")
         }
-        let image = try Self.image(of: state, with: members)
+        var image = try Self.image(of: state, with: members)
+        image.v3 = try v3(of: image.v3)
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
@@ -58,8 +66,24 @@ package struct Restoration {
         output.line(
             "\(target): member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
                 + "(term \(image.term)), \(image.nodeCount) nodes, hash "
-                + ByteText.hex(image.contentHash, digits: 16))
+                + ByteText.hex(image.contentHash, digits: 16) + V3Summary(image.v3).suffix)
         return true
+    }
+
+    private func checkRevisionFlags() throws(DumpError) {
+        guard revisionBump >= 0 else { throw .usage("--bump-revision cannot be negative.") }
+        guard marksCompacted == (revisionBump > 0) else {
+            throw .usage(
+                "Give --bump-revision and --mark-compacted together: a watcher must not pass over "
+                    + "the revisions that were lost.")
+        }
+        if dropsV3, revisionBump > 0 { throw .usage("--drop-v3 leaves no revision to raise.") }
+    }
+
+    /// The new cluster has no entries of etcd, so it has nothing to adopt.
+    private func v3(of view: V3View) throws(DumpError) -> V3View {
+        guard revisionBump == 0 else { return try RevisionRewrite.bump(view, by: revisionBump) }
+        return view.isOn && !dropsV3 ? V3View(keys: view.keys, users: view.users) : .off
     }
 
     private func newMembers() throws(DumpError) -> [Member] {
@@ -98,15 +122,25 @@ package struct Restoration {
         }
         if kind != .file, restorePoint == .end {
             let saved = try SavedState.load(
-                source, wal: walDirectory, archive: archive, storage, progress)
+                source, wal: walDirectory, archive: archive, importsEtcdData: !dropsV3, storage,
+                progress)
             return (saved.state, saved.notes)
         }
         guard kind == .file else {
             let earlier = try StateSource.load(
-                source, wal: walDirectory, archive: archive, until: restorePoint, storage, progress)
-            return (earlier.state, [])
+                source, wal: walDirectory, archive: archive,
+                .init(target: restorePoint, importsEtcdData: !dropsV3), storage, progress)
+            return (earlier.state, earlier.notes)
         }
-        guard restorePoint == .end, archive == nil else {
+        return try loadFile(storage, progress)
+    }
+
+    private func loadFile(
+        _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> (MemberState, notes: [String]) {
+        let revision: Int64? =
+            if case .revision(let revision) = restorePoint { revision } else { nil }
+        guard restorePoint == .end || revision != nil, archive == nil else {
             throw .usage(
                 "\(source) is one snapshot, of one moment. For --at-index, --at-time and --archive "
                     + "give the data dir as the source.")
@@ -116,7 +150,8 @@ package struct Restoration {
         state.acceptsAnyVersion = true
         state.restore(snapshot.image, monotonic: 0)
         if let header = snapshot.header { state.clock.snapshotWasWritten(atWall: header.createdAt) }
-        return (state, [])
+        guard let revision else { return (state, []) }
+        return (state, [try RevisionRewrite.rewind(state, to: revision, of: source)])
     }
 
     /// Returns the state with exactly these members, none of which has started yet. All members

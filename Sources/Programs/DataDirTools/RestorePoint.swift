@@ -1,5 +1,6 @@
-import Cluster
+import StateMachine
 import TextFormats
+import V3Store
 
 /// The point of a log at which a command takes the store.
 package enum RestorePoint: Equatable, Sendable {
@@ -9,17 +10,33 @@ package enum RestorePoint: Equatable, Sendable {
     case index(UInt64)
     /// Before the first SYNC of a later time. In Unix nanoseconds.
     case time(Int64)
+    /// After the entry that gave the v3 store this revision.
+    case revision(Int64)
 
     /// Parses the flags, of which at most one may be set.
     ///
     /// - Parameter time: RFC 3339 or Unix seconds.
-    package init(index: UInt64?, time: String?) throws(DumpError) {
-        switch (index, time) {
-        case (nil, nil): self = .end
-        case (0?, nil): throw .usage("--at-index counts entries from 1.")
-        case (let index?, nil): self = .index(index)
-        case (nil, let text?): self = .time(try Self.nanoseconds(text))
-        case (_?, _?): throw .usage("Give --at-index or --at-time, not both.")
+    package init(index: UInt64?, time: String?, revision: Int64? = nil) throws(DumpError) {
+        switch (index, time, revision) {
+        case (nil, nil, nil): self = .end
+        case (0?, nil, nil): throw .usage("--at-index counts entries from 1.")
+        case (let index?, nil, nil): self = .index(index)
+        case (nil, let text?, nil): self = .time(try Self.nanoseconds(text))
+        case (nil, nil, let revision?):
+            guard revision > 0 else { throw .usage("--at-revision counts revisions from 1.") }
+            self = .revision(revision)
+        case (_?, _?, nil): throw .usage("Give --at-index or --at-time, not both.")
+        case (_, _, _?): throw .usage("Give --at-revision without --at-index and --at-time.")
+        }
+    }
+
+    /// False for a time, which only the next entry shows.
+    func isReached(by state: MemberState) -> Bool {
+        switch self {
+        case .end, .time: false
+        case .index(let index): state.appliedIndex == index
+        case .revision(let revision):
+            state.v3.view.keys.revision >= revision && state.appliedIndex >= state.v3.skipsThrough
         }
     }
 

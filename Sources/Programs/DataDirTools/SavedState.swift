@@ -15,17 +15,21 @@ struct SavedState {
 
     /// Takes the arguments of `StateSource.load`.
     static func load(
-        _ path: String, wal: String?, archive: String?, _ storage: some FileStorage,
-        _ progress: Progress
+        _ path: String, wal: String?, archive: String?, importsEtcdData: Bool = true,
+        _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> SavedState {
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
         // Before the log, which then contains what a running member has applied.
         let mark = try files.mark(storage)
-        if archive == nil, let saved = try fromNewestSnapshot(files, mark, storage, progress) {
+        if archive == nil,
+            let saved = try fromNewestSnapshot(files, mark, importsEtcdData, storage, progress)
+        {
             return saved
         }
         // This tries older snapshots and the archive, and explains damage.
-        let source = try StateSource.load(path, wal: wal, archive: archive, storage, progress)
+        let source = try StateSource.load(
+            path, wal: wal, archive: archive, .init(importsEtcdData: importsEtcdData), storage,
+            progress)
         let committed = source.state.appliedIndex
         try apply(source.tail, to: source.state, files)
         let lastIndex = source.state.appliedIndex
@@ -39,15 +43,17 @@ struct SavedState {
     }
 
     private static func fromNewestSnapshot(
-        _ files: MemberFiles, _ mark: CommitMarkContents?, _ storage: some FileStorage,
+        _ files: MemberFiles, _ mark: CommitMarkContents?, _ importsEtcdData: Bool,
+        _ storage: some FileStorage,
         _ progress: Progress
     ) throws(DumpError) -> SavedState? {
         let snapshot = try progress.readNewestSnapshot(files, storage)
+        // Before the log, which then has all that the database of a running etcd has.
+        let state = try progress.makeState(
+            from: snapshot, files, importsEtcdData: importsEtcdData, storage)
         guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
         else { return nil }
-        let state = MemberState()
         state.acceptsAnyVersion = true
-        if let snapshot { state.restore(snapshot.image, monotonic: 0) }
         try apply(log.entries, to: state, files)
         return SavedState(state: state, notes: log.notes)
     }
@@ -56,11 +62,9 @@ struct SavedState {
         _ entries: [Entry], to state: MemberState, _ files: MemberFiles
     ) throws(DumpError) {
         for entry in entries {
-            guard case .unknown(let text) = state.apply(entry, monotonic: 0, wall: 0) else {
-                continue
-            }
+            guard let problem = state.follow(entry) else { continue }
             throw DumpError(
-                "\(files.walPath): entry \(entry.index) is not of the v2 API: \(text). What is in "
+                "\(files.walPath): \(problem). What is in "
                     + "front of it can be had with --at-index \(entry.index - 1).")
         }
     }

@@ -11,9 +11,12 @@ import TextFormats
 package enum SnapshotDump {
     /// Returns false if a snapshot is damaged.
     ///
-    /// - Parameter path: a snapshot or backup file, or a member's dir for all its snapshots.
+    /// - Parameters:
+    ///   - path: a snapshot or backup file, or a member's dir for all its snapshots.
+    ///   - sizesDepth: adds the sizes of v3 keys by prefixes of this depth.
     package static func run(
-        _ path: String, keys: Bool, isJSON: Bool, _ storage: some FileStorage, _ output: Output,
+        _ path: String, keys: Bool, sizesDepth: Int? = nil, isJSON: Bool,
+        _ storage: some FileStorage, _ output: Output,
         _ progress: Progress
     ) throws(DumpError) -> Bool {
         var isWhole = true
@@ -26,10 +29,15 @@ package enum SnapshotDump {
                 } else {
                     write(file, snapshot, to: output)
                 }
+                let v3Keys = snapshot.image.v3.keys
+                if let sizesDepth {
+                    PrefixSizes(v3Keys, depth: sizesDepth).write(isJSON: isJSON, to: output)
+                }
                 guard keys else { continue }
                 var listing = NodeListing()
                 listing.isJSON = isJSON
-                listing.write(snapshot.image.store, to: output)
+                if !snapshot.isDatabase { listing.write(snapshot.image.store, to: output) }
+                KeyListing(isJSON: isJSON).write(v3Keys, to: output)
             } catch {
                 progress.end()
                 isWhole = false
@@ -69,8 +77,13 @@ package enum SnapshotDump {
     private static func write(_ file: String, _ snapshot: LoadedSnapshot, to output: Output) {
         let image = snapshot.image
         output.line(file)
+        guard !snapshot.isDatabase else {
+            output.line("  format:       etcd 3 database")
+            output.line("  v3:           \(V3Summary(image.v3).text)")
+            return output.line("  bytes:        \(snapshot.fileBytes)")
+        }
         if let header = snapshot.header {
-            output.line("  format:       kvd 1")
+            output.line("  format:       kvd \(header.hasV3 ? 2 : 1)")
             output.line("  written by:   member \(header.member) of cluster \(header.cluster)")
             output.line("  written at:   \(RestorePoint.text(header.createdAt))")
         } else {
@@ -86,6 +99,7 @@ package enum SnapshotDump {
         output.line("  hash:         \(ByteText.hex(image.contentHash, digits: 16))")
         output.line("  nodes:        \(image.nodeCount)")
         output.line("  events:       \(image.eventCount)")
+        if image.v3.isOn { output.line("  v3:           \(V3Summary(image.v3).text)") }
         output.line(
             "  bytes:        \(snapshot.fileBytes), of \(snapshot.stateBytes) uncompressed"
                 + (snapshot.header == nil ? "" : " (\(ratio(snapshot)) : 1)"))
@@ -101,7 +115,8 @@ package enum SnapshotDump {
         let image = snapshot.image
         var line = JSONObject()
         line.string("file", file)
-        line.string("format", snapshot.header == nil ? "etcd2" : "kvd1")
+        let format = snapshot.header.map { $0.hasV3 ? "kvd2" : "kvd1" }
+        line.string("format", format ?? (snapshot.isDatabase ? "etcd3" : "etcd2"))
         if let header = snapshot.header {
             line.string("member", "\(header.member)")
             line.string("cluster", "\(header.cluster)")
@@ -119,6 +134,7 @@ package enum SnapshotDump {
         line.number("events", image.eventCount)
         line.number("fileBytes", snapshot.fileBytes)
         line.number("stateBytes", snapshot.stateBytes)
+        V3Summary(image.v3).add(to: &line)
         return line
     }
 }

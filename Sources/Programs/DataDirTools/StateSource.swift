@@ -3,6 +3,7 @@ import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
+import V3Store
 
 /// A member's state at a point of its log: from a snapshot, and the committed entries after it.
 struct StateSource {
@@ -12,16 +13,26 @@ struct StateSource {
     let hardState: HardState
     /// The entries that may not be committed.
     let tail: [Entry]
+    /// Sentences for the operator.
+    var notes: [String] = []
+
+    struct Options {
+        var target = RestorePoint.end
+        /// Refuses the entries and cluster versions that stop a server.
+        var isStrict = false
+        /// If false, the dir of an etcd 3 yields only its v2 state.
+        var importsEtcdData = true
+    }
 
     /// - Parameters:
     ///   - path: see `MemberFiles.find`, also for `wal`.
     ///   - archive: the directory of compressed closed segments, or nil.
     static func load(
-        _ path: String, wal: String?, archive: String? = nil, until target: RestorePoint = .end,
+        _ path: String, wal: String?, archive: String? = nil, _ options: Options = Options(),
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
-        guard let archive else { return try load(files, until: target, storage, progress) }
+        guard let archive else { return try load(files, options, storage, progress) }
         let kind = try DumpError.catching { () throws(StorageError) in
             try storage.kind(of: archive)
         }
@@ -29,51 +40,68 @@ struct StateSource {
             throw DumpError("\(archive) is no directory. Give --archive what --wal-archive was.")
         }
         let archived = ArchivedLog(files.walPath, archive: archive, storage: storage)
-        return try load(files, until: target, archived, progress)
+        return try load(files, options, archived, progress)
     }
 
-    /// - Parameter isStrict: refuses the entries and cluster versions that stop a server.
     static func load(
-        _ files: MemberFiles, until target: RestorePoint, isStrict: Bool = false,
-        _ storage: some FileStorage,
-        _ progress: Progress
+        _ files: MemberFiles, _ options: Options, _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> StateSource {
+        do throws(DumpError) { return try replay(files, options, storage, progress) } catch {
+            // The store's history can reach further back than the log.
+            var whole = options
+            whole.target = .end
+            guard case .revision(let revision) = options.target,
+                var source = try? replay(files, whole, storage, progress)
+            else { throw error }
+            source.notes = [
+                try RevisionRewrite.rewind(source.state, to: revision, of: files.walPath)
+            ]
+            return source
+        }
+    }
+
+    private static func replay(
+        _ files: MemberFiles, _ options: Options, _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         for _ in 0..<MemberFiles.attemptsMax {
-            let snapshots = try snapshots(files, target, storage)
+            let snapshots = try snapshots(files, options.target, storage)
             do throws(DumpError) {
-                return try load(
-                    files, from: snapshots, until: target, isStrict: isStrict, storage, progress)
+                return try replay(files, from: snapshots, options, storage, progress)
             } catch {
                 // A running server may have released segments since.
-                guard try self.snapshots(files, target, storage) != snapshots else { throw error }
+                guard try self.snapshots(files, options.target, storage) != snapshots else {
+                    throw error
+                }
             }
         }
         throw DumpError("\(files.walPath) changes faster than it can be read. Try again.")
     }
 
-    private static func load(
-        _ files: MemberFiles, from snapshots: [String], until target: RestorePoint, isStrict: Bool,
+    private static func replay(
+        _ files: MemberFiles, from snapshots: [String], _ options: Options,
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         var passedOver: [String] = []
         for path in snapshots {
-            let snapshot: StateImage
+            let snapshot: LoadedSnapshot
             do throws(DumpError) {
-                snapshot = try progress.readSnapshot(path, storage).image
+                snapshot = try progress.readSnapshot(path, storage)
             } catch {
                 passedOver.append("\(error)")
                 continue
             }
+            if case .revision(let revision) = options.target,
+                snapshot.image.v3.keys.revision > revision
+            {
+                continue
+            }
             if let source = try follow(
-                files, from: snapshot, until: target, isStrict: isStrict, &passedOver, storage,
-                progress)
+                files, from: snapshot, options, &passedOver, storage, progress)
             {
                 return source
             }
         }
-        if let source = try follow(
-            files, from: nil, until: target, isStrict: isStrict, &passedOver, storage, progress)
-        {
+        if let source = try follow(files, from: nil, options, &passedOver, storage, progress) {
             return source
         }
         preconditionFailure("every log contains the empty state")
@@ -92,7 +120,7 @@ struct StateSource {
         _ directory: SnapshotDirectory<some FileStorage>
     ) -> Bool {
         switch target {
-        case .end: return true
+        case .end, .revision: return true
         case .index(let index): return name.index <= index
         case .time(let time):
             // etcd's snapshots have no time.
@@ -105,13 +133,14 @@ struct StateSource {
 
     /// Returns nil if the log does not contain the snapshot.
     private static func follow(
-        _ files: MemberFiles, from image: StateImage?, until target: RestorePoint, isStrict: Bool,
+        _ files: MemberFiles, from loaded: LoadedSnapshot?, _ options: Options,
         _ passedOver: inout [String], _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource? {
-        let state = MemberState()
-        state.acceptsAnyVersion = !isStrict
-        if let image { state.restore(image, monotonic: 0) }
-        let snapshot = WALSnapshotRecord(index: image?.index ?? 0, term: image?.term ?? 0)
+        let state = try progress.makeState(
+            from: loaded, files, importsEtcdData: options.importsEtcdData, storage)
+        state.acceptsAnyVersion = !options.isStrict
+        let target = options.target
+        let snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
         let follower = LogFollower(state, from: snapshot, until: target)
         // Read the applied index before the log, which then contains it. A later one may belong to
         // entries that have replaced those that were read.
@@ -123,7 +152,7 @@ struct StateSource {
         follower.finish(
             applied: mark?.member == metadata?.memberID ? mark?.values.commit ?? 0 : 0)
         switch follower.problem {
-        case .otherSnapshot(let text) where image != nil:
+        case .otherSnapshot(let text) where loaded != nil:
             passedOver.append("snapshot of index \(snapshot.index): \(text)")
             return nil
         case .otherSnapshot(let text)?, .broken(let text)?:
@@ -149,11 +178,30 @@ struct StateSource {
             throw failure(scan, "\(files.walPath) is damaged", follower.state, passedOver)
         }
         if case .time(let time) = target { try checkTime(time, follower, files) }
+        try checkV3(target, follower.state, files)
         guard !follower.isDone else { return }
         if case .index(let index) = target {
             throw DumpError(
                 "\(files.walPath): index \(index) is not known to be committed: the log is up to "
                     + "\(follower.state.appliedIndex). Give a smaller index.")
+        }
+    }
+
+    /// Throws if the v3 state is not that of the target.
+    private static func checkV3(
+        _ target: RestorePoint, _ state: MemberState, _ files: MemberFiles
+    ) throws(DumpError) {
+        let (revision, importIndex) = (state.v3.view.keys.revision, state.v3.skipsThrough)
+        switch target {
+        case .revision(let wanted) where wanted != revision:
+            throw DumpError("\(files.walPath): the log does not lead to revision \(wanted).")
+        case .index where state.appliedIndex < importIndex,
+            .time where state.appliedIndex < importIndex:
+            throw DumpError(
+                "\(files.walPath): etcd's database has the v3 data as of index \(importIndex), and "
+                    + "of no earlier one. Give a later point or an --at-revision, or take the v2 "
+                    + "keys alone with `restore --drop-v3`.")
+        default: break
         }
     }
 

@@ -34,6 +34,7 @@ package struct Verification<IO: FileStorage> {
             let member = try verification.log(files)
             let (directory, names) = try files.snapshots(storage)
             for name in names { verification.snapshot(directory.path(of: name)) }
+            verification.database(files)
             try verification.vote(files, of: member)
             try verification.mark(files, of: member)
             try verification.knownKvds(files, of: member)
@@ -146,16 +147,34 @@ package struct Verification<IO: FileStorage> {
 
     private mutating func snapshot(_ path: String) {
         do throws(DumpError) {
-            let image = try progress.readSnapshot(path, storage).image
+            let snapshot = try progress.readSnapshot(path, storage)
+            let (image, v3) = (snapshot.image, V3Summary(snapshot.image.v3))
+            guard !snapshot.isDatabase else { return ok(path, v3.text) }
             ok(
                 path,
                 "index \(image.index), \(image.nodeCount) nodes, hash "
-                    + ByteText.hex(image.contentHash, digits: 16))
+                    + ByteText.hex(image.contentHash, digits: 16) + v3.suffix)
         } catch {
             // A running server may have removed it since it was listed.
             let isGone = (try? storage.kind(of: path)) == .some(nil)
             guard !isGone else { return }
             bad(path, error.description(without: path))
+        }
+    }
+
+    /// The database of an etcd 3 has no checksums, so this finds only damage of its structure.
+    private mutating func database(_ files: MemberFiles) {
+        guard let path = files.databasePath(storage) else { return }
+        progress.begin("reading \(path)", totalBytes: 0)
+        do throws(SnapshotLoadError) {
+            let loaded = try LoadedSnapshot.readDatabase(
+                path, storage: storage, progress: progress.reached)
+            ok(path, V3Summary(loaded.image.v3).text)
+        } catch {
+            guard case .damaged(let text) = error else {
+                return output.line("\(path): INCOMPLETE: \(error)")
+            }
+            bad(path, DumpError(text).description(without: path))
         }
     }
 

@@ -38,13 +38,25 @@ enum BackupCommand {
             export.metadata = WALMetadata(
                 memberID: MemberID(.random(in: 1...UInt64(Int64.max))),
                 clusterID: ClusterID(.random(in: 1...UInt64(Int64.max))))
-            _ = try export.run(PosixStorage(), Output { _ in .written }, Progress(nil))
+            try write(export)
             // The log comes last, because etcd treats a dir without a log as empty.
             try move(path(new, "member/snap"), to: snap)
             try makeDirectories(targetWAL)
             try copy(path(new, "member/wal"), to: targetWAL)
         } catch {
             throw fail("\(error)")
+        }
+    }
+
+    /// Like etcdctl's, this backup has only the v2 keys.
+    private static func write(_ export: EtcdExport) throws(DumpError) {
+        let (storage, silent) = (PosixStorage(), Output { _ in .written })
+        do throws(DumpError) { _ = try export.run(storage, silent, Progress(nil)) } catch {
+            guard error.concernsV3 else { throw error }
+            GoLog.print("the backup lacks the v3 data: `kvctl backup` saves both key spaces")
+            var export = export
+            export.dropsV3 = true
+            _ = try export.run(storage, silent, Progress(nil))
         }
     }
 

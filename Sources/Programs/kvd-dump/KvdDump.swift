@@ -7,7 +7,7 @@ internal import Glibc
 struct KvdDump: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvd-dump",
-        abstract: "Look into, check, back up and restore the data dirs of kvd and etcd 2.x.",
+        abstract: "Look into, check, back up and restore the data dirs of kvd and etcd.",
         discussion: """
             Reads only, and takes no lock: it may be used beside a running server. Exit status 0: \
             all is well; 1: damage was found, or it failed; 2: the command makes no sense.

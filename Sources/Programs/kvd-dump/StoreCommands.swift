@@ -7,13 +7,15 @@ struct SnapshotCommand: ParsableCommand {
     @OptionGroup var files: SourceArguments
     @Flag(help: "List its keys: path, indices, size, expiration.")
     var keys = false
+    @OptionGroup var sizes: SizeOptions
     @Flag(help: "One JSON object a line.")
     var json = false
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             try SnapshotDump.run(
-                files.directory, keys: keys, isJSON: json, Console.storage, output, progress)
+                files.directory, keys: keys, sizesDepth: sizes.value, isJSON: json, Console.storage,
+                output, progress)
         }
     }
 }
@@ -23,12 +25,20 @@ struct StoreCommand: ParsableCommand {
         commandName: "store", abstract: "List the store at the end of the committed log.",
         discussion: """
             From the newest whole snapshot and the log behind it. It prints the store's paths: a \
-            client's /a is /1/a, /0 is the cluster's own, and /2 has the users.
+            client's /a is /1/a, /0 is the cluster's own, and /2 has the users. The v3 keys \
+            follow, in quotes.
             """)
     @OptionGroup var files: SourceArguments
     @OptionGroup var point: RestorePointOptions
-    @Option(help: "Only this path and what is below it: /app, or as the store has it, /1/app.")
+    @Option(help: "Only the keys of this API.")
+    var api: StoreDump.KeySpace?
+    @Option(
+        help: """
+            Only this path and what is below it: /app, or as the store has it, /1/app. For v3, \
+            only keys with this prefix.
+            """)
     var path = ""
+    @OptionGroup var sizes: SizeOptions
     @Flag(help: "Values too.")
     var values = false
     @Flag(help: "One JSON object a line.")
@@ -40,8 +50,24 @@ struct StoreCommand: ParsableCommand {
             (dump.directory, dump.walDirectory) = (files.directory, files.walDir)
             (dump.restorePoint, dump.archive) = (try point.value(), point.archive)
             (dump.path, dump.showsValues, dump.isJSON) = (path, values, json)
+            (dump.keySpace, dump.sizesDepth) = (api, sizes.value)
             return try dump.run(Console.storage, output, progress)
         }
+    }
+}
+
+extension StoreDump.KeySpace: ExpressibleByArgument {}
+
+struct SizeOptions: ParsableArguments {
+    @Flag(help: "The sizes of v3 keys and their history by prefix, the largest first.")
+    private var sizes = false
+    @Option(help: "For --sizes: how many names, separated by slashes, a prefix has.")
+    private var depth = 2
+
+    var value: Int? { sizes ? depth : nil }
+
+    func validate() throws {
+        guard depth >= 0 else { throw ValidationError("--depth cannot be negative.") }
     }
 }
 
@@ -77,7 +103,8 @@ struct RestoreCommand: ParsableCommand {
         discussion: """
             Run it once for each member, with the same source and --initial-cluster, then start \
             kvd on each with that --data-dir and --name. The new cluster has its own ids: members \
-            of the old one cannot join it by mistake. TTLs go on from the moment of the source.
+            of the old one cannot join it by mistake. TTLs go on from the moment of the source. \
+            The source may also be a file of `etcdctl snapshot save`, or the database of an etcd 3.
             """)
     @OptionGroup var files: SourceArguments
     @OptionGroup var point: RestorePointOptions
@@ -88,6 +115,16 @@ struct RestoreCommand: ParsableCommand {
     var initialCluster: String
     @Option(help: "Makes the ids of one new cluster differ from another's.")
     var initialClusterToken = "etcd-cluster"
+    @Option(
+        help: """
+            Raise the v3 revision by this, beyond what clients have seen since the source was \
+            made. Needs --mark-compacted.
+            """)
+    var bumpRevision: Int64 = 0
+    @Flag(help: "Compact at the raised revision, so that v3 watchers and caches read anew.")
+    var markCompacted = false
+    @Flag(name: .customLong("drop-v3"), help: "Restore the v2 keys alone.")
+    var dropsV3 = false
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
@@ -96,7 +133,8 @@ struct RestoreCommand: ParsableCommand {
             (restoration.archive, restoration.restorePoint) = (point.archive, try point.value())
             (restoration.target, restoration.name) = (target.path, name)
             restoration.initialCluster = initialCluster
-            restoration.token = initialClusterToken
+            (restoration.token, restoration.dropsV3) = (initialClusterToken, dropsV3)
+            (restoration.revisionBump, restoration.marksCompacted) = (bumpRevision, markCompacted)
             return try restoration.run(Console.storage, output, progress)
         }
     }
@@ -108,11 +146,13 @@ struct RestorePointOptions: ParsableArguments {
     var atIndex: UInt64?
     @Option(help: "As of this time: RFC 3339, or Unix seconds.")
     var atTime: String?
+    @Option(help: "As of this revision of the v3 store.")
+    var atRevision: Int64?
     @Option(help: "What --wal-archive was: closed segments of the log.")
     var archive: String?
 
     func value() throws(DumpError) -> RestorePoint {
-        try RestorePoint(index: atIndex, time: atTime)
+        try RestorePoint(index: atIndex, time: atTime, revision: atRevision)
     }
 }
 
@@ -125,12 +165,14 @@ struct ExportCommand: ParsableCommand {
             """)
     @OptionGroup var files: SourceArguments
     @OptionGroup var target: TargetOption
+    @Flag(name: .customLong("drop-v3"), help: "Export the v2 keys although there are v3 data.")
+    var dropsV3 = false
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var export = EtcdExport()
             (export.directory, export.walDirectory) = (files.directory, files.walDir)
-            export.target = target.path
+            (export.target, export.dropsV3) = (target.path, dropsV3)
             return try export.run(Console.storage, output, progress)
         }
     }
