@@ -3,6 +3,8 @@ extension KVClient {
     public struct User: Equatable, Sendable {
         public let name: String
         public let roles: [String]
+
+        package init(name: String, roles: [String]) { (self.name, self.roles) = (name, roles) }
     }
 
     /// A role and its read and write permissions. Each is a key, or a prefix that ends in `*`.
@@ -10,6 +12,10 @@ extension KVClient {
         public let name: String
         public let readable: [String]
         public let writable: [String]
+
+        package init(name: String, readable: [String], writable: [String]) {
+            (self.name, self.readable, self.writable) = (name, readable, writable)
+        }
     }
 }
 

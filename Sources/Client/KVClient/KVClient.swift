@@ -58,6 +58,8 @@ extension KVClient {
         public var learnsMembers = true
         /// Called with each request before it is sent.
         package var observer: HTTPTransport.Observer?
+        /// Where the server has the v3 API as JSON.
+        package var v3Path = "/v3/"
 
         public init(
             endpoints: [String] = ["http://127.0.0.1:2379"], credentials: Credentials? = nil,

@@ -83,7 +83,10 @@ struct LoadedCertificates: Equatable, Sendable {
             let count = fread(&chunk, 1, chunk.count, file)
             guard ferror(file) == 0 else { throw fault(errno) }
             bytes += chunk.prefix(count)
-            guard bytes.count <= fileBytesMax else { throw fault(EFBIG) }
+            guard bytes.count <= fileBytesMax else {
+                throw TransportError(
+                    .certificates, "\(path): has more than \(fileBytesMax >> 20) MiB")
+            }
         }
         return bytes
     }

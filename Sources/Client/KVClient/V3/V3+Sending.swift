@@ -118,7 +118,8 @@ extension KVClient.V3 {
         async throws(V3ClientError) -> V3Response
     {
         var request = HTTPRequest(
-            "POST", "\(endpoint)/v3/\(call.path)", headers: [("Content-Type", "application/json")],
+            "POST", endpoint + client.configuration.v3Path + call.path,
+            headers: [("Content-Type", "application/json")],
             body: call.json)
         if !token.isEmpty { request.headers.append(("Authorization", token)) }
         if call.requiresLeader { request.headers.append(("Grpc-Metadata-Hasleader", "true")) }
