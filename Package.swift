@@ -228,7 +228,7 @@ let swiftTargets: [Target] = [
         "Sources/Programs/KvctlCommands",
         [
             "CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO",
-            "TextFormats", arguments,
+            "TextFormats", "V3Model", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",

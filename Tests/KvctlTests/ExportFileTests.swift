@@ -1,4 +1,5 @@
 import CommandSupport
+import KVClient
 import Platform
 import Testing
 
@@ -44,6 +45,20 @@ import Testing
         #expect(
             error?.line == 3 && error?.cause.contains(cause) == true, "\(String(describing: error))"
         )
+    }
+
+    @Test(arguments: ["1970-01-01T00:00:09Z", "1970-01-01 01:00:09+0100"])
+    func anExpirationCountsFromTheExport(time: String) throws {
+        let node = try nodes(
+            Array(#"{"key":"/a","value":"","ttl":8,"expiration":"\#(time)"}"#.utf8))[0]
+        #expect([0, 4_500_000_000, 9_000_000_000].map(node.secondsLeft) == [8, 5, 0])
+    }
+
+    @Test func keysOfV3ExpireWithTheirDirectory() throws {
+        let text =
+            #"{"key":"/d","dir":true,"ttl":9} {"key":"/d/a","value":""} {"key":"/e","value":""}"#
+        let file = try ExportFile(utf8: Array(text.utf8), hasDirectories: false)
+        #expect(file.keysWithoutDirectories.map(\.ttl) == [9, nil])
     }
 
     @Test func latin1IsRefusedAtItsLine() {

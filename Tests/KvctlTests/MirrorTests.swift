@@ -1,5 +1,6 @@
 import BlockingHTTP
 import Foundation
+import KVClient
 import ProcessSupport
 import Processes
 import Testing
@@ -80,7 +81,7 @@ struct MirrorTests {
         sessions.replace(with: ["/a": expiring, "/b": expiring])
         sessions.record("/a", MirroredNode(value: "v"))
         var batch = MirrorBatch()
-        for key in ["/a", "/b"] { batch.renew(key, expiring) }
+        for key: ByteString in ["/a", "/b"] { batch.renew(key, expiring) }
         batch.dropRenewals(unless: sessions.contains)
         #expect(batch.changes == ["/b": .renew(expiring)])
     }

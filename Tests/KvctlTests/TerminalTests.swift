@@ -1,5 +1,6 @@
 import BlockingHTTP
 import Foundation
+import KVClient
 import ProcessSupport
 import Processes
 import Testing

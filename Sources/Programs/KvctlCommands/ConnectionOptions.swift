@@ -34,6 +34,11 @@ struct ConnectionOptions: ParsableArguments {
             "How long each member may take to answer, such as 3 or 500ms. Default: 10 seconds.",
             valueName: "time"))
     var timeout: TimeLimit?
+    @Option(
+        help: ArgumentHelp(
+            "The API, each with keys and users of its own: 2 or 3. Default: $KVCTL_API, or 2.",
+            valueName: "version"))
+    var api: APIVersion?
     @Option(name: [.long, .customShort("o")], help: "How to print: plain or json.")
     var output = OutputFormat.plain
     @Flag(help: "Print each request as a line for curl on standard error, too.")
@@ -43,7 +48,7 @@ struct ConnectionOptions: ParsableArguments {
     static let usage = """
         [--endpoints <urls>] [--user <user>] [--password-file <file>] [--ca-file <ca-file>] \
         [--cert-file <cert-file>] [--key-file <key-file>] [--timeout <time>] \
-        [--output <output>] [--curl]
+        [--api <version>] [--output <output>] [--curl]
         """
 
     /// These options as a command line, without the user and the password.
@@ -51,12 +56,33 @@ struct ConnectionOptions: ParsableArguments {
         let options = [
             ("endpoints", endpoints), ("ca-file", caFile), ("cert-file", certFile),
             ("key-file", keyFile), ("timeout", timeout?.text), ("output", output.rawValue),
+            ("api", api?.rawValue),
         ]
         return options.compactMap { name, value in value.map { "--\(name)=\($0)" } }
             + (curl ? ["--curl"] : [])
     }
 
-    func keySpace() throws -> any KeySpace { V2KeySpace(client: try client()) }
+    var isV3: Bool { (api?.rawValue ?? Environment.value(of: "KVCTL_API")) == "3" }
+
+    func validate() throws {
+        guard api == nil, let text = Environment.value(of: "KVCTL_API"),
+            APIVersion(rawValue: text) == nil
+        else { return }
+        throw ValidationError("KVCTL_API is \(text). Set it to 2 or 3.")
+    }
+
+    func keySpace() throws -> any KeySpace { isV3 ? try v3() : V2KeySpace(client: try client()) }
+
+    func v3() throws -> V3KeySpace { V3KeySpace(try client().v3) }
+
+    /// A client for a question that the user has not asked. It is quick, and sends no password
+    /// that may belong to the other API.
+    func quietClient() throws -> KVClient {
+        var configuration = KVClient.Configuration(endpoints: endpointList, tls: tls)
+        configuration.learnsMembers = false
+        (configuration.connectTimeout, configuration.answerTimeout) = (.seconds(1), .seconds(1))
+        return try KVClient(configuration)
+    }
 
     /// - Parameters:
     ///   - learnsMembers: true for long-running commands, which may outlive a member.
@@ -135,6 +161,11 @@ struct ConnectionOptions: ParsableArguments {
         let password = parts.count > 1 ? parts[1] : Password.askQuietly("(\(text)) Password: ")
         return KVClient.Credentials(user: parts[0], password: password)
     }
+}
+
+enum APIVersion: String, ExpressibleByArgument, CaseIterable {
+    case v2 = "2"
+    case v3 = "3"
 }
 
 enum OutputFormat: String, ExpressibleByArgument, CaseIterable { case plain, json }

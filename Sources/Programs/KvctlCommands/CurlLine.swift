@@ -9,7 +9,11 @@ struct CurlLine: Sendable {
     func text(_ request: HTTPRequest) -> String {
         var words = ["curl"]
         if request.method != "GET" { words += ["-X", request.method] }
-        if let user { words += ["--user", user] }
+        let isV3 = request.url.contains("/v3/") && !request.url.contains("/v2/")
+        if let user, !isV3 { words += ["--user", user] }
+        if isV3, request.headers.contains(where: { $0.name == "Authorization" }) {
+            words += ["-H", "Authorization: TOKEN"]
+        }
         if let path = tls.trustedAuthorities { words += ["--cacert", path] }
         if let path = tls.certificate { words += ["--cert", path] }
         if let path = tls.key { words += ["--key", path] }
@@ -18,7 +22,9 @@ struct CurlLine: Sendable {
             guard header.value != "application/x-www-form-urlencoded" else { continue }
             words += ["-H", "\(header.name): \(header.value)"]
         }
-        if let body = request.body, !body.isEmpty {
+        if isV3, request.url.hasSuffix("/auth/authenticate") {
+            words += ["--data-raw", #"{"name":"\#(user ?? "")","password":"PASSWORD"}"#]
+        } else if let body = request.body, !body.isEmpty {
             words += ["--data-raw", String(decoding: body, as: UTF8.self)]
         }
         return (words + destination(request.url)).map(Self.quoted).joined(separator: " ")

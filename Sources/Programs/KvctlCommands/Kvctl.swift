@@ -7,7 +7,7 @@ internal import ServerSettings
 struct Kvctl: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvctl",
-        abstract: "Read, write, watch and look after kvd and etcd 2.",
+        abstract: "Read, write, watch and look after kvd and etcd.",
         discussion: """
             Without a command on a terminal it is a shell. Called etcdctl, it is etcdctl 2.3.8.
 
@@ -61,6 +61,19 @@ struct Kvctl: AsyncParsableCommand {
         return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
     }
 
+    /// After a key that is not found, says whether the other API has it.
+    private static func runWithHint(_ command: some KeyCommand) async throws {
+        var command = command
+        do { try await command.run() } catch {
+            var isMissing = error is KeyNotFound || (error as? KVClientError)?.code == .keyNotFound
+            if case KVClientError.notEtcd = error { isMissing = true }
+            guard isMissing else { throw error }
+            Console.note("kvctl: \(error)")
+            await command.connection.hintAtOtherAPI(command.key)
+            throw Exit(1)
+        }
+    }
+
     /// Runs one command line, and returns the exit code.
     ///
     /// Runs on the main actor, because completions block their thread while they wait for a task.
@@ -77,7 +90,9 @@ struct Kvctl: AsyncParsableCommand {
                 throw CommandError.usage("there is no command \(name). See kvctl --help")
             }
             var command = try parseAsRoot(commandFirst(words))
-            if var command = command as? any AsyncParsableCommand {
+            if let command = command as? any KeyCommand {
+                try await runWithHint(command)
+            } else if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
                 try command.run()
@@ -85,7 +100,7 @@ struct Kvctl: AsyncParsableCommand {
             return 0
         } catch let exit as Exit {
             return exit.code
-        } catch let error as KVClientError {
+        } catch let error where error is KVClientError || error is V3ClientError {
             Console.note("kvctl: \(error)")
             return 1
         } catch let error as CommandError {

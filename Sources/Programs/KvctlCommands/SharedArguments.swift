@@ -38,10 +38,10 @@ struct WriteArguments: KeyAndConnection {
     var value: String?
     @OptionGroup var ttl: TTLOption
 
+    func bytes() -> [UInt8] { value.map { Array($0.utf8) } ?? Console.readAll() }
+
     func text() throws -> String {
-        if let value { return value }
-        let bytes = Console.readAll()
-        guard let text = String(validating: bytes, as: UTF8.self) else {
+        guard let text = String(validating: bytes(), as: UTF8.self) else {
             throw CommandError(
                 "standard input is not UTF-8. Values that are not come back changed.")
         }
@@ -62,7 +62,7 @@ struct NameArguments: ParsableArguments {
     @Argument(help: "The name.")
     var name: String
 
-    func client() throws -> KVClient { try connection.client() }
+    func client() throws -> any UserStore { try connection.users() }
 }
 
 struct TTLOption: ParsableArguments {
@@ -80,7 +80,9 @@ struct TTLOption: ParsableArguments {
 struct ComparisonOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Only if it has this value.", valueName: "value"))
     var ifValue: String?
-    @Option(help: ArgumentHelp("Only if it was last written at this index.", valueName: "index"))
+    @Option(
+        help: ArgumentHelp(
+            "Only if it was last written at this index or revision.", valueName: "index"))
     var ifIndex: UInt64?
 
     var comparison: KVClient.Comparison? {

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandSupport
+internal import KVClient
 
 extension Kvctl {
     struct Export: KeyCommand {
@@ -16,12 +17,15 @@ extension Kvctl {
         var key: String { directory }
 
         func run() async throws {
+            var isEmpty = true
             try await connection.keySpace().walk(ByteString(directory), needsValues: true) { part in
+                isEmpty = isEmpty && part.isEmpty
                 // Writing a key creates the directories above it.
                 let needed = part.filter { !$0.hasChildren || $0.secondsToLive != nil }
                 Console.print(
                     try needed.map { try ExportFile.line(of: $0) + "\n" }.joined(), terminator: "")
             }
+            if isEmpty { await connection.hintAtOtherAPI(directory) }
         }
     }
 
@@ -75,11 +79,11 @@ extension Kvctl {
                 let name = file == "-" ? "standard input" : file
                 throw CommandError("\(name): \(error). Nothing was written.")
             }
+            if export.nodes.isEmpty { Console.note("kvctl: the file has no keys") }
             for name in export.unknownFields.sorted() {
                 Console.note("kvctl: the field \"\(name)\" is unknown, and is ignored")
             }
-            // Without directories a node of one has nothing to write.
-            return export.nodes.filter { hasDirectories || $0.value != nil }.map { node in
+            return (hasDirectories ? export.nodes : export.keysWithoutDirectories).map { node in
                 var node = node
                 if restartTtls, node.ttl != nil { node.expiration = nil }
                 return node

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CommandSupport
 internal import Foundation
+internal import KVClient
 
 extension Kvctl {
     struct Edit: GroupedKeyCommand {
@@ -23,6 +24,7 @@ extension Kvctl {
             guard let new = text.value(afterSaving: saved) else {
                 unlink(path)
                 Console.note("kvctl: \(key) \(before == nil ? "was not made" : "is unchanged")")
+                if before == nil { await connection.hintAtOtherAPI(key) }
                 throw Exit(status == 0 ? 0 : 1)
             }
             do {

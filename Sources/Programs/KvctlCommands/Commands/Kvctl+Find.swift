@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandSupport
+internal import KVClient
 
 extension Kvctl {
     struct Find: KeyCommand {
@@ -23,7 +24,7 @@ extension Kvctl {
         func run() async throws {
             let wanted = KeyPattern(pattern, ignoresCase: ignoreCase)
             let isJSON = connection.output == .json
-            var count = 0
+            var (count, isEmpty) = (0, true)
             try await connection.keySpace().walk(
                 ByteString(directory), needsValues: values || isJSON
             ) { part in
@@ -31,7 +32,7 @@ extension Kvctl {
                     wanted.matches(entry.key) || wanted.matches(entry.key.name)
                         || values && entry.value.map(wanted.matches) == true
                 }
-                count += found.count
+                (count, isEmpty) = (count + found.count, isEmpty && part.isEmpty)
                 Console.print(
                     lines: try found.map { entry in
                         isJSON
@@ -39,6 +40,7 @@ extension Kvctl {
                             : (entry.value == nil ? entry.key.asDirectory : entry.key).bytes
                     })
             }
+            if isEmpty { await connection.hintAtOtherAPI(directory) }
             if count == 0 { throw Exit(1) }
         }
     }

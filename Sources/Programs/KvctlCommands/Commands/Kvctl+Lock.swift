@@ -35,6 +35,10 @@ extension Kvctl {
             guard parts.contains(where: { $0 != "." }), !parts.contains("..") else {
                 throw ValidationError("The name of a lock must not be empty or contain /../.")
             }
+            guard !connection.isV3 else {
+                throw ValidationError(
+                    "This lock is a key of v2, which v3 clients do not see. Add --api 2.")
+            }
             guard ttl >= 3 else { throw ValidationError("--ttl is at least 3 seconds.") }
             guard ttl <= Int32.max else {
                 throw ValidationError("--ttl is at most \(Int32.max) seconds.")

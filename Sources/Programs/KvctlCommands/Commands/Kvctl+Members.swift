@@ -17,18 +17,18 @@ extension Kvctl {
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
-            let client = try connection.client()
-            let members = try await client.listMembers()
+            let access = try await connection.memberAccess()
+            let members = access.members
             if connection.output == .json {
                 for member in members { try JSONOutput.show(member) }
                 return
             }
-            let leader = try? await client.leader()
+            let leader = await access.leaderID()
             var table = Table("NAME", "ID", "LEADER", "PEER URLS", "CLIENT URLS")
             for member in members {
                 table.add(
                     member.name.isEmpty ? "(not started)" : member.name, member.id,
-                    member.id == leader?.id ? "yes" : "",
+                    member.id == leader ? "yes" : "",
                     member.peerURLs.joined(separator: ","),
                     member.clientURLs.joined(separator: ","))
             }
@@ -47,9 +47,10 @@ extension Kvctl {
 
         func run() async throws {
             let client = try connection.client()
-            let added = try await client.addMember(peerURLs: peerURLs)
+            let added = try await MemberAccess(client, isV3: connection.isV3).add(
+                peerURLs: peerURLs)
             if connection.output == .json { return try JSONOutput.show(added) }
-            let members = try await client.listMembers()
+            let members = try await MemberAccess(client, isV3: connection.isV3).members
             let cluster = members.flatMap { member in
                 member.peerURLs.map { "\(member.id == added.id ? name : member.name)=\($0)" }
             }
@@ -75,14 +76,8 @@ extension Kvctl {
         var force = false
 
         func run() async throws {
-            let client = try connection.client()
-            let found = try await client.findMember(member)
-            do throws(KVClientError) {
-                try await client.removeMember(id: found.id, force: force)
-            } catch {
-                guard case .refused(409, let message) = error else { throw error }
-                throw CommandError(message.replacing(#"a body of {"force":true}"#, with: "--force"))
-            }
+            let access = try await connection.memberAccess()
+            try await access.remove(access.find(member), force: force)
         }
     }
 
@@ -96,25 +91,8 @@ extension Kvctl {
         var peerURLs: [String]
 
         func run() async throws {
-            let client = try connection.client()
-            let found = try await client.findMember(member)
-            try await client.updateMember(id: found.id, peerURLs: peerURLs)
+            let access = try await connection.memberAccess()
+            try await access.update(access.find(member), peerURLs: peerURLs)
         }
-    }
-}
-
-extension KVClient {
-    fileprivate func findMember(_ text: String) async throws -> Member {
-        let members = try await listMembers()
-        let found = members.filter { $0.id == text || $0.name == text && !text.isEmpty }
-        guard let member = found.first, found.count == 1 else {
-            let names = members.map { "\($0.name.isEmpty ? "not started" : $0.name) (\($0.id))" }
-                .joined(separator: ", ")
-            throw CommandError(
-                found.isEmpty
-                    ? "\(text) is no member. These are: \(names)"
-                    : "\(text) is the name of \(found.count) members. Give the ID: \(names)")
-        }
-        return member
     }
 }

@@ -14,15 +14,19 @@ extension Kvctl {
 
                 Keys whose names begin with _ are not in listings: name their directories with \
                 --hidden.
+
+                With --api 3 it copies v3 keys to v3 keys, in either direction, with their leases.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Option(help: ArgumentHelp("Client URLs of the store to copy.", valueName: "urls"))
         var from: String?
-        @Option(help: ArgumentHelp("Client URLs of the etcd 3 to write to.", valueName: "urls"))
+        @Option(
+            help: ArgumentHelp(
+                "Client URLs of the etcd 3 or kvd whose v3 keys to write.", valueName: "urls"))
         var to: String?
         @OptionGroup(title: "The other store") var other: OtherStoreOptions
-        @Option(help: "Only this directory.")
-        var directory = "/"
+        @Option(help: "Only this directory. Default: all keys.")
+        var directory: String?
         @Option(
             help: ArgumentHelp(
                 "A directory with a hidden name, to copy too (repeatable).", valueName: "directory")
@@ -40,17 +44,52 @@ extension Kvctl {
                 throw ValidationError("Give --from or --to.")
             }
             // An unset variable in a script must not select, and prune, the whole store.
-            guard !([directory] + hidden).contains("") else {
+            guard directory != "", !hidden.contains("") else {
                 throw ValidationError("A directory's name is empty. The whole store is /.")
             }
         }
 
         func run() async throws {
             let own = try await MirrorEnds.client(like: connection.client())
+            let remote = try await MirrorEnds.client(
+                like: other.client(
+                    ConnectionOptions.urls(from ?? to ?? ""), timeout: connection.timeout))
+            let skipped = SkippedKeys()
+            if connection.isV3 {
+                try await mirrorV3(
+                    from == nil ? own.v3 : remote.v3, to: from == nil ? remote.v3 : own.v3, skipped)
+            } else {
+                try await mirrorV2(own, remote, skipped)
+            }
+            guard skipped.count == 0 else {
+                throw CommandError(
+                    "\(skipped.count) not copied. Raise the target's --max-request-bytes.")
+            }
+        }
+
+        private func mirrorV3(_ source: KVClient.V3, to target: KVClient.V3, _ skipped: SkippedKeys)
+            async throws
+        {
+            let prefix = directory.map { ByteString($0).asDirectory } ?? ""
+            do {
+                try await MirrorEnds.checkDistinct(source: source, target: target, below: prefix)
+            } catch let error as V3ClientError {
+                // A comparison needs no right to write.
+                guard check, error.status == .permissionDenied else { throw error }
+            }
+            let mirror = RevisionMirror(
+                source: source, target: target, prefix: prefix, prunes: prune, skipped: skipped)
+            guard check else { return try await mirror.run(follows: !once) }
+            try await compare { try await mirror.differences($0) }
+        }
+
+        private func mirrorV2(_ own: KVClient, _ remote: KVClient, _ skipped: SkippedKeys)
+            async throws
+        {
+            let directory = directory ?? "/"
             let (source, target): (KVClient, any MirrorTarget)
-            if let from {
-                source = try await MirrorEnds.client(
-                    like: other.client(ConnectionOptions.urls(from)))
+            if from != nil {
+                source = remote
                 do {
                     try await MirrorEnds.checkDistinct(
                         source: source, target: own, below: directory)
@@ -64,27 +103,29 @@ extension Kvctl {
                     "One-way: keys are copied to etcd 3 and nothing comes back. Not for "
                         + "locks, nor for anything that both sides write.")
                 source = own
-                target = Etcd3Target(
-                    try await Etcd3API(
-                        ConnectionOptions.urls(to ?? ""), other.tls, other.credentials))
+                target = try await Etcd3Target(remote)
             }
             let runs = MirrorScope.distinct([directory] + hidden).map {
-                MirrorRun(source: source, target: target, scope: $0, prunes: prune)
+                MirrorRun(
+                    source: source, target: target, scope: $0, prunes: prune, skipped: skipped)
             }
-            if check { return try await compare(runs) }
+            if check {
+                return try await compare { report in
+                    for run in runs { try await run.differences().forEach(report) }
+                }
+            }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for run in runs { group.addTask { try await run.run(follows: !once) } }
                 try await group.waitForAll()
             }
         }
 
-        private func compare(_ runs: [MirrorRun]) async throws {
+        /// - Parameter find: calls its argument with each difference.
+        private func compare(_ find: ((String) -> Void) async throws -> Void) async throws {
             var count = 0
-            for run in runs {
-                for line in try await run.differences() {
-                    Console.print(lines: [Array(line.utf8)])
-                    count += 1
-                }
+            try await find { line in
+                Console.print(lines: [Array(line.utf8)])
+                count += 1
             }
             Console.note(count == 0 ? "no difference" : "\(count) differences")
             if count > 0 { throw Exit(1) }
@@ -116,10 +157,11 @@ struct OtherStoreOptions: ParsableArguments {
         get throws { try ConnectionOptions.credentials(otherUser, passwordFile: otherPasswordFile) }
     }
 
-    func client(_ endpoints: [String]) throws -> KVClient {
+    func client(_ endpoints: [String], timeout: TimeLimit?) throws -> KVClient {
         var configuration = KVClient.Configuration(
             endpoints: endpoints, credentials: try credentials, tls: tls)
         configuration.learnsMembers = false
+        if let timeout { configuration.answerTimeout = timeout.duration }
         return try KVClient(configuration)
     }
 }

@@ -12,6 +12,7 @@ extension Kvctl {
         var quorum = false
 
         func run() async throws {
+            if connection.isV3 { return try await V3Reading(connection).get(ByteString(key)) }
             let node = try await connection.client().get(key, quorum: quorum).node
             guard !node.isDirectory else {
                 throw CommandError("\(node.key) is a directory. List it with kvctl ls \(node.key)")
@@ -24,10 +25,11 @@ extension Kvctl {
     struct List: KeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "ls", abstract: "List the keys of a directory.",
-            discussion: "Directories end in a slash. Names that begin with _ are not listed.")
+            discussion: "Directories end in a slash. In v2, names that begin with _ are not listed."
+        )
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The directory.", completion: KeyCompletion.kind)
-        var directory = "/"
+        @Argument(help: "The directory. Default: the root.", completion: KeyCompletion.kind)
+        var directory = ""
         var key: String { directory }
         @Flag(name: .shortAndLong, help: "Everything below it, too.")
         var recursive = false
@@ -37,6 +39,10 @@ extension Kvctl {
         var quorum = false
 
         func run() async throws {
+            guard !connection.isV3 else {
+                return try await V3Reading(connection).list(
+                    ByteString(key), isRecursive: recursive, isLong: long)
+            }
             let client = try connection.client()
             if !recursive, !quorum { return try await showPages(client) }
             let root =
@@ -44,6 +50,7 @@ extension Kvctl {
                 ? try await client.tree(directory, quorum: quorum).node
                 : try await client.get(directory, quorum: quorum).node
             try show(root.isDirectory ? root.descendants : [root])
+            if root.key == "/", root.children.isEmpty { await connection.hintAtOtherAPI("") }
         }
 
         /// Lists a directory in pages, so that the first keys of a large one appear immediately.
@@ -61,6 +68,7 @@ extension Kvctl {
             // The path may be a key instead of an empty directory.
             let node = try await client.get(directory).node
             if !node.isDirectory { Console.print(lines: [Array(node.key.utf8)]) }
+            if node.key == "/" { await connection.hintAtOtherAPI("") }
         }
 
         private func show(_ nodes: [Node]) throws {
@@ -84,14 +92,18 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Show a directory and everything below it as a tree.")
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The directory.", completion: KeyCompletion.kind)
-        var directory = "/"
+        @Argument(help: "The directory. Default: the root.", completion: KeyCompletion.kind)
+        var directory = ""
         var key: String { directory }
         @Flag(name: .shortAndLong, help: "Values, too: their first line.")
         var values = false
 
         func run() async throws {
-            let root = try await connection.client().tree(directory).node
+            let root =
+                connection.isV3
+                ? try await V3Reading(connection).tree(ByteString(key))
+                : try await connection.client().tree(directory).node
+            if root.key == "/", root.children.isEmpty { await connection.hintAtOtherAPI("") }
             if connection.output == .json { return Console.print(try Self.json(root)) }
             var lines = [root.key]
             add(root.children, "", to: &lines)

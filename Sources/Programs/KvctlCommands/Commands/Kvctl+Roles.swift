@@ -33,7 +33,7 @@ extension Kvctl {
         var name: String?
 
         func run() async throws {
-            let client = try connection.client()
+            let client = try connection.users()
             let roles =
                 if let name { [try await client.role(name)] } else { try await client.listRoles() }
             if connection.output == .json {

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CommandSupport
 internal import KVClient
+internal import V3Model
 
 extension Kvctl {
     struct StatusCommand: AsyncParsableCommand {
@@ -13,7 +14,8 @@ extension Kvctl {
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
-            let report = try await ClusterReport(connection.client(answerTimeout: .seconds(5)))
+            let report = try await ClusterReport(
+                connection.client(answerTimeout: .seconds(5)), isV3: connection.isV3)
             let isWell = report.hasQuorum && report.problems.isEmpty
             if connection.output == .json {
                 for member in report.members { try JSONOutput.show(member) }
@@ -63,10 +65,15 @@ extension Kvctl {
             let client = try connection.client()
             var table = Table("MEMBER", "CLIENT URL", "READ", "QUORUM")
             var isSilent = false
-            for member in try await client.listMembers() {
+            let access = try await MemberAccess(client, isV3: connection.isV3)
+            for member in access.members {
                 guard let url = member.clientURLs.first else { continue }
-                let read = await median(client, url, "/v2/keys/")
-                let quorum = await median(client, url, "/v2/keys/?quorum=true")
+                let read = await median {
+                    await answers(client, url, isV3: access.isV3, isQuorum: false)
+                }
+                let quorum = await median {
+                    await answers(client, url, isV3: access.isV3, isQuorum: true)
+                }
                 table.add(member.name, url, read ?? "no answer", quorum ?? "no answer")
                 if quorum == nil { isSilent = true }
             }
@@ -74,16 +81,29 @@ extension Kvctl {
             if isSilent { throw Exit(1) }
         }
 
-        private func median(
-            _ client: KVClient, _ endpoint: String, _ path: String
-        ) async -> String? {
+        /// A refusal is an answer, too.
+        private func answers(_ client: KVClient, _ endpoint: String, isV3: Bool, isQuorum: Bool)
+            async -> Bool
+        {
+            guard isV3 else {
+                let answer = try? await client.ask(endpoint, "/v2/keys/_kvctl?quorum=\(isQuorum)")
+                return answer?.status ?? 500 < 500
+            }
+            do throws(V3ClientError) {
+                let request = RangeRequest(key: Array("_kvctl".utf8), serializable: !isQuorum)
+                let _: RangeResponse = try await client.v3.read("kv/range", request, at: endpoint)
+                return true
+            } catch {
+                return error.status != nil
+            }
+        }
+
+        private func median(_ request: () async -> Bool) async -> String? {
             var times: [Duration] = []
             // The first request is not counted, because it also opens the connection.
             for attempt in 0...count {
                 let start = ContinuousClock.now
-                guard let answer = try? await client.ask(endpoint, path), answer.status < 500 else {
-                    return nil
-                }
+                guard await request() else { return nil }
                 if attempt > 0 { times.append(ContinuousClock.now - start) }
             }
             return Self.milliseconds(times.sorted()[times.count / 2])

@@ -16,7 +16,7 @@ extension Kvctl {
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
-            let isEnabled = try await connection.client().isAuthEnabled()
+            let isEnabled = try await connection.users().isAuthEnabled()
             if connection.output == .json { return try JSONOutput.show(["enabled": isEnabled]) }
             Console.print("auth is \(isEnabled ? "on" : "off")")
         }
@@ -27,7 +27,7 @@ extension Kvctl {
             commandName: "enable", abstract: "Turn auth on. There must be a user root.")
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws { try await connection.client().enableAuth() }
+        func run() async throws { try await connection.users().enableAuth() }
     }
 
     struct AuthDisable: AsyncParsableCommand {
@@ -35,7 +35,7 @@ extension Kvctl {
             commandName: "disable", abstract: "Turn auth off.")
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws { try await connection.client().disableAuth() }
+        func run() async throws { try await connection.users().disableAuth() }
     }
 
     struct UserGroup: AsyncParsableCommand {
@@ -55,7 +55,7 @@ extension Kvctl {
         var name: String?
 
         func run() async throws {
-            let client = try connection.client()
+            let client = try connection.users()
             let users =
                 if let name { [try await client.user(name)] } else { try await client.listUsers() }
             if connection.output == .json {

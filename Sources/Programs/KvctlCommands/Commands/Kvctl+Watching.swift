@@ -50,13 +50,21 @@ struct WatchArguments: KeyAndConnection {
     var key: String
     @Flag(name: .shortAndLong, help: "Everything below it, too.")
     var recursive = false
-    @Option(help: ArgumentHelp("Begin with what changed after this index.", valueName: "index"))
+    @Option(
+        help: ArgumentHelp(
+            "Begin with what changed after this index or revision.", valueName: "index"))
     var after: UInt64?
 
     /// - Parameter command: the command to run for each change; nil to print the changes.
     func follow(_ command: [String]?, isOnce: Bool) async throws {
         let follower = WatchFollower(command: command, output: connection.output)
         let client = try connection.client(learnsMembers: true)
+        guard !connection.isV3 else {
+            return try await V3Watching(
+                client: client.v3, follower: follower, key: ByteString(key), isOnce: isOnce
+            )
+            .follow(isRecursive: recursive, after: after.map { Int64(clamping: $0) })
+        }
         for try await event in client.watch(key, recursive: recursive, after: after) {
             switch event {
             case .missed(let index):

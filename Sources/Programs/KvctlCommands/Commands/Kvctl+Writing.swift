@@ -12,6 +12,9 @@ extension Kvctl {
         @OptionGroup var condition: ComparisonOptions
 
         func run() async throws {
+            if connection.isV3 {
+                return try await V3Writing(self).put(arguments, if: condition.comparison)
+            }
             let (client, text) = (try connection.client(), try arguments.text())
             let ttl = arguments.ttl.duration
             let response =
@@ -32,6 +35,10 @@ extension Kvctl {
         var inOrder = false
 
         func run() async throws {
+            guard !connection.isV3 else {
+                guard !inOrder else { throw CommandError.usage("only the v2 API has --in-order") }
+                return try await V3Writing(self).put(arguments, .isAbsent)
+            }
             let (client, text) = (try connection.client(), try arguments.text())
             guard inOrder else {
                 return try connection.report(
@@ -51,6 +58,7 @@ extension Kvctl {
         @OptionGroup var arguments: WriteArguments
 
         func run() async throws {
+            if connection.isV3 { return try await V3Writing(self).put(arguments, .exists) }
             let (client, text) = (try connection.client(), try arguments.text())
             try connection.report(
                 try await client.update(key, to: text, ttl: arguments.ttl.duration))
@@ -72,6 +80,10 @@ extension Kvctl {
         }
 
         func run() async throws {
+            guard !connection.isV3 else {
+                return try await V3Writing(self).remove(
+                    isRecursive: recursive, if: condition.comparison)
+            }
             let client = try connection.client()
             try connection.report(
                 recursive
@@ -131,6 +143,9 @@ extension DirectoryArguments {
     fileprivate func report(
         _ change: (KVClient, String) async throws -> KeysResponse
     ) async throws {
+        guard !connection.isV3 else {
+            throw CommandError.usage("v3 has no directories: set a key with slashes, or use rm -r")
+        }
         try connection.report(try await change(connection.client(), key))
     }
 }

@@ -52,6 +52,22 @@ struct ExportFile {
         "version", "lease",
     ]
 
+    /// The keys, for a store without directories. Each has the shortest TTL on its path.
+    var keysWithoutDirectories: [ImportedNode] {
+        let expiring = nodes.filter { $0.value == nil && $0.ttl != nil }.map { ($0.key, $0) }
+        let directories = Dictionary(expiring) { $1 }
+        return nodes.filter { $0.value != nil }.map { node in
+            var node = node
+            for key in sequence(first: node.key, next: \.parent) where !directories.isEmpty {
+                guard let above = directories[key], above.ttl ?? .max < node.ttl ?? .max else {
+                    continue
+                }
+                (node.ttl, node.expiration) = (above.ttl, above.expiration)
+            }
+            return node
+        }
+    }
+
     static func line(of entry: Entry) throws -> String {
         struct Line: Encodable {
             var key, keyBase64, value, valueBase64, expiration: String?
@@ -227,9 +243,21 @@ struct ExportFile {
 
     private func time(_ field: JSONValue?) throws(ParseError) -> Int64? {
         guard let field, field != .string("") else { return nil }
-        guard case .string(let text) = field, let time = CivilTime.unixNanoseconds(rfc3339: text)
+        guard case .string(let text) = field,
+            let time = CivilTime.unixNanoseconds(rfc3339: Self.rfc3339(text))
         else { throw error("\"expiration\" is no time such as 2026-11-27T10:00:00Z") }
         return time
+    }
+
+    /// Other tools put a space before the time, or no colon into the offset.
+    private static func rfc3339(_ text: String) -> String {
+        var text = text.trimmingSpaces().replacing(" ", with: "T", maxReplacements: 1)
+        if let sign = text.dropLast(4).last, "+-".contains(sign),
+            text.suffix(4).allSatisfy(\.isNumber)
+        {
+            text.insert(":", at: text.index(text.endIndex, offsetBy: -2))
+        }
+        return text
     }
 }
 

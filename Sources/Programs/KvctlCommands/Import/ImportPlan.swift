@@ -1,3 +1,5 @@
+internal import KVClient
+
 /// Works out what an import does to each node, from the store's state and the nodes before it.
 struct ImportPlan {
     enum Outcome { case made, changed, same, expired }

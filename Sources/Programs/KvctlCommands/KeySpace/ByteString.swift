@@ -1,14 +1,10 @@
+internal import KVClient
+
 /// A key or a value. A `String` would take different spellings of one character as equal.
-struct ByteString: Hashable, Comparable, Sendable {
-    var bytes: [UInt8]
+typealias ByteString = KVClient.V3.Bytes
 
-    init(_ bytes: some Sequence<UInt8>) { self.bytes = Array(bytes) }
-    init(_ text: String) { bytes = Array(text.utf8) }
-
+extension ByteString {
     static let slash = UInt8(ascii: "/")
-
-    /// nil if the bytes are not UTF-8.
-    var text: String? { String(validating: bytes, as: UTF8.self) }
 
     /// The part after the last slash.
     var name: ByteString { ByteString(bytes.split(separator: Self.slash).last ?? []) }
@@ -25,14 +21,4 @@ struct ByteString: Hashable, Comparable, Sendable {
     }
 
     func starts(with prefix: ByteString) -> Bool { bytes.starts(with: prefix.bytes) }
-
-    static func < (left: ByteString, right: ByteString) -> Bool {
-        left.bytes.lexicographicallyPrecedes(right.bytes)
-    }
-}
-
-extension ByteString: ExpressibleByStringLiteral, CustomStringConvertible {
-    init(stringLiteral text: String) { self.init(text) }
-
-    var description: String { String(decoding: bytes, as: UTF8.self) }
 }

@@ -1,3 +1,5 @@
+internal import KVClient
+
 /// The keys of one API, for the commands that work alike on both.
 protocol KeySpace: Sendable {
     /// Whether directories are nodes. Otherwise they are only prefixes of keys.

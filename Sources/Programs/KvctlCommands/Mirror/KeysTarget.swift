@@ -7,45 +7,31 @@ struct KeysTarget: MirrorTarget {
 
     init(_ client: KVClient) { self.client = client }
 
-    func contents(of directory: String) async throws(MirrorError) -> [String: MirroredNode] {
+    func contents(of directory: ByteString) async throws(MirrorError) -> [ByteString: MirroredNode]
+    {
         do throws(KVClientError) {
-            let root = try await client.tree(directory, quorum: true).node
+            let root = try await client.tree(directory.description, quorum: true).node
             return Dictionary(
-                root.descendants.map { ($0.key, MirroredNode($0)) }, uniquingKeysWith: { $1 })
+                root.descendants.map { (ByteString($0.key), MirroredNode($0)) },
+                uniquingKeysWith: { $1 })
         } catch {
             guard error.code != .keyNotFound else { return [:] }
             throw MirrorError(error)
         }
     }
 
-    func put(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
-        let ttl = node.ttl.map { Duration.seconds($0) }
-        do throws(KVClientError) {
-            if let value = node.value {
-                try await client.set(key, to: value, ttl: ttl)
-            } else {
-                try await putDirectory(key, ttl)
-            }
-        } catch {
-            throw MirrorError(error)
+    func put(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
+        do { try await V2KeySpace(client: client).write(key, node.value, ttl: node.ttl) } catch {
+            throw (error as? KVClientError).map(MirrorError.init) ?? .refused("\(error)")
         }
     }
 
-    private func putDirectory(_ key: String, _ ttl: Duration?) async throws(KVClientError) {
-        do throws(KVClientError) {
-            try await client.createDirectory(key, ttl: ttl, replacesKey: true)
-        } catch {
-            guard error.code == .notAFile else { throw error }
-            try await client.updateDirectory(key, ttl: ttl)
-        }
-    }
-
-    func remove(_ key: String, isDirectory: Bool) async throws(MirrorError) {
+    func remove(_ key: ByteString, isDirectory: Bool) async throws(MirrorError) {
         do throws(KVClientError) {
             if isDirectory {
-                try await client.deleteDirectory(key, recursive: true)
+                try await client.deleteDirectory(key.description, recursive: true)
             } else {
-                try await client.delete(key)
+                try await client.delete(key.description)
             }
         } catch {
             guard error.code != .keyNotFound else { return }
@@ -53,11 +39,11 @@ struct KeysTarget: MirrorTarget {
         }
     }
 
-    func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
+    func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
         guard let ttl = node.ttl else { return }
         let response: KeysResponse
         do throws(KVClientError) {
-            response = try await client.refresh(key, ttl: .seconds(ttl))
+            response = try await client.refresh(key.description, ttl: .seconds(ttl))
         } catch {
             throw MirrorError(error)
         }

@@ -28,13 +28,13 @@ struct MirrorBatch: Sendable {
         }
     }
 
-    private(set) var changes: [String: Change] = [:]
+    private(set) var changes: [ByteString: Change] = [:]
     private var isSealed = false
 
     static let countMax = 1000
 
     /// Adds a change. Returns false if it has to wait for the next batch.
-    mutating func add(_ key: String, _ change: Change) -> Bool {
+    mutating func add(_ key: ByteString, _ change: Change) -> Bool {
         guard !isSealed, changes.count < Self.countMax else { return false }
         if change.concernsDirectory {
             guard changes.isEmpty else { return false }
@@ -45,14 +45,14 @@ struct MirrorBatch: Sendable {
     }
 
     /// Adds a renewal, unless the key has another change. An omitted renewal becomes due again.
-    mutating func renew(_ key: String, _ node: MirroredNode) {
+    mutating func renew(_ key: ByteString, _ node: MirroredNode) {
         guard !isSealed, changes[key] == nil else { return }
         changes[key] = .renew(node)
     }
 
     /// Drops the renewals of nodes that do not expire any more. A renewal that was read just before
     /// such a change would give the node a TTL again.
-    mutating func dropRenewals(unless expires: (String) -> Bool) {
+    mutating func dropRenewals(unless expires: (ByteString) -> Bool) {
         for case (let key, .renew) in changes where !expires(key) { changes[key] = nil }
     }
 }

@@ -8,7 +8,7 @@ enum MirrorEnds {
     ///
     /// A remote member often advertises `localhost`, where the mirror's other end may listen.
     static func client(like client: KVClient) async throws -> KVClient {
-        let advertised = (try? await client.listMembers())?.flatMap(\.clientURLs) ?? []
+        let advertised = (try? await MemberAccess(client).members)?.flatMap(\.clientURLs) ?? []
         var configuration = client.configuration
         configuration.learnsMembers =
             !advertised.contains(where: isLocal)
@@ -33,6 +33,22 @@ enum MirrorEnds {
         }
         throw CommandError.usage(
             "--from and --endpoints name the same cluster. Give --endpoints the target.")
+    }
+
+    /// Throws if both clients reach the same v3 keys.
+    static func checkDistinct(source: KVClient.V3, target: KVClient.V3, below prefix: ByteString)
+        async throws
+    {
+        let ids = Set(try await source.listMembers().map(\.id))
+        guard try await target.listMembers().contains(where: { ids.contains($0.id) }) else {
+            return
+        }
+        let key = ByteString("\(prefix)_kvctl-mirror-\(UUID().uuidString)")
+        let lease = try await target.grantLease(ttl: .seconds(60)).id
+        try await target.put(key, "", lease: lease)
+        let isShared = try await source.value(of: key) != nil
+        try await target.revokeLease(lease)
+        if isShared { throw CommandError.usage("the source and the target are the same cluster") }
     }
 
     /// Two clusters have one id if they were started with the same flags, or from the same backup.

@@ -17,13 +17,14 @@ struct MirrorRun: Sendable {
     let scope: MirrorScope
     /// Whether to remove keys that exist only on the target.
     let prunes: Bool
+    let skipped: SkippedKeys
 
     private var directory: String { scope.directory }
-    private var writer: MirrorWriter { MirrorWriter(target: target) }
+    private var writer: MirrorWriter { MirrorWriter(target: target, skipped: skipped) }
 
     /// - Parameter follows: whether to keep mirroring changes after the copy.
     func run(follows: Bool) async throws {
-        var mirrored: Set<String> = []
+        var mirrored: Set<ByteString> = []
         let sessions = MirroredSessions()
         guard follows else {
             _ = try await copy(&mirrored, sessions)
@@ -66,13 +67,13 @@ struct MirrorRun: Sendable {
     // MARK: - The copy
 
     private func copy(
-        _ mirrored: inout Set<String>, _ sessions: MirroredSessions
+        _ mirrored: inout Set<ByteString>, _ sessions: MirroredSessions
     ) async throws -> UInt64 {
         let tree = try await patientTree(directory)
         let there = try await targetContents()
-        var wanted: [String: MirroredNode] = [:]
+        var wanted: [ByteString: MirroredNode] = [:]
         for node in tree.node.descendants where target.hasDirectories || !node.isDirectory {
-            wanted[node.key] = MirroredNode(node)
+            wanted[ByteString(node.key)] = MirroredNode(node)
         }
 
         let extra = there.keys.filter { wanted[$0] == nil }
@@ -94,7 +95,7 @@ struct MirrorRun: Sendable {
         return tree.storeIndex
     }
 
-    private func put(_ nodes: [String: MirroredNode]) async throws {
+    private func put(_ nodes: [ByteString: MirroredNode]) async throws {
         let directories = nodes.filter { $0.value.value == nil }.sorted { $0.key < $1.key }
         for (key, node) in directories { try await writer.write([(key, .put(node))]) }
         let keys = nodes.filter { $0.value.value != nil }
@@ -102,8 +103,8 @@ struct MirrorRun: Sendable {
     }
 
     /// etcd 3 lists hidden keys, too. The source does not, so they would pass for extra ones.
-    private func targetContents() async throws(MirrorError) -> [String: MirroredNode] {
-        try await target.contents(of: directory).filter { scope.contains($0.key) }
+    private func targetContents() async throws(MirrorError) -> [ByteString: MirroredNode] {
+        try await target.contents(of: ByteString(directory)).filter { scope.contains($0.key) }
     }
 
     /// Treats a missing directory as empty.
@@ -131,11 +132,12 @@ struct MirrorRun: Sendable {
 
     /// Writes pending changes until `pending` is finished.
     private func write(
-        _ pending: PendingChanges, _ mirrored: inout Set<String>, _ sessions: MirroredSessions
+        _ pending: PendingChanges, _ mirrored: inout Set<ByteString>, _ sessions: MirroredSessions
     ) async throws {
         let renewing = Task { await renew(sessions, pending) }
         defer { renewing.cancel() }
-        let writer = MirrorWriter(target: target, recordExpired: { sessions.recordExpired($0) })
+        let writer = MirrorWriter(
+            target: target, skipped: skipped, recordExpired: { sessions.recordExpired($0) })
         while var batch = await pending.next() {
             batch.dropRenewals(unless: sessions.contains)
             for (key, change) in batch.changes {
@@ -155,11 +157,11 @@ struct MirrorRun: Sendable {
     /// Copies a node that has expired on the target only, with everything below it.
     ///
     /// It is read anew, because changes since its renewal was read may have been written already.
-    private func copyAgain(_ key: String, _ sessions: MirroredSessions) async throws {
-        let root = try await patientTree(key).node
+    private func copyAgain(_ key: ByteString, _ sessions: MirroredSessions) async throws {
+        let root = try await patientTree(key.description).node
         // The source has lost it, too, or a pending change replaces it.
         guard root.secondsToLive != nil else { return }
-        let nodes = ([root] + root.descendants).map { ($0.key, MirroredNode($0)) }
+        let nodes = ([root] + root.descendants).map { (ByteString($0.key), MirroredNode($0)) }
         try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
         for (key, node) in nodes { sessions.record(key, node) }
     }
@@ -168,7 +170,7 @@ struct MirrorRun: Sendable {
     private func renew(_ sessions: MirroredSessions, _ pending: PendingChanges) async {
         while !Task.isCancelled {
             for key in sessions.due() {
-                guard let node = try? await source.get(key, quorum: true).node,
+                guard let node = try? await source.get(key.description, quorum: true).node,
                     node.secondsToLive != nil
                 else { continue }
                 pending.renew(key, MirroredNode(node))
@@ -196,7 +198,7 @@ extension MirrorRun {
         let nodes = try await source.tree(directory, quorum: true).node.descendants
         let wanted = Dictionary(
             nodes.filter { target.hasDirectories || !$0.isDirectory }
-                .map { ($0.key, MirroredNode($0)) }, uniquingKeysWith: { $1 })
+                .map { (ByteString($0.key), MirroredNode($0)) }, uniquingKeysWith: { $1 })
         let there = try await targetContents()
         return Set(wanted.keys).union(there.keys).sorted().compactMap { key in
             switch (wanted[key], there[key]) {

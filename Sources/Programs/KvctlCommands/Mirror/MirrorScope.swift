@@ -15,15 +15,15 @@ struct MirrorScope: Equatable, Sendable {
     static func distinct(_ paths: [String]) -> [MirrorScope] {
         var scopes: [MirrorScope] = []
         for scope in paths.map(MirrorScope.init).sorted(by: { $0.names.count < $1.names.count })
-        where !scopes.contains(where: { $0.contains(scope.directory) }) {
+        where !scopes.contains(where: { $0.contains(ByteString(scope.directory)) }) {
             scopes.append(scope)
         }
         return scopes
     }
 
     /// Listings omit names that begin with `_`, but etcd's history has them.
-    func contains(_ key: String) -> Bool {
-        let path = Self.names(Array(key.utf8))
+    func contains(_ key: ByteString) -> Bool {
+        let path = Self.names(key.bytes)
         return path.starts(with: names)
             && !path.dropFirst(names.count).contains { $0.first == UInt8(ascii: "_") }
     }
@@ -33,7 +33,7 @@ struct MirrorScope: Equatable, Sendable {
     /// A watch also reports the removal of a directory above it, where the target can have keys of
     /// its own.
     func part(of change: KeysResponse) -> KeysResponse? {
-        if contains(change.node.key) { return change }
+        if contains(ByteString(change.node.key)) { return change }
         guard change.isRemoval, names.starts(with: Self.names(Array(change.node.key.utf8))) else {
             return nil
         }

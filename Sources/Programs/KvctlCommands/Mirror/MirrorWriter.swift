@@ -1,17 +1,19 @@
 internal import CommandSupport
 internal import KVClient
+internal import Synchronization
 
 /// Applies changes to the target concurrently, and retries each until it succeeds.
 struct MirrorWriter: Sendable {
     let target: any MirrorTarget
+    let skipped: SkippedKeys
     /// Is called with each key that could not be renewed, because it has expired on the target.
-    var recordExpired: @Sendable (String) -> Void = { _ in }
+    var recordExpired: @Sendable (ByteString) -> Void = { _ in }
 
     private static let parallelMax = 64
 
     func write(_ batch: MirrorBatch) async throws { try await write(Array(batch.changes)) }
 
-    func write(_ changes: [(key: String, value: MirrorBatch.Change)]) async throws {
+    func write(_ changes: [(key: ByteString, value: MirrorBatch.Change)]) async throws {
         var (left, attempt) = (changes, 0)
         while !left.isEmpty {
             attempt += 1
@@ -25,11 +27,11 @@ struct MirrorWriter: Sendable {
     }
 
     private typealias Obstructed = (
-        change: (key: String, value: MirrorBatch.Change), reason: String
+        change: (key: ByteString, value: MirrorBatch.Change), reason: String
     )
 
     private func writeOnce(
-        _ changes: [(key: String, value: MirrorBatch.Change)]
+        _ changes: [(key: ByteString, value: MirrorBatch.Change)]
     ) async throws -> [Obstructed] {
         try await withThrowingTaskGroup(of: Obstructed?.self) { group in
             var obstructed: [Obstructed] = []
@@ -46,7 +48,7 @@ struct MirrorWriter: Sendable {
 
     /// Returns nil if the change was applied, or else the conflict that blocks it.
     private func write(
-        _ change: (key: String, value: MirrorBatch.Change)
+        _ change: (key: ByteString, value: MirrorBatch.Change)
     ) async throws -> Obstructed? {
         var pause = Duration.milliseconds(50)
         while true {
@@ -61,6 +63,9 @@ struct MirrorWriter: Sendable {
             } catch {
                 switch error {
                 case .obstructed(let reason): return (change, reason)
+                case .tooLarge(let reason):
+                    skipped.add(change.key, reason)
+                    return nil
                 case .refused(let reason): throw CommandError("\(change.key): \(reason)")
                 case .unavailable(let reason):
                     if pause > .seconds(1) {
@@ -73,10 +78,22 @@ struct MirrorWriter: Sendable {
         }
     }
 
-    private func renew(_ key: String, _ node: MirroredNode) async throws(MirrorError) {
+    private func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
         do throws(MirrorError) { try await target.renew(key, node) } catch {
             if case .unavailable = error { throw error }
             recordExpired(key)
         }
+    }
+}
+
+/// Reports and counts the values that are too large for the target.
+final class SkippedKeys: Sendable {
+    private let total = Atomic(0)
+
+    var count: Int { total.load(ordering: .relaxed) }
+
+    func add(_ key: ByteString, _ reason: String) {
+        total.add(1, ordering: .relaxed)
+        Console.note("kvctl: \(key) is not copied, and stays on the target as it was: \(reason)")
     }
 }

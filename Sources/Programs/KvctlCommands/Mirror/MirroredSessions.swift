@@ -1,37 +1,38 @@
+internal import KVClient
 internal import Synchronization
 
 /// Tracks the mirrored keys with a TTL, and when to check the source for a refresh.
 final class MirroredSessions: Sendable {
-    private let dueAt = Mutex<[String: ContinuousClock.Instant]>([:])
-    private let expired = Mutex<[String]>([])
+    private let dueAt = Mutex<[ByteString: ContinuousClock.Instant]>([:])
+    private let expired = Mutex<[ByteString]>([])
 
     /// Records a key that the target has lost, although the source may still have it.
-    func recordExpired(_ key: String) { expired.withLock { $0.append(key) } }
+    func recordExpired(_ key: ByteString) { expired.withLock { $0.append(key) } }
 
-    func drainExpired() -> [String] {
+    func drainExpired() -> [ByteString] {
         expired.withLock { expired in
             defer { expired = [] }
             return expired
         }
     }
 
-    func replace(with nodes: [String: MirroredNode]) {
+    func replace(with nodes: [ByteString: MirroredNode]) {
         dueAt.withLock { $0 = [:] }
         for (key, node) in nodes { record(key, node) }
     }
 
-    func record(_ key: String, _ node: MirroredNode) {
+    func record(_ key: ByteString, _ node: MirroredNode) {
         let time = node.ttl.map { ContinuousClock.now + .milliseconds($0 * 500) }
         dueAt.withLock { $0[key] = time }
     }
 
-    func contains(_ key: String) -> Bool { dueAt.withLock { $0[key] != nil } }
+    func contains(_ key: ByteString) -> Bool { dueAt.withLock { $0[key] != nil } }
 
-    func forget(_ key: String) { dueAt.withLock { $0[key] = nil } }
+    func forget(_ key: ByteString) { dueAt.withLock { $0[key] = nil } }
 
     /// Returns the keys that are due for a check. Each is due again in a second, unless `note`
     /// reschedules it.
-    func due() -> [String] {
+    func due() -> [ByteString] {
         let now = ContinuousClock.now
         return dueAt.withLock { dueAt in
             let keys = dueAt.filter { $0.value <= now }.map(\.key)

@@ -5,7 +5,7 @@ internal import Synchronization
 final class PendingChanges: Sendable {
     private struct State {
         var changes: [KeysResponse] = []
-        var renewals: [String: MirroredNode] = [:]
+        var renewals: [ByteString: MirroredNode] = [:]
         var skippedThrough: UInt64 = 0
         var isFinished = false
         var waiter: CheckedContinuation<Void, Never>?
@@ -20,7 +20,7 @@ final class PendingChanges: Sendable {
         }
     }
 
-    func renew(_ key: String, _ node: MirroredNode) { wake { $0.renewals[key] = node } }
+    func renew(_ key: ByteString, _ node: MirroredNode) { wake { $0.renewals[key] = node } }
 
     /// Drops the changes up to an index, including those that arrive later.
     func skip(through index: UInt64) {
@@ -50,7 +50,9 @@ final class PendingChanges: Sendable {
             let (batch, isFinished) = state.withLock { state in
                 var (batch, count) = (MirrorBatch(), 0)
                 for change in state.changes {
-                    guard batch.add(change.node.key, MirrorBatch.Change(change)) else { break }
+                    guard batch.add(ByteString(change.node.key), MirrorBatch.Change(change)) else {
+                        break
+                    }
                     count += 1
                 }
                 state.changes.removeFirst(count)

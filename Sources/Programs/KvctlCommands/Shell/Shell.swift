@@ -10,7 +10,7 @@ struct Shell {
     /// `USER:PASSWORD`. Commands get it in a variable, because others can read a command line.
     private let user: String?
 
-    private static let commands = (Kvctl.commandNames + ["exit"]).sorted()
+    private static let commands = (Kvctl.commandNames + ["api", "exit"]).sorted()
     private static let commandsWithoutCluster = [
         "help", "restore", "check", "completion", "manual",
     ]
@@ -25,8 +25,9 @@ struct Shell {
         var history = ShellHistory(
             path: Environment.value(of: "HOME").map { "\($0)/.kvctl_history" })
         Console.print("Commands are those of kvctl --help. Tab completes, exit or Ctrl-D ends.")
+        Console.print("api 2 and api 3 choose the API.")
         while let line = await LineEditor(history: history.lines, complete: complete).readLine(
-            prompt: "kvctl> ")
+            prompt: connection.isV3 ? "kvctl v3> " : "kvctl> ")
         {
             guard let words = ShellWords.split(line) else {
                 Console.error("a quote is not closed")
@@ -35,6 +36,15 @@ struct Shell {
             guard let first = words.first else { continue }
             if first == "exit" || first == "quit" { return 0 }
             history.add(line)
+            if first == "api" {
+                let version = APIVersion(rawValue: words.dropFirst().joined())
+                if let version {
+                    connection.api = version
+                } else {
+                    Console.error("give api 2 or api 3")
+                }
+                continue
+            }
             // Each command runs in its own process, so that an interrupt does not end the shell.
             guard let program = Bundle.main.executablePath,
                 let child = try? ChildProcess.start(

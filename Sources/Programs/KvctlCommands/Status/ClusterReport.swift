@@ -7,13 +7,14 @@ struct ClusterReport {
 
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
     private static let kindsByWeight: [Substring?] = [
-        "state-void", "damage", "disk-full", "memory-full", "nospace", "disk-stalled", "down",
+        "alarm-corrupt", "state-void", "damage", "disk-full", "memory-full", "alarm-nospace",
+        "disk-stalled", "down",
         "no-leader", "memory", "snapshot", "unreachable", "little-space", "little-memory", nil,
         "catching-up", "not-started", "slow-disk", "lag", "connections", "clock", "learner",
     ]
 
-    init(_ client: KVClient) async throws {
-        let listed = try await client.listMembers()
+    init(_ client: KVClient, isV3: Bool) async throws {
+        let listed = try await MemberAccess(client, isV3: isV3).members
         members = await withTaskGroup(of: MemberReport.self) { group in
             for member in listed { group.addTask { await MemberReport(member, client) } }
             return await group.reduce(into: [MemberReport]()) { $0.append($1) }
@@ -28,16 +29,17 @@ struct ClusterReport {
         self.hasQuorum = hasQuorum
     }
 
-    /// The gravest problem first. A member that is down or has not started is listed once.
+    /// The gravest problem first. A problem that several members report is listed once.
     var problems: [MemberReport.Problem] {
         let down = members.filter { $0.state == .unreachable }
         let followUps = Set(down.flatMap { ["unreachable \($0.id)", "lag \($0.id)"] })
-        var unstarted: Set<String> = []
+        var listed: Set<String> = []
         // The members that run know whether an unstarted one counts for the quorum.
         let all = (members.filter(\.answers) + members.filter { !$0.answers }).flatMap(\.problems)
         return all.filter { problem in
-            !followUps.contains(problem.name)
-                && (problem.kind != "not-started" || unstarted.insert(problem.name).inserted)
+            let isCommon = problem.kind == "not-started" || problem.kind.hasPrefix("alarm-")
+            return !followUps.contains(problem.name)
+                && (!isCommon || listed.insert(problem.name).inserted)
         }.sorted { Self.rank($0) < Self.rank($1) }
     }
 
@@ -54,8 +56,9 @@ struct ClusterReport {
             "\(answering) of \(started.count) members \(answering == 1 ? "answers" : "answer")"
         guard hasQuorum else { return "No quorum: writes fail. \(count)." }
         let kinds = Set(problems.map(\.kind))
+        if kinds.contains("alarm-corrupt") { return "An alarm is raised: v3 serves no keys." }
         if kinds.contains("memory-full") { return "Memory is full: new keys are refused." }
-        if kinds.contains("nospace") { return "The quota is used up: v3 refuses puts." }
+        if kinds.contains("alarm-nospace") { return "The quota is used up: v3 refuses puts." }
         let refusing = members.filter {
             $0.problems.contains { ["disk-full", "disk-stalled"].contains($0.name) }
         }

@@ -61,13 +61,13 @@ struct MemberReport: Encodable, Sendable {
 
     var answers: Bool { state != .unreachable && state != .unstarted }
 
-    /// Returns whether a quorum read succeeds; nil if the member refuses it for lack of rights.
+    /// Returns whether a quorum read succeeds; nil if the member refuses it, or has no v2 API.
     static func hasQuorum(_ endpoint: String, _ client: KVClient) async -> Bool? {
         guard let answer = try? await client.ask(endpoint, "/v2/keys/_kvctl?quorum=true") else {
             return false
         }
-        return answer.status >= 500
-            ? false : answer.headers["X-Etcd-Index"] == nil || answer.status == 401 ? nil : true
+        guard answer.status < 500 else { return false }
+        return answer.status != 401 && answer.headers["X-Etcd-Index"] != nil ? true : nil
     }
 
     private mutating func ask(_ endpoint: String, _ client: KVClient, isHealthy: Bool) async {
@@ -85,6 +85,8 @@ struct MemberReport: Encodable, Sendable {
             }
         } else {
             await askEtcd(endpoint, client)
+            // An alarm also makes an etcd 3 unhealthy.
+            if state == .leader { knowsLeader = true }
         }
         // A leader notices only after an election timeout that its followers are gone.
         if knowsLeader { hasQuorum = await Self.hasQuorum(endpoint, client) ?? true }
@@ -92,6 +94,20 @@ struct MemberReport: Encodable, Sendable {
         state = .unhealthy
         if problems.isEmpty {
             problems = [Problem(name: "no-leader", text: "\(name) answers, but knows no leader.")]
+        }
+    }
+
+    private mutating func askByV3(_ endpoint: String, _ client: KVClient) async {
+        // It answers, even if it tells this user nothing.
+        state = .follower
+        guard let status = try? await client.v3.status(of: endpoint) else { return }
+        if status.leader == status.member { state = .leader }
+        (term, raftIndex, storeIndex) = (
+            status.raftTerm, status.raftIndex, UInt64(clamping: status.revision)
+        )
+        problems = status.errors.map {
+            Problem(
+                name: $0.contains("NOSPACE") ? "alarm-nospace" : "error", text: "\(name): \($0)")
         }
     }
 
@@ -103,6 +119,9 @@ struct MemberReport: Encodable, Sendable {
             state = own.state == "StateLeader" ? .leader : .follower
         }
         guard let answer = try? await client.ask(endpoint, "/v2/keys/") else { return }
+        guard answer.headers["X-Etcd-Cluster-Id"] != nil else {
+            return await askByV3(endpoint, client)
+        }
         term = answer.headers["X-Raft-Term"].flatMap { UInt64($0) }
         raftIndex = answer.headers["X-Raft-Index"].flatMap { UInt64($0) }
         storeIndex = answer.headers["X-Etcd-Index"].flatMap { UInt64($0) }
