@@ -2,7 +2,7 @@ internal import V3Model
 
 /// All versions of all keys. It keeps the tree, the history and their sum in step.
 struct KeySpace {
-    private var tree = Tree<Slot>()
+    private(set) var tree = Tree<Slot>()
     private(set) var history = History()
     /// The sum of all records ever written.
     private var written = ContentSum()
