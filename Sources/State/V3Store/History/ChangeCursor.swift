@@ -1,3 +1,4 @@
+internal import CKvd
 package import V3Model
 
 /// Yields the events of one version of the store in their order.
@@ -32,8 +33,18 @@ package struct ChangeCursor: IteratorProtocol, Sequence, Sendable {
         position += 1
         if position % ChunkedLog.chunkSize == 0 {
             changes = history.log.chunk(at: position).changes
+            prefetchVersions()
         }
         return change
+    }
+
+    /// Each event retains its two versions, which are the first words of a change.
+    private func prefetchVersions() {
+        changes.withUnsafeBytes { bytes in
+            for offset in stride(from: 0, to: bytes.count, by: MemoryLayout<Change>.stride) {
+                kvd_prefetch_each(bytes.baseAddress?.advanced(by: offset), 2)
+            }
+        }
     }
 
     /// As in etcd, this is the key at the revision before, unless that revision is compacted.

@@ -13,6 +13,7 @@ struct TreeCursor<Element: TreeElement>: IteratorProtocol, Sequence, @unchecked 
             (self.node, self.bounds) = (node, bounds)
             indices = node.indices(within: bounds)
             remaining = indices
+            if node.isLeaf { node.prefetchElements(indices) }
         }
     }
 

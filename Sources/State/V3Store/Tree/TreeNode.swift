@@ -102,7 +102,12 @@ extension TreeNode {
     @inline(__always)
     private func prefetchReferences() {
         guard isLeaf else { return kvd_prefetch_each(children, count) }
-        for index in 0..<count { kvd_prefetch_each(elements + index, 1) }
+        prefetchElements(0..<count)
+    }
+
+    @inline(__always)
+    func prefetchElements(_ indices: Range<Int>) {
+        for index in indices { kvd_prefetch_each(elements + index, 1) }
     }
 }
 
