@@ -289,6 +289,7 @@ let swiftTargets: [Target] = [
             "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
+    module("Sources/Proof/V3Reference", ["Platform", "V3Model"]),
     program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
     program("Sources/Proof/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
     program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
@@ -457,6 +458,7 @@ let swiftTargets: [Target] = [
         ["Passwords", "Platform", "Processes", "V3Auth", "V3Identity", "V3Model"]),
     tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
     tests("V3ModelTests", ["Platform", "V3Model"]),
+    tests("V3StoreTests", ["CKvd", "Platform", "V3Model", "V3Reference", "V3Store"]),
 
     module(
         "Benchmarks/Parts",
