@@ -286,7 +286,8 @@ let swiftTargets: [Target] = [
         "Sources/Proof/Simulation",
         [
             "Cluster", "Linearizability", "MemberDriver", "MemberEngine", "Platform", "Raft",
-            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", log,
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
+            "V3Model", "V3Reference", "V3Store", log,
         ]),
     module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
     module("Sources/Proof/V3Reference", ["Platform", "V3Model"]),

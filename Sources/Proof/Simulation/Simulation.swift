@@ -16,6 +16,7 @@
 ///     InvariantChecker         checks Raft's safety properties, durability, stores and watches
 ///        ├─ ReferenceState       applies every committed entry once, in order
 ///        ├─ ExpiryChecker        knows how long keys with a time to live must exist
+///        ├─ V3Checker            applies v3 entries to a plain model, and knows the leases' time
 ///        └─ KeyHistory           the operations on one key, which must be linearizable
 ///
 /// The same scenario gives the same run, to the last bit; `Run.fingerprint` shows it. Network,

@@ -50,7 +50,7 @@ package final class Simulator {
         conditions = scenario.conditions
         checker = InvariantChecker(
             historyEventsMax: scenario.conditions.historyEventsMax,
-            expiry: ExpiryChecker(scenario))
+            expiry: ExpiryChecker(scenario), v3: V3Checker(scenario))
         network = Network(SplitMix64(seed: scenario.seed, purpose: 2))
         diskRandom = SplitMix64(seed: scenario.seed, purpose: 3)
         clientRandom = SplitMix64(seed: scenario.seed, purpose: 4)
@@ -67,7 +67,7 @@ package final class Simulator {
         for host in hosts { schedule(.start(host.slot), after: Int64(host.slot) * 1000) }
         for (i, fault) in scenario.faults.enumerated() { schedule(.fault(i), at: fault.at) }
         schedule(.operate, after: Simulation.second)
-        workloads = makeV2Workloads()
+        workloads = makeV2Workloads() + makeV3Workloads()
         for workload in workloads { workload.begin() }
     }
 

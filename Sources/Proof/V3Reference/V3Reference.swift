@@ -24,6 +24,13 @@ package struct V3Reference {
 
     package init() {}
 
+    /// Returns the keys and the history as they were when the store had these revisions.
+    package func earlier(revision: Int64, compactRevision: Int64) -> V3Reference {
+        var past = self
+        (past.revision, past.compactRevision) = (revision, compactRevision)
+        return past
+    }
+
     // MARK: - Reads
 
     package func find(_ key: [UInt8], at revision: Int64) -> KeyValue? {
@@ -188,7 +195,9 @@ package struct V3Reference {
     private mutating func put(_ request: PutRequest, at main: Int64) throws(V3Error) -> PutResponse
     {
         let old = find(request.key, at: main)
-        if request.ignoreValue || request.ignoreLease, old == nil { throw .keyNotFound }
+        // A key that the same transaction has deleted and made anew has nothing to keep either.
+        let hasKey = old != nil && old?.createRevision != main
+        if request.ignoreValue || request.ignoreLease, !hasKey { throw .keyNotFound }
         let kv = KeyValue(
             key: request.key, createRevision: old?.createRevision ?? main, modRevision: main,
             version: (old?.version ?? 0) + 1,

@@ -82,7 +82,9 @@ extension Host {
                 $0 + process.sentBytes[$1, default: 0]
             }
             if bytes >= flow.inFlightBytes { simulator.coverage.count(.windowFull) }
-            guard bytes > flow.inFlightBytes + flow.messageBytes else { continue }
+            // A message always takes one entry, however large that is.
+            let lastMessageMax = max(flow.messageBytes, process.sentBytes[follower.next - 1] ?? 0)
+            guard bytes > flow.inFlightBytes + lastMessageMax else { continue }
             throw Violation(
                 "the window bounds what is in flight",
                 "\(id) has sent \(follower.id) \(bytes) bytes that are not acknowledged")

@@ -11,6 +11,7 @@ import StateMachine
 struct InvariantChecker {
     let reference: ReferenceState
     var expiry: ExpiryChecker
+    let v3: V3Checker
     private var raft = RaftInvariants()
     /// The last entry that any client was told of, and the store's index after it.
     private(set) var acknowledgedIndex: UInt64 = 0
@@ -19,9 +20,9 @@ struct InvariantChecker {
     /// Virtual time.
     var now: Int64 = 0
 
-    init(historyEventsMax: Int, expiry: ExpiryChecker) {
+    init(historyEventsMax: Int, expiry: ExpiryChecker, v3: V3Checker) {
         reference = ReferenceState(historyEventsMax: historyEventsMax)
-        self.expiry = expiry
+        (self.expiry, self.v3) = (expiry, v3)
     }
 
     var committedCount: UInt64 { raft.committedCount }
@@ -71,6 +72,7 @@ struct InvariantChecker {
             }
             guard let new else { continue }
             reference.apply(new.entry)
+            try v3.committed(new.entry, reference, now: now)
             if reference.isRepeatedWrite {
                 throw Violation("writes take effect once", "entry \(index) repeats an earlier one")
             }

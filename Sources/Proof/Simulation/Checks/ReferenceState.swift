@@ -2,6 +2,8 @@ import Cluster
 import V2Store
 import RaftModel
 import StateMachine
+import V3Model
+import V3Store
 
 /// The state that every member must have: applies each committed entry once, in order.
 ///
@@ -43,6 +45,8 @@ final class ReferenceState {
     private(set) var sync: ExpiryChecker.Sync?
     /// Whether the last entry was a write of `PipelinedWrites` that the log had before.
     private(set) var isRepeatedWrite = false
+    /// Set if the last entry was a v3 command.
+    private(set) var v3Result: Result<V3Result, V3Error>?
     private var pipelinedValues: Set<UInt64> = []
 
     init(historyEventsMax: Int) {
@@ -62,6 +66,7 @@ final class ReferenceState {
     }
 
     var membership: Membership { state.membership }
+    var v3Keys: RevisionView { state.v3.store.view }
     /// The time from which a member would continue as the leader.
     var syncedTime: Int64 { state.clock.synced ?? .min }
 
@@ -85,8 +90,9 @@ final class ReferenceState {
     /// Takes writes from the answers, because no watcher is told of a refresh.
     private func noteForChecks(_ applied: Applied, _ entry: Entry) {
         expiryChanges.removeAll(keepingCapacity: true)
-        (sync, isRepeatedWrite) = (nil, false)
+        (sync, isRepeatedWrite, v3Result) = (nil, false, nil)
         guard case .command(let outcome) = applied else { return }
+        if case .v3(let result)? = outcome.result { v3Result = result }
         if case .synced? = outcome.note { entry.data.withUnsafeBytes(noteSync) }
         if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(PipelinedWrites.path) })

@@ -189,6 +189,7 @@ extension Host: MemberIO {
             // make the record durable. So it counts from its own batch on.
             submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
             process.lastTurn = nil
+            process.installedSnapshotsCount += 1
             simulator.coverage.count(.snapshotInstalled)
             if simulator.crashes, simulator.diskRandom.chance(percent: 25) {
                 crashWhileInstalling()

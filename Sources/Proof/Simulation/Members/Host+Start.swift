@@ -141,6 +141,7 @@ extension Host {
         options.expiryStepCount = simulator.conditions.expiryStepCount
         options.trimLogBytes = simulator.conditions.trimLogBytes
         options.refusesUnsafeReconfiguration = simulator.conditions.isStrictAboutMembers
+        options.v3 = simulator.conditions.v3Duties
         options.hold = Self.hold(seed: simulator.scenario.seed)
         (options.serverLog, options.raftLog) = (Self.silent, Self.silent)
         return options

@@ -283,12 +283,11 @@ final class Host {
         guard process.metPeers.insert(member).inserted else { return }
         let conditions = simulator.conditions
         let takesFiles = !simulator.diskRandom.chance(percent: conditions.etcdSnapshotPercent)
-        process.driver.learnt(
-            PeerAbilities(
-                isKvd: !conditions.speaksEtcd,
-                takesSnapshotFiles: takesFiles && !conditions.speaksEtcd,
-                ordersProposals: !conditions.speaksEtcd),
-            of: member)
+        var abilities = PeerAbilities(
+            isKvd: !conditions.speaksEtcd, takesSnapshotFiles: takesFiles && !conditions.speaksEtcd,
+            ordersProposals: !conditions.speaksEtcd)
+        if member == simulator.checker.v3.oldMember { abilities.supportsV3 = false }
+        process.driver.learnt(abilities, of: member)
         process.engine.setToleratesExpirySteps(member, conditions.toleratesExpirySteps)
     }
 

@@ -31,6 +31,7 @@ final class MemberProcess {
     var hasMetAll = false
     var isRetiring = false
     var refusesClients = false
+    var installedSnapshotsCount = 0
     var firstLogIndex: UInt64 = 0
     /// The sizes of the entries that it has sent as the leader.
     var sentBytes: [UInt64: Int] = [:]

@@ -36,6 +36,12 @@ package struct Coverage: Sendable {
         case readLinearizable, readPlain, readGated, readFailed, readWithoutLeader
         case watchEvent, watchPastStreamed, watchContinued, watchRestarted, watchCleared, keyExpired
         case listingRead, backupRead
+        // The v3 API.
+        case v3SwitchRefused, v3SwitchedOn, v3WriteAnswered, v3Read
+        case v3Compacted, v3CompactedByMember, noSpaceRaised, noSpaceEnded
+        case v3WatchEvent, v3WatchResumed, v3WatchCompacted
+        case leaseRenewed, leaseExpired, leaseRevoked, leaseCheckpointed
+        // Checks.
         case historyChecked, storesCompared, endedInAgreement
     }
 

@@ -10,6 +10,8 @@ package struct Profile: Sendable {
     package var network: Bool
     /// Whether snapshots are frequent and the log is short.
     package var snapshots: Bool
+    /// The clients of v3 keys. With any, there are also v3 watchers and holders of leases.
+    package var v3Clients = 0
     /// The events that must occur in a campaign of this profile.
     package var requiredEvents: [Coverage.Counter]
 
@@ -17,7 +19,7 @@ package struct Profile: Sendable {
 
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
-        memory,
+        memory, v3, leases,
     ]
 
     static let everything = Profile(
@@ -134,6 +136,29 @@ package struct Profile: Sendable {
         network: false, snapshots: false,
         requiredEvents: [
             .growthRefused, .growthRefusedForOther, .replacementRefused, .deletedWhileFull,
+        ])
+
+    static let v3 = Profile(
+        name: "v3", purpose: "v3 transactions, watches and leases under all faults",
+        members: [1, 3, 3, 5], faults: everything.faults, network: true, snapshots: true,
+        v3Clients: 4,
+        requiredEvents: [
+            .v3SwitchRefused, .v3SwitchedOn, .v3WriteAnswered, .v3Read, .v3Compacted,
+            .v3CompactedByMember, .noSpaceRaised, .noSpaceEnded, .v3WatchEvent, .v3WatchResumed,
+            .v3WatchCompacted, .leaseExpired, .snapshotInstalled, .restarted, .backupRead,
+        ])
+
+    static let leases = Profile(
+        name: "leases", purpose: "leases are renewed at the last moment while leaders change",
+        members: [1, 3, 3, 3, 5],
+        faults: [
+            (.pause, 2000), (.isolateLeader, 3000), (.oneWay, 5000), (.killLeader, 6000),
+            (.transfer, 3000), (.diskSlow, 2000), (.diskStall, 6000), (.clockJump, 4000),
+        ],
+        network: true, snapshots: false, v3Clients: 1,
+        requiredEvents: [
+            .leaseRenewed, .leaseExpired, .leaseRevoked, .leaseCheckpointed, .memberPaused,
+            .leaderChanged,
         ])
 
     static let rot = Profile(

@@ -45,6 +45,13 @@ package struct RunConditions: Equatable, Sendable {
     /// Whether the hosts' wall clocks begin equal. Otherwise they differ by minutes.
     package var hasEqualWalls = false
 
+    // The v3 API.
+    /// Until then one member is too old for v3.
+    package var upgradeMilliseconds = 0
+    package var v3QuotaBytes: Int?
+    package var retentionMilliseconds: Int?
+    package var checkpointMilliseconds: Int?
+
     // Clients.
     package var clients = 6
     package var watchers = 3
@@ -58,6 +65,14 @@ package struct RunConditions: Equatable, Sendable {
     var keptTailEntries: UInt64 { electionTicks == 5 ? 20 : 0 }
     /// So little that writes wait for snapshots, in some of the runs with frequent ones.
     var snapshotSlackBytes: Int { snapshotEntries == 50 ? 2000 : 256 << 20 }
+
+    var v3Duties: V3DutySettings {
+        var duties = V3DutySettings()
+        duties.quotaBytes = v3QuotaBytes
+        duties.retention = retentionMilliseconds.map { .time(.milliseconds($0)) }
+        duties.checkpointInterval = checkpointMilliseconds.map { .milliseconds($0) }
+        return duties
+    }
 
     package init() {}
 
@@ -93,6 +108,16 @@ package struct RunConditions: Equatable, Sendable {
         // Steps need more keys that are due together.
         if expiryStepCount < 1000 { ttlPercent = 30 }
         toleratesExpirySteps = random.chance(percent: 70)
+        if profile.v3Clients > 0 { drawV3(&random) }
+    }
+
+    private mutating func drawV3(_ random: inout SplitMix64) {
+        // Leases need many virtual seconds, so the v2 clients must leave them the run's events.
+        (clients, watchers, thinkMicroseconds, speaksEtcd) = (1, 1, 200_000, false)
+        upgradeMilliseconds = random.pick([0, 0, 2500])
+        v3QuotaBytes = random.pick([nil, nil, 6000])
+        retentionMilliseconds = random.pick([nil, nil, 700])
+        checkpointMilliseconds = random.pick([nil, 500])
     }
 
     /// An entry has about 100 bytes.
@@ -145,6 +170,9 @@ package struct RunConditions: Equatable, Sendable {
         add { $0.speaksEtcd = false }
         add { $0.flow = FlowLimits() }
         add { $0.rottenReadPercent = 0 }
+        add { $0.upgradeMilliseconds = 0 }
+        add { ($0.v3QuotaBytes, $0.retentionMilliseconds) = (nil, nil) }
+        add { $0.checkpointMilliseconds = nil }
         return all
     }
 }
