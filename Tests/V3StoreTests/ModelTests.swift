@@ -98,7 +98,9 @@ import V3Store
         for lease in view.leases {
             #expect(
                 reference.leases[lease.id].map { $0 == (lease.ttl, lease.remainingTTL) } == true)
-            #expect(view.keys(ofLease: lease.id) == reference.keys(ofLease: lease.id))
+            let keys = reference.keys(ofLease: lease.id)
+            #expect(view.keys(ofLease: lease.id) == keys)
+            #expect(view.keyCount(ofLease: lease.id) == keys.count)
         }
         #expect(try view.hashKV(at: at) == hashKV(of: records, in: reference, at: at))
     }

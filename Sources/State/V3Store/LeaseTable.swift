@@ -61,8 +61,15 @@ struct LeaseTable {
 
     /// Returns the keys in byte order.
     func keys(of id: Int64) -> [[UInt8]] {
-        let range = KeyRange(prefix: withUnsafeBytes(of: id.bigEndian) { Array($0) })
-        return TreeCursor(attachments, within: Bounds(range)).map { Array($0.bytes[8...]) }
+        TreeCursor(attachments, within: Self.bounds(of: id)).map { Array($0.bytes[8...]) }
+    }
+
+    func keyCount(of id: Int64) -> Int {
+        attachments.count(within: Self.bounds(of: id), before: .max) { _ in true }
+    }
+
+    private static func bounds(of id: Int64) -> Bounds {
+        Bounds(KeyRange(prefix: withUnsafeBytes(of: id.bigEndian) { Array($0) }))
     }
 
     /// The ID must not be in use.

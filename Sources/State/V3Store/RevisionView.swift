@@ -36,6 +36,9 @@ package struct RevisionView: Sendable {
     /// Returns the keys in byte order.
     package func keys(ofLease id: Int64) -> [[UInt8]] { leaseTable.keys(of: id) }
 
+    /// Costs O(log n).
+    package func keyCount(ofLease id: Int64) -> Int { leaseTable.keyCount(of: id) }
+
     /// Throws what `range` would throw for a read at `revision`.
     package func checkRead(at revision: Int64) throws(V3Error) {
         if hasAlarm(.corrupt) { throw .corrupt }

@@ -34,7 +34,7 @@ extension MemberState {
         AnyIterator(v3.store.view.leases.lazy.map(\.id).makeIterator())
     }
 
-    package func keyCount(ofLease id: Int64) -> Int { v3.store.view.keys(ofLease: id).count }
+    package func keyCount(ofLease id: Int64) -> Int { v3.store.view.keyCount(ofLease: id) }
 
     /// The size of keys and history, which the quota limits.
     package var v3BytesCount: Int { v3.store.view.bytesCount }
