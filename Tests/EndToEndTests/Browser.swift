@@ -47,6 +47,12 @@ final class Browser {
 
     func open(_ url: String) throws { _ = try ask("Page.navigate", ["url": url]) }
 
+    func resize(width: Int, height: Int) throws {
+        _ = try ask(
+            "Emulation.setDeviceMetricsOverride",
+            ["width": width, "height": height, "deviceScaleFactor": 1, "mobile": false])
+    }
+
     /// Returns the value of a JavaScript expression.
     @discardableResult
     func value(_ script: String) throws -> Any? {

@@ -71,6 +71,11 @@ struct BrowserTests {
 
         cluster.killNine(2)
         try wait(for: "There is no connection to member m3", in: "#problems", browser)
+        try wait(for: "only 2 of 3 members answer", in: "#health", browser)
+        try wait(for: "m3", in: "#members .down", browser)
+        cluster.killNine(1)
+        try wait(for: "No quorum: writes fail", in: "#health", browser)
+        try cluster.start(1, adding: flags)
         // The page says so, and goes on when the member is back.
         cluster.killNine(0)
         try wait(for: "This member does not answer", in: "#problems", browser)
@@ -106,6 +111,8 @@ struct BrowserTests {
         try waitUntil("the list begins with k330") {
             try browser.text("#keys").hasPrefix("k330")
         }
+        try browser.submit("#find", ["query": "*/K?00"])
+        try wait(for: "Found 3 in 250 keys.", in: "#survey", browser)
         #expect(browser.complaints == [])
     }
 
@@ -135,6 +142,92 @@ struct BrowserTests {
         #expect(try browser.value("document.cookie + localStorage.length") as? String == "0")
         try browser.click("Sign out")
         try wait(for: "Sign in to see keys", browser)
+        #expect(browser.complaints == [])
+    }
+
+    // MARK: - v3
+
+    private func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
+
+    private func call(_ cluster: KvdCluster, _ path: String, _ fields: [String: Any]) throws {
+        let body = String(
+            decoding: try JSONSerialization.data(withJSONObject: fields), as: UTF8.self)
+        let answer = try cluster.client(0).json("POST", "/v3/\(path)", body)
+        #expect(answer.status == 200, "\(answer.text)")
+    }
+
+    private func put(_ cluster: KvdCluster, _ key: String, _ value: String, lease: Int = 0) throws {
+        try call(cluster, "kv/put", ["key": base64(key), "value": base64(value), "lease": lease])
+    }
+
+    @Test func v3KeysHaveRevisionsHistoryAndLeases() throws {
+        let cluster = try KvdCluster(size: 1)
+        try cluster.start(0, adding: ["--ui", "write"])
+        try cluster.waitReady()
+        try call(cluster, "lease/grant", ["ID": 255, "TTL": 600])
+        try put(cluster, "/app/config", "first")
+        try put(cluster, "/app/config", #"{"size":12345678901234567890}"#, lease: 255)
+        try put(cluster, "/app/a b\n<i>", "\0\u{1}")
+        try put(cluster, "other", "x")
+        let browser = try browser()
+        try browser.resize(width: 1400, height: 900)
+        try browser.open("http://127.0.0.1:\(cluster.clientPorts[0])/ui/")
+        try wait(for: "3 keys at revision 5", in: "#keys", browser)
+        try browser.click("Sizes")
+        try wait(for: "60 B in 3 keys.", in: "#survey", browser)
+        try browser.submit("#find", ["query": "CONF"])
+        try wait(for: "Found 1 in 3 keys.", in: "#survey", browser)
+        try browser.click("/app/config")
+        try wait(for: "12345678901234567890", in: "#pane .literal", browser)
+        try wait(for: "left of 600 s", in: "#pane", browser)
+        try browser.click("History")
+        try wait(for: "first", in: ".history", browser)
+
+        // A change that came between is not overwritten, and the key stays on its lease.
+        try browser.click("Edit")
+        try put(cluster, "/app/config", "between", lease: 255)
+        try browser.submit(".write", ["value": "mine"])
+        try wait(for: "has changed the key meanwhile", in: ".write", browser)
+        try browser.submit(".write", ["value": "mine"])
+        try wait(for: "mine", in: "#pane pre", browser)
+        try browser.click("Leases")
+        try wait(for: "/app/config", in: "#survey", browser)
+        try call(cluster, "lease/revoke", ["ID": 255])
+        try wait(for: "This key was deleted", in: "#pane", browser)
+
+        try browser.click("Close")
+        try browser.click("/app/")
+        try wait(for: #"a␣b\n<i>"#, in: "#keys", browser)
+        try browser.click("a␣b")
+        try wait(for: "000000  00 01", in: "#pane pre", browser)
+        try wait(for: "/s", in: "#commits strong", browser)
+        #expect(browser.complaints == [])
+    }
+
+    @Test func v3UsersSeeWhatTheyMay() throws {
+        let cluster = try KvdCluster(size: 1)
+        try cluster.start(0, adding: ["--bcrypt-cost", "4"])
+        try cluster.waitReady()
+        try put(cluster, "mine", "visible")
+        try put(cluster, "other", "hidden")
+        for name in ["root", "bob"] {
+            try call(cluster, "auth/user/add", ["name": name, "password": "p"])
+            try call(cluster, "auth/role/add", ["name": name])
+            try call(cluster, "auth/user/grant", ["user": name, "role": name])
+        }
+        try call(cluster, "auth/role/grant", ["name": "bob", "perm": ["key": base64("mine")]])
+        try call(cluster, "auth/enable", [:])
+        let browser = try browser()
+        try browser.open("http://127.0.0.1:\(cluster.clientPorts[0])/ui/")
+        try wait(for: "Sign in to see keys", browser)
+        try browser.submit("#sign-in", ["name": "bob", "password": "wrong"])
+        try wait(for: "Wrong password", in: "#sign-in", browser)
+        try browser.submit("#sign-in", ["name": "bob", "password": "p"])
+        try wait(for: "visible", in: "#keys", browser)
+        #expect(try !browser.text().contains("other"))
+        try browser.click("Sign out")
+        try wait(for: "Sign in to see keys", browser)
+        #expect(try !browser.text().contains("visible"))
         #expect(browser.complaints == [])
     }
 }

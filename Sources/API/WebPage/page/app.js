@@ -1,105 +1,101 @@
 // Starts the page: who looks at it, and at which keys.
 
-import { element, pause } from './dom.js';
+import { pause } from './dom.js';
 import { askJSON, Refusal, signIn, signOut } from './http.js';
-import { put, writeForm } from './key.js';
-import { addressOf, parent } from './keys.js';
 import { showMembers } from './members.js';
-import { Tree } from './tree.js';
+import { closePane } from './pane.js';
+import { showPlots } from './plots.js';
+import { closeSurvey, search, sizes } from './survey.js';
+import { v2 } from './v2.js';
+import { v3 } from './v3.js';
 
 const byID = (id) => document.getElementById(id);
 const form = byID('sign-in');
+/** The key space that is shown, and what its user may do there. */
+let space;
 let access;
-let tree;
+/** The open place in that space. */
+let place;
+/** Counts the calls of `enter`, so that only the last one shows its result. */
+let turn = 0;
 
-/** Patterns are those of roles: a key, or the beginning of keys and a star. */
-const permits = (patterns, key) =>
-  patterns.some((pattern) =>
-    pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : key === pattern);
+const spaceInAddress = () =>
+  location.hash.length > 1 && (location.hash.startsWith('#v3') ? v3 : v2);
 
-/** Keys that are no UTF-8 arrive with U+FFFD in them, and cannot be named here. */
-const mayWrite = (key) =>
-  access.ui === 'write' && permits(access.write, key) && !key.includes('\uFFFD');
+/** Without an address the page shows v3, unless v2 is in use. */
+async function chooseSpace() {
+  if (spaceInAddress()) return spaceInAddress();
+  return (await askJSON('access', { api: null })).auth || (await v2.hasKeys()) ? v2 : v3;
+}
 
 async function enter() {
-  access = await askJSON('access');
+  const own = ++turn;
+  closeSurvey();
+  const chosen = await chooseSpace();
+  if (own === turn) showSpace(chosen);
+  const found = await chosen.readAccess();
+  if (own !== turn) return;
+  access = found;
   byID('user').hidden = !access.auth;
   byID('user-name').textContent = access.user ?? '';
   byID('sign').textContent = access.user ? 'Sign out' : 'Sign in';
-  const mustSignIn = access.auth && access.user === null && access.read.length === 0;
+  const mustSignIn = access.auth && access.user === null && !access.mayRead;
   form.hidden = !mustSignIn;
   byID('sign').hidden = mustSignIn;
-  byID('new').hidden = access.ui !== 'write' || access.write.length === 0;
-  openKey();
+  openPlace();
+}
+
+function showSpace(chosen) {
+  if (chosen === space) return;
+  [space, access] = [chosen, undefined];
+  closePlace();
+  form.hidden = byID('user').hidden = true;
+  for (const { name } of [v2, v3]) byID(name).ariaCurrent = name === space.name ? 'page' : null;
+  byID('path').placeholder = space.placeholder;
+  byID('api').textContent = space.name;
 }
 
 /** Tries until the member answers. */
 async function start() {
   for (;;) {
+    const own = turn + 1;
     try {
       await enter();
       return;
     } catch (error) {
+      if (own !== turn) return;
+      // The password has changed.
+      if (error.status === 401 && space) signOut(space.name);
       note(error instanceof Refusal ? error.message : 'The member does not answer.');
     }
     await pause(2);
+    if (own !== turn) return;
   }
 }
 
-/** The address names the directory or key that is open, as in `#/config`. */
-function openKey() {
-  tree?.close();
-  byID('keys').replaceChildren();
-  byID('new-place').replaceChildren();
+function closePlace() {
+  place?.close?.();
+  place = undefined;
+  closePane();
+  for (const id of ['keys', 'new-place', 'way']) byID(id).replaceChildren();
+  for (const id of ['new', 'sizes', 'leases', 'find']) byID(id).hidden = true;
   note('');
-  const starts = permits(access.read, '/') ? ['/'] : [...new Set(access.read.map(beginning))];
-  const key = keyInAddress() || (starts.length === 1 ? starts[0] : '');
-  byID('path').value = key === '/' ? '' : key;
-  showWay(key);
-  if (!key) {
-    showStarts(starts);
-    return;
-  }
-  tree = new Tree(key.replace(/(.)\/+$/, '$1'), { mayWrite, note, failed });
-  byID('keys').replaceChildren(tree.element);
-  tree.run();
 }
 
-function keyInAddress() {
-  const text = location.hash.slice(1);
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
-/** `/app/*` permits all below `/app`, and `/app*` other keys, too, which cannot be listed. */
-const beginning = (pattern) => pattern.replace(/\/?\*$/, '') || '/';
-
-function showStarts(starts) {
-  if (starts.length === 0) {
+function openPlace() {
+  closePlace();
+  if (!access.mayRead) {
     note(access.user ? 'You may read no keys.' : 'Sign in to see keys.');
     return;
   }
-  const items = starts.map((key) => element('li', {}, link(key, key)));
-  byID('keys').replaceChildren(
-    element('p', {}, 'You may read these:'), element('ul', { className: 'starts' }, ...items));
+  place = space.open(access, { note, failed, reopen: openPlace });
+  byID('keys').replaceChildren(place.element);
+  byID('way').replaceChildren(...(place.way ?? []));
+  byID('path').value = place.typed ?? '';
+  byID('new').hidden = !place.newForm || access.ui !== 'write' || !access.mayWrite;
+  byID('sizes').hidden = byID('find').hidden = !place.scan;
+  byID('leases').hidden = !place.showLeases;
 }
-
-/** The directories above the open one. */
-function showWay(key) {
-  const parts = key.split('/').filter(Boolean);
-  const links = parts.map((part, place) => {
-    const isLast = place === parts.length - 1;
-    return isLast
-      ? element('strong', {}, part) : link(`/${parts.slice(0, place + 1).join('/')}`, part);
-  });
-  if (parts.length > 0) links.unshift(link(permits(access.read, '/') ? '/' : '', 'All keys'));
-  byID('way').replaceChildren(...links.flatMap((item, place) => (place ? [' / ', item] : [item])));
-}
-
-const link = (key, text) => element('a', { href: addressOf(key) }, text);
 
 /** The keys cannot be read, perhaps because rights have changed. */
 async function failed(error) {
@@ -109,12 +105,12 @@ async function failed(error) {
   }
   const forbidden = access.user ? `${access.user} may not read this.` : 'Sign in to read this.';
   note(error.status === 401 ? forbidden : error.message);
-  const known = JSON.stringify(access);
+  const [asked, known] = [space, JSON.stringify(access)];
   try {
-    if (JSON.stringify(await askJSON('access')) === known) return;
+    if (JSON.stringify(await asked.readAccess()) === known) return;
   } catch (problem) {
     if (problem.status !== 401) return;
-    signOut();
+    signOut(asked.name);
   }
   start();
 }
@@ -127,13 +123,14 @@ function note(text) {
 form.onsubmit = async (event) => {
   event.preventDefault();
   const [problem] = form.getElementsByClassName('error');
+  const { name } = space;
   problem.textContent = '';
-  signIn(form.elements.name.value, form.elements.password.value);
+  signIn(name, form.elements.name.value, form.elements.password.value);
   try {
     await enter();
     form.reset();
   } catch (error) {
-    signOut();
+    signOut(name);
     problem.textContent = error.status === 401 ? 'Wrong password, or no such user.' : error.message;
   }
 };
@@ -144,36 +141,34 @@ byID('sign').onclick = () => {
     form.elements.name.focus();
     return;
   }
-  signOut();
+  signOut(space.name);
   start();
 };
 
 byID('go').onsubmit = (event) => {
   event.preventDefault();
-  location.hash = addressOf(`/${byID('path').value}`.replace(/^\/+/, '/'));
+  location.hash = space.addressOfTyped(byID('path').value);
 };
+
+byID('find').onsubmit = (event) => {
+  event.preventDefault();
+  search(byID('find').elements.query.value, place.prefix(), place.scan(true));
+};
+
+byID('sizes').onclick = () => sizes(place.prefix(), place.scan(false));
+byID('leases').onclick = () => place.showLeases();
 
 byID('new').onclick = () => {
-  // The directory that is open, or the key that does not exist.
-  const value = tree?.isMissing ? tree.key : (tree?.path ?? '/').replace(/[^/]*$/, '');
-  const field = element('input', {
-    name: 'key', value, required: true, pattern: '/.+', autocapitalize: 'off', spellcheck: false,
-  });
-  const save = async ({ key, ...fields }) => {
-    await put(key, { ...fields, prevExist: false });
-    // Where its directory is open, it has appeared.
-    if (tree?.folders.has(parent(key))) return;
-    if (key === keyInAddress()) openKey();
-    else location.hash = addressOf(key);
-  };
-  byID('new-place').replaceChildren(writeForm({}, save, element('label', {}, 'Key', field)));
-  field.focus();
+  const newForm = place.newForm();
+  byID('new-place').replaceChildren(newForm);
+  newForm.elements.key.focus();
 };
 
-addEventListener('hashchange', () => {
-  if (!access) return;
-  openKey();
+addEventListener('hashchange', async () => {
+  if (access && spaceInAddress() === space) openPlace();
+  else await start();
   byID('keys-title').focus();
 });
 showMembers();
+showPlots();
 start();

@@ -4,6 +4,8 @@ import { button, countDown, element } from './dom.js';
 import { count, read } from './http.js';
 import { KeyView } from './key.js';
 import { addressOf, below, nameIn, parent } from './keys.js';
+import { closePane, closePaneOfRemovedRow, openPane } from './pane.js';
+import { marked } from './text.js';
 
 const pageSize = 100;
 /** No more entries of a directory are read again at a time. */
@@ -244,8 +246,9 @@ class Row {
     if (this.node && wasDirectory !== node.dir) this.close();
     this.node = node;
     this.element.classList.remove('ended');
-    this.name.textContent = `${nameIn(node.key)}${node.dir ? '/' : ''}`;
-    this.preview.textContent = (node.value ?? '').slice(0, previewLengthMax);
+    this.view?.element.classList.remove('ended');
+    this.name.replaceChildren(marked(nameIn(node.key)), node.dir ? '/' : '');
+    this.preview.replaceChildren(marked((node.value ?? '').slice(0, previewLengthMax), 'line'));
     countDown(this.left, node.ttl);
     if (node.value !== undefined) this.view?.show(node, event);
     if (isChanged) this.flash();
@@ -274,6 +277,7 @@ class Row {
     }
     countDown(this.left);
     this.element.classList.add('ended');
+    this.view.element.classList.add('ended');
     this.view.ended(event);
   }
 
@@ -285,9 +289,11 @@ class Row {
 
   close() {
     this.button.ariaExpanded = false;
+    if (this.view) closePane(this.view.element);
     this.button.nextElementSibling?.remove();
     this.view = null;
     this.folder.tree.forget(this.node.key);
+    closePaneOfRemovedRow();
   }
 
   async toggle() {
@@ -307,8 +313,9 @@ class Row {
       }
       // Lists of long values come without them.
       if (this.node.value === undefined) this.update((await read(this.node.key)).node);
+      if (!this.isOpen || this.view) return;
       this.view = new KeyView(this.node, tree.mayWrite(this.node.key));
-      this.element.append(this.view.element);
+      openPane(this.view.element, this.element, () => this.toggle());
     } catch (error) {
       this.close();
       tree.note(error.message);

@@ -2,6 +2,7 @@
 
 import { button, element, pause } from './dom.js';
 import { events } from './http.js';
+import { marked } from './text.js';
 
 const pageSize = 10;
 const shownLengthMax = 1000;
@@ -62,7 +63,8 @@ function item({ action, node }) {
   return element(
     'li', {},
     element('span', { className: 'facts' }, `${modifiedIndex} ${verbs[action] ?? action}`),
-    value !== undefined && element('pre', { className: value ? '' : 'empty' }, text));
+    value !== undefined
+      && element('pre', { className: value ? '' : 'empty' }, marked(text, 'block')));
 }
 
 /** The last events before an index: a page of them, or all if there are fewer. */

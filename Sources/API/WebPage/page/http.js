@@ -1,16 +1,19 @@
 // Requests to the member that this page comes from.
 
-/** Only here, so it ends with the page. */
-let authorization = null;
+import { toBytes } from './text.js';
 
-export function signIn(name, password) {
-  const bytes = new TextEncoder().encode(`${name}:${password}`);
-  authorization = `Basic ${btoa(String.fromCharCode(...bytes))}`;
+/** Each API has its own users. Their passwords are only here, so they end with the page. */
+const users = { v2: null, v3: null };
+
+export function signIn(api, name, password) {
+  users[api] = { name, header: `Basic ${btoa(toBytes(`${name}:${password}`))}` };
 }
 
-export function signOut() {
-  authorization = null;
+export function signOut(api) {
+  users[api] = null;
 }
+
+export const userName = (api) => users[api]?.name ?? null;
 
 /** An answer that is no success. `code`, `cause` and `index` are those of the keys API. */
 export class Refusal extends Error {
@@ -35,12 +38,15 @@ export function hangUp() {
   line = new AbortController();
 }
 
-export async function ask(path, { method = 'GET', form, signal = line.signal } = {}) {
+/** `api` selects the user, and null stands for none. */
+export async function ask(path, options = {}) {
+  const { method = 'GET', form, json, api = 'v2', signal = line.signal } = options;
+  const user = users[api];
   const response = await fetch(path, {
     method,
     signal: AbortSignal.any([signal, line.signal]),
-    body: form && new URLSearchParams(form),
-    headers: authorization ? { Authorization: authorization } : {},
+    body: json ? JSON.stringify(json) : form && new URLSearchParams(form),
+    headers: user ? { Authorization: user.header } : {},
     cache: 'no-store',
   });
   if (!response.ok) throw new Refusal(response.status, await response.text());

@@ -1,17 +1,38 @@
 // JSON as people read it.
 
-/** Returns a JSON object or array with a line for each part, and null for other texts. */
-export function indented(text) {
-  if (!/^\s*[{[]/.test(text)) return null;
+import { element } from './dom.js';
+import { marked } from './text.js';
+
+/** Whether the text is a JSON object or array. */
+export function isJSON(text) {
   try {
-    JSON.parse(text);
+    return /^\s*[{[]/.test(text) && Boolean(JSON.parse(text));
   } catch {
-    return null;
+    return false;
   }
+}
+
+/** Gives names, strings and other values of JSON each their colour. */
+export function coloured(text) {
+  const fragment = new DocumentFragment();
+  const parts = text.split(/("(?:[^"\\]|\\.)*"|[^\s"{}[\],:]+)/);
+  parts.forEach((part, place) => {
+    const kind = part[0] !== '"' ? 'literal' : parts[place + 1]?.includes(':') ? 'field' : 'string';
+    const content = marked(part, 'block');
+    fragment.append(place % 2 === 1 ? element('span', { className: kind }, content) : content);
+  });
+  return fragment;
+}
+
+/** Deeper levels are not indented further, or a small text could become a huge one. */
+const depthMax = 32;
+
+/** Returns JSON with a line for each part. */
+export function indented(text) {
   // The tokens stay as they are: as numbers, long ones would change.
   const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s"{}[\],:]+/g);
   let [result, depth] = ['', 0];
-  const line = () => `\n${'  '.repeat(depth)}`;
+  const line = () => `\n${'  '.repeat(Math.min(depth, depthMax))}`;
   tokens.forEach((token, place) => {
     const isEmpty = '}]'.includes(tokens[place + 1]);
     if ('{['.includes(token)) {

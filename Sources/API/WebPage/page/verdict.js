@@ -1,0 +1,80 @@
+// What the members' reports mean for clients.
+
+/** Older reports say nothing of the present. */
+const reportSecondsMax = 15;
+
+/** The kinds of problems, the gravest first, as in `kvctl status`. */
+const kindsByWeight = [
+  'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full', 'alarm-nospace',
+  'disk-stalled', 'no-leader', 'memory', 'snapshot', 'unreachable', 'little-space', 'little-memory',
+  'other', 'catching-up', 'not-started', 'slow-disk', 'lag', 'connections', 'clock', 'learner',
+];
+
+const weight = ({ kind }) => kindsByWeight.indexOf(kindsByWeight.includes(kind) ? kind : 'other');
+export const nameOf = (member) => member?.name || member?.member || '';
+
+/** Judges the answer of `/v2/status/members`. A member that is down loses its `status`. */
+export function judge({ member: id, members: listed }) {
+  const own = listed.find(({ member }) => member === id)?.status;
+  const missed = new Map(own?.problems.map(({ name, seconds }) => [name, seconds]));
+  const members = listed.map((member) => {
+    const isStarted = member.role !== 'not started';
+    const missedFor = missed.get(`unreachable ${member.member}`);
+    const isDown = isStarted && (missedFor !== undefined || member.seconds > reportSecondsMax);
+    const seconds = missedFor ?? member.seconds;
+    const status = isDown ? undefined : member.status;
+    return { ...member, isStarted, isDown, seconds, status, isOwn: member.member === id };
+  });
+  members.sort((a, b) => nameOf(a).localeCompare(nameOf(b), undefined, { numeric: true }));
+  const problems = problemsOf(members);
+  return { members, problems, ...verdict(members, problems) };
+}
+
+/** Several members may see the same problem. */
+function problemsOf(members) {
+  const down = members.filter(({ isDown }) => isDown);
+  const followUps = new Set(down.map(({ member }) => `lag ${member}`));
+  const problems = new Map();
+  for (const member of members) {
+    for (const { name, problem: text, help, seconds } of member.status?.problems ?? []) {
+      if (followUps.has(name)) continue;
+      const [kind] = name.split(' ');
+      const known = problems.get(text) ?? { name, kind, text, help, seconds: 0, names: [] };
+      known.seconds = Math.max(known.seconds, seconds);
+      known.names.push(nameOf(member));
+      problems.set(text, known);
+    }
+  }
+  const names = new Set([...problems.values()].map(({ name }) => name));
+  const silent = down.filter(({ member }) => !names.has(`unreachable ${member}`)).map((member) => ({
+    kind: 'unreachable', text: `nothing is heard of ${nameOf(member)}`, seconds: member.seconds,
+    help: 'wait; if it lasts, see the log there',
+  }));
+  return [...problems.values(), ...silent]
+    .sort((a, b) => weight(a) - weight(b) || b.seconds - a.seconds);
+}
+
+function verdict(members, problems) {
+  const voters = members.filter(({ isStarted, role }) => isStarted && role !== 'learner');
+  const up = voters.filter(({ isDown }) => !isDown).length;
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const count = `${up} of ${voters.length} members ${up === 1 ? 'answers' : 'answer'}`;
+  const having = (...kinds) => problems.filter(({ kind }) => kinds.includes(kind));
+  const bad = (text) => ({ text, level: 'bad' });
+  if (up < quorum) return bad(`No quorum: writes fail. ${count}.`);
+  if (!voters.some(({ role, isDown }) => role === 'leader' && !isDown)) {
+    return bad('No leader: writes wait for an election.');
+  }
+  if (having('alarm-corrupt').length) return bad('The alarm CORRUPT is raised: v3 serves no keys.');
+  if (having('memory-full').length) return bad('Memory is full: new keys are refused.');
+  if (having('alarm-nospace').length) return bad('The quota is used up: v3 refuses puts.');
+  const refusing = having('disk-full', 'disk-stalled').flatMap(({ names }) => names).join(', ');
+  if (refusing) return bad(`A disk is full or stalls: writes fail on ${refusing}.`);
+  if (up < voters.length) {
+    const warning = up === quorum ? ' One more failure stops them.' : '';
+    return { text: `Writes work, but only ${count}.${warning}`, level: 'warning' };
+  }
+  if (problems.length === 0) return { text: 'All well', level: 'well' };
+  const number = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
+  return { text: `Writes work. ${number}.`, level: 'warning' };
+}
