@@ -91,3 +91,26 @@ tests:
         eval_time: 50m
         exp_samples:
           - {labels: '{}', value: 0}
+
+  - name: the quota of v3 runs out, and calls fail
+    interval: 1m
+    input_series:
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="kvd", instance="m1"}', values: '70x10 90x30'}
+      - {series: 'etcd_server_quota_backend_bytes{job="kvd", instance="m1"}', values: '100x40'}
+      - {series: 'kvd_problem{job="kvd", instance="m1", name="alarm-nospace"}', values: '_x15 1x25'}
+      - series: 'grpc_server_handled_total{job="kvd", instance="m1", grpc_type="unary", grpc_code="NotFound"}'
+        values: '0+100x40'
+      - series: 'grpc_server_handled_total{job="kvd", instance="m1", grpc_type="bidi_stream", grpc_code="Unavailable"}'
+        values: '0+100x40'
+      - series: 'grpc_server_handled_total{job="kvd", instance="m1", grpc_type="unary", grpc_code="ResourceExhausted"}'
+        values: '0x15 0+10x25'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KvdCallsFail"}', value: 1}
+          - {labels: '{alertname="KvdQuotaExceeded"}', value: 1}
+          - {labels: '{alertname="KvdQuotaNearlyUsed"}', value: 1}

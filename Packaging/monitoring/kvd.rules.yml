@@ -45,6 +45,20 @@ groups:
           description: >-
             `kvd-dump verify DATA_DIR` names them. A snapshot is replaced by itself. For a log, restart the
             member with --rejoin. Check the disk.
+      - alert: KvdQuotaExceeded
+        expr: kvd_problem{job=~"kvd.*", name="alarm-nospace"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has the alarm NOSPACE: the v3 API refuses puts"
+          description: >-
+            Compact the history or delete keys, or raise --quota-backend-bytes. An alarm that the quota
+            raised ends by itself.
+      - alert: KvdCorruptAlarm
+        expr: kvd_problem{job=~"kvd.*", name="alarm-corrupt"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has the alarm CORRUPT: the v3 API serves no keys"
+          description: Compare the members with `etcdctl endpoint hashkv --cluster`. Then `etcdctl alarm disarm`.
       - alert: KvdMemberDown
         expr: up{job=~"kvd.*"} == 0
         for: 3m
@@ -53,7 +67,7 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer"
           description: Start the member, or replace it as docs/clustering.md describes.
       - alert: KvdProblem
-        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|memory-full|memory .*|disk-stalled|damage|no-leader"} == 1
+        expr: kvd_problem{job=~"kvd.*", name!~"disk-full|memory-full|memory .*|disk-stalled|damage|no-leader|alarm-.*"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -76,6 +90,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers {{ $value | humanizePercentage }} of the requests with an error"
           description: GET /v2/status and the log of this member say why.
+      - alert: KvdCallsFail
+        expr: >-
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvd.*", grpc_type="unary",
+          grpc_code=~"Unknown|DeadlineExceeded|ResourceExhausted|Internal|Unavailable|DataLoss"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvd.*", grpc_type="unary"}[5m])) > 0.01
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of the v3 calls"
+          description: GET /v2/status and the log of this member say why.
+      - alert: KvdQuotaNearlyUsed
+        expr: >-
+          etcd_mvcc_db_total_size_in_bytes{job=~"kvd.*"} / etcd_server_quota_backend_bytes{job=~"kvd.*"} > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "v3 keys and history take {{ $value | humanizePercentage }} of the quota of {{ $labels.instance }}"
+          description: >-
+            Compact the history, as --auto-compaction-retention does, or raise --quota-backend-bytes.
       - alert: KvdArchiveFails
         expr: increase(kvd_wal_archive_failures_total{job=~"kvd.*"}[1h]) > 0
         labels: {severity: warning}

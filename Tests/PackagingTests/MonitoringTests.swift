@@ -9,7 +9,9 @@ import Testing
 
     /// The names of etcd's and kvd's figures in `text`, without the suffixes of histograms.
     private static func figures(in text: String) -> Set<String> {
-        let names = text.matches(of: /\b(?:etcd|kvd|process)_[a-z0-9_]+/).map { String($0.0) }
+        let names = text.matches(of: /\b(?:etcd|grpc_server|kvd|process)_[a-z0-9_]+/).map {
+            String($0.0)
+        }
         return Set(names.map { $0.replacing(/_(?:bucket|sum|count)$/, with: "") })
     }
 
