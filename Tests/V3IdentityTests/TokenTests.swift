@@ -48,6 +48,19 @@ private let second: Int64 = 1_000_000_000
         #expect(isValid(one, at: 0) && isValid(other, at: 0))
     }
 
+    @Test mutating func aTokenInUseOutlivesManyLoginsButNotASnapshot() throws {
+        let (used, unused) = (try logIn(at: 1), try logIn(at: 2))
+        #expect(isValid(used, at: 0))
+        for index: UInt64 in 3..<70_000 {
+            try users.apply(.authenticate(.init(name: "app")), index: index)
+        }
+        #expect(isValid(used, at: 1) && !isValid(unused, at: 1))
+        // A snapshot does not tell whether the password has changed since the login.
+        users = UserTable(isEnabled: true, revision: 6, users: users.users, roles: [])
+        _ = try logIn(at: 80_000)
+        #expect(!isValid(used, at: 2))
+    }
+
     @Test mutating func aRememberedTokenEndsWithItsPassword() throws {
         let token = try logIn(at: 8)
         var verifier = TokenVerifier(authenticator)

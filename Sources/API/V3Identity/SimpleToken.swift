@@ -1,6 +1,5 @@
 internal import CWebToken
 internal import Passwords
-package import V3Auth
 
 /// etcd's simple token: 16 random letters, a dot, and the index of the login's entry.
 ///
@@ -36,11 +35,5 @@ package struct SimpleToken: Equatable, Sendable {
         var digest = [UInt8](repeating: 0, count: 32)
         guard kvd_sha256(letters, letters.count, &digest) == 1 else { return nil }
         return Base64Text.url.encode(digest)
-    }
-
-    /// Returns this token's login, unless it is void.
-    package func login(in users: UserTable) -> Login? {
-        // The comparison is of hashes, so its duration tells nothing about the letters.
-        users.login(at: index).flatMap { $0.proof == proof ? $0 : nil }
     }
 }

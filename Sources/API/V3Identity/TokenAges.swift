@@ -1,5 +1,6 @@
 internal import DequeModule
 internal import Passwords
+internal import V3Auth
 
 /// Ends the simple tokens that this member has not seen for their lifetime. As in etcd, each member
 /// counts for itself, from the moment at which it applied the login.
@@ -13,7 +14,8 @@ struct TokenAges: Sendable {
     /// Logins up to this index are too old, unless they were used. nil before the first sample.
     private var oldThrough: UInt64?
     private var samples: Deque<(time: Int64, index: UInt64)> = []
-    private var lastUses = BoundedMap<UInt64, Int64>(entriesMax: 1 << 17)
+    /// A token in use keeps its login here, however many newer ones the table takes.
+    private var lastUses = BoundedMap<UInt64, (login: Login, time: Int64)>(entriesMax: 1 << 17)
 
     init(lifetime: Int64) { self.lifetime = lifetime }
 
@@ -27,13 +29,17 @@ struct TokenAges: Sendable {
         samples.append((now, appliedIndex))
     }
 
-    /// Returns false if the token has expired. Otherwise its lifetime begins anew at `until`.
-    mutating func use(_ index: UInt64, now: Int64, until: Int64) -> Bool {
+    /// Returns the login at `index`, unless it has expired or is void.
+    mutating func login(at index: UInt64, in users: UserTable, now: Int64) -> Login? {
         dropOldSamples(now: now)
-        let isAlive = lastUses[index].map { now - $0 < lifetime } ?? (index > oldThrough ?? 0)
-        if isAlive { lastUses[index] = until }
-        return isAlive
+        if let last = lastUses[index] {
+            return now - last.time < lifetime ? users.unlessVoid(last.login) : nil
+        }
+        return index > oldThrough ?? 0 ? users.login(at: index) : nil
     }
+
+    /// The login's lifetime begins anew at `time`.
+    mutating func renew(_ login: Login, at time: Int64) { lastUses[login.index] = (login, time) }
 
     private mutating func dropOldSamples(now: Int64) {
         while let first = samples.first, now - first.time >= lifetime {

@@ -47,9 +47,14 @@ package struct TokenVerifier {
 
     private func verify(simple text: String, _ users: UserTable, _ now: Int64) -> (Caller, Int64)? {
         let until = now + min(authenticator.lifetimeSeconds * Self.second / 8, Self.second)
-        guard let login = SimpleToken(text)?.login(in: users),
-            authenticator.ages.withLock({ $0.use(login.index, now: now, until: until) })
+        guard let token = SimpleToken(text),
+            let login = authenticator.ages.withLock({
+                $0.login(at: token.index, in: users, now: now)
+            }),
+            // The comparison is of hashes, so its duration tells nothing about the letters.
+            login.proof == token.proof
         else { return nil }
+        authenticator.ages.withLock { $0.renew(login, at: until) }
         return (Caller(username: login.username, authRevision: users.revision), until)
     }
 

@@ -15,8 +15,12 @@ struct Logins: Sendable {
     static let chunksCountMax = 256
 
     private var chunks: [[Login]] = []
+    /// The index of the first login, also after its chunk is dropped. Earlier ones are from before
+    /// a snapshot, or from before auth was last switched on.
+    private(set) var firstIndex = UInt64.max
 
     mutating func append(_ login: Login) {
+        firstIndex = min(firstIndex, login.index)
         if let last = chunks.indices.last, chunks[last].count < Self.chunkCountMax {
             chunks[last].append(login)
             return

@@ -54,8 +54,11 @@ package struct UserTable: Sendable {
         content.logins.last(withProof: proof).flatMap(unlessVoid)
     }
 
-    private func unlessVoid(_ login: Login) -> Login? {
-        guard let account = account(login.username) else { return nil }
+    /// Also judges a login that the table has dropped for newer ones.
+    package func unlessVoid(_ login: Login) -> Login? {
+        guard login.index >= content.logins.firstIndex, let account = account(login.username) else {
+            return nil
+        }
         return account.passwordIndex < login.index ? login : nil
     }
 
