@@ -55,7 +55,7 @@ import V3Model
         for path in ["/v3/kv/put", "/v3/watch"] {
             #expect(try http.json("POST", path, "{").text.contains("invalid JSON request"))
         }
-        for path in ["/v3/kv/put/", "/v3/kv", "/v3alpha/kv/put"] {
+        for path in ["/v3/kv/put/", "/v3/kv", "/v4/kv/put"] {
             #expect(try http.json("POST", path, "{}").status == 404)
         }
         #expect(try http.request("GET", "/v3/kv/range").status == 405)
@@ -75,6 +75,14 @@ import V3Model
                 headers: "Origin: http://other.example\r\n"))
         #expect(try http.response().status == 403)
         #expect(try fixture.keys.range(RangeRequest(key: [97], countOnly: true)).count == 1)
+    }
+
+    @Test func clientsThatAskForTheVersionCanMakeTheFirstWrite() throws {
+        let fixture = try KeysCluster()
+        let http = try fixture.cluster.client(0)
+        #expect(try http.request("GET", "/version").text.contains("2.3.8"))
+        #expect(try http.json("GET", "/version", "{}").text.contains(#""etcdserver":"3."#))
+        #expect(try http.json("POST", "/v3alpha/kv/put", #"{"key":"YQ=="}"#).status == 200)
     }
 
     @Test func aFlagSwitchesItOff() throws {

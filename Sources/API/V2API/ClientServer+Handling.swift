@@ -97,7 +97,7 @@ extension ClientServer {
             preconditionFailure("these have functions of their own")
         case .machines: .answer(machines())
         case .invalidAuthPath: .answer(invalidAuthPath())
-        case .version: .answer(version())
+        case .version: .answer(version(request))
         case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
         case .monitoring(let endpoint): .report(endpoint)
         }

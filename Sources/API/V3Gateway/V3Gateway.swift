@@ -14,7 +14,8 @@ package import V2API
 package struct V3Gateway: ForeignAPI {
     package typealias CommonName = @Sendable (any Channel) -> String?
 
-    package let pathPrefixes = ["/v3/", "/v3beta/"]
+    /// Clients choose `/v3alpha/` while `/version` names an etcd 2.
+    package let pathPrefixes = ["/v3/", "/v3beta/", "/v3alpha/"]
     /// Base64 takes a third more than the message, and the rest is for names and white space.
     package var bodyBytesMax: Int { 2 * messageBytesMax }
 

@@ -31,8 +31,11 @@ extension ClientServer {
         return .json(.ok)
     }
 
-    func version() -> Answer {
-        let form = Compatibility(shared.fixedCompatibility, hasV3Data: engine.view.v3.isOn)
+    /// Patroni's client of the v3 API refuses an etcd 2, so it could never make the first v3 write.
+    /// Unlike the clients of the v2 API, it sends this request with a body.
+    func version(_ request: ClientRequest) -> Answer {
+        let isForV3 = engine.view.v3.isOn || request.body != nil
+        let form = Compatibility(shared.fixedCompatibility, hasV3Data: isForV3)
         let versions = form.versions(cluster: engine.clusterVersion)
         body.append(MemberVersions.json(server: versions.server, cluster: versions.cluster))
         return Answer(.ok, .json)
