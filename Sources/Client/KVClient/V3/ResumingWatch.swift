@@ -22,12 +22,11 @@ package struct ResumingWatch {
                 advance(past: response)
                 return response
             } catch {
-                if let lost = lines.take() {
-                    client.client.members.avoid(lost.response.origin.endpoint)
-                }
+                let lost = lines.take()?.response.origin.endpoint
                 // On the first attempt, a wrong address is more likely than a restart of the
                 // cluster.
                 guard case .unreachable = error, hasConnected else { throw error }
+                if let lost { client.client.members.avoid(lost) }
                 guard (try? await Task.sleep(for: pause)) != nil else { throw .cancelled }
                 pause = min(max(pause * 2, .milliseconds(20)), .seconds(1))
             }
@@ -48,9 +47,7 @@ package struct ResumingWatch {
 
     private mutating func connect() async throws(V3ClientError) -> WatchResponse {
         var call = V3Call("watch", WatchRequest.create(request))
-        call.requiresLeader = true
-        // etcd 3.5 reports an expired token as a denial, so each connection gets a new one.
-        client.client.v3Token.value = nil
+        call.isWatch = true
         let (lines, created) = try await client.perform(call) { response throws(V3ClientError) in
             let lines = V3Lines<WatchResponse>(response)
             let created = try await lines.first()

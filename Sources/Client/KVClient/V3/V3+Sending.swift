@@ -11,8 +11,7 @@ struct V3Call {
     var isWrite = false
     /// The member to ask; nil for any.
     var endpoint: String?
-    /// Whether a member without a leader refuses the call, and ends its stream.
-    var requiresLeader = false
+    var isWatch = false
     /// nil for the configured one.
     var timeout: Duration?
 
@@ -88,7 +87,10 @@ extension KVClient.V3 {
             do {
                 return try await receive(open(call, at: endpoint, token: token))
             } catch {
-                let isStale = error.status.map(Self.staleTokenStatuses.contains) == true
+                // etcd reports the expired token of a watch as a denial.
+                let isStale =
+                    error.status.map(Self.staleTokenStatuses.contains) == true
+                    || call.isWatch && error.status == .permissionDenied
                 guard isStale, client.configuration.credentials != nil else { throw error }
             }
         }
@@ -122,7 +124,8 @@ extension KVClient.V3 {
             headers: [("Content-Type", "application/json")],
             body: call.json)
         if !token.isEmpty { request.headers.append(("Authorization", token)) }
-        if call.requiresLeader { request.headers.append(("Grpc-Metadata-Hasleader", "true")) }
+        // A member that has lost its leader would leave the watch without events.
+        if call.isWatch { request.headers.append(("Grpc-Metadata-Hasleader", "true")) }
         let origin = V3Origin(endpoint: endpoint, isWrite: call.isWrite)
         let timeout = min(call.timeout ?? .seconds(Int32.max), client.configuration.answerTimeout)
         let response: V3Response
