@@ -221,8 +221,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/EtcdctlCommands",
         [
-            "Addresses", "CommandSupport", "DNSWire", "DataDirTools", "KVClient", "RaftModel",
-            "Storage", "StorageIO", "TextFormats",
+            "Addresses", "CommandSupport", "DNSWire", "DataDirTools", "EtcdFiles", "KVClient",
+            "RaftModel", "Storage", "StorageIO", "TextFormats", "V3JSON", "V3Model",
         ]),
     module(
         "Sources/Programs/KvctlCommands",

@@ -3,7 +3,7 @@ import GoldenSupport
 import ProcessSupport
 import Processes
 
-/// Commands and what they printed: a file in `Fixtures/etcdctl/2.3`.
+/// Commands and what they printed: a file in `Fixtures/etcdctl`.
 ///
 ///     # a comment
 ///     $ etcdctl get /nokey            a line for bash
@@ -47,8 +47,12 @@ final class RecordingSession {
     private let environment: [String: String]
     private let names: [(own: String, common: String)]
 
-    init(server: URL, etcdctl: URL) throws {
-        cluster = try KvdCluster(size: 1, executable: server)
+    init(server: URL, etcdctl: URL, isVersion3: Bool = false) throws {
+        let flags = ["--enable-v2", "--bcrypt-cost", "4", "--heartbeat-interval", "50"]
+        cluster =
+            try isVersion3
+            ? KvdCluster(size: 1, extra: flags + ["--election-timeout", "500"], executable: server)
+            : KvdCluster(size: 1, executable: server)
         folder = try TemporaryFolder()
         let client = "127.0.0.1:\(cluster.clientPorts[0])"
         let unused = try FreePorts.take(2).sorted().map { "127.0.0.1:\($0)" }
@@ -65,7 +69,10 @@ final class RecordingSession {
             "SERVER": server.path, "BASH_ENV": folder.path("functions"),
         ]
         // The default timeout of one second is too short on a busy test machine.
-        let program = "exec -a etcdctl '\(etcdctl.path)' --timeout 1m --total-timeout 1m \"$@\""
+        let (variable, limits) =
+            isVersion3
+            ? ("ETCDCTL_API=3", "--command-timeout 1m") : ("", "--timeout 1m --total-timeout 1m")
+        let program = "\(variable) exec -a etcdctl '\(etcdctl.path)' \(limits) \"$@\""
         _ = FileManager.default.createFile(
             atPath: folder.path("etcdctl"), contents: Data("#!/bin/bash\n\(program)\n".utf8),
             attributes: [.posixPermissions: 0o755])
@@ -81,6 +88,9 @@ final class RecordingSession {
         watched() {
             until curl -s "$CLIENT/v2/stats/store" | grep -q '"watchers":[1-9]'; do :; done
         }
+        ids() { sed -E 's/[0-9]{15,20}/ID/g;s/(raft_term":|RaftTerm" : )[0-9]+/\\1T/g'; }
+        code() { "$@" >/dev/null 2>&1; echo "code $?"; }
+        refused() { "$@" 2>&1 >/dev/null | tail -1; echo "code ${PIPESTATUS[0]}"; }
 
         """
 

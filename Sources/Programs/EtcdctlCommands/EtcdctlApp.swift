@@ -5,23 +5,28 @@ internal import CommandSupport
 ///     etcdctl [global flags] COMMAND [flags] ARGUMENTS
 ///     etcdctl [global flags] GROUP [flags] COMMAND [flags] ARGUMENTS
 ///
-/// An invalid flag prints the help on standard output and exits with 0, as scripts for 2.3 expect.
+/// An invalid flag or command prints what 2.3 prints. Unlike 2.3 it does not exit with 0, because a
+/// script must not take a command that did nothing for a success.
 struct EtcdctlApp {
     private let program: String
+    /// The whole command line.
+    private let line: [CommandWord]
 
-    init(program: String) { self.program = program }
+    init(program: String, _ line: [CommandWord]) { (self.program, self.line) = (program, line) }
 
-    func run(_ words: [CommandWord]) async -> Int32 {
+    func run() async -> Int32 {
         let level = EtcdctlLevel(
             name: "etcdctl", helpName: program, usage: "A simple command line client for etcd.",
             commands: EtcdctlCommand.all, flags: EtcdctlCommand.globalFlags)
-        let global = GoFlagSet(level.flags, parsing: words)
+        let global = GoFlagSet(level.flags, parsing: line)
         if let (second, first) = global.doubled {
             Console.print("Cannot use two forms of the same flag: \(second) \(first)")
             level.showHelp()
+            return 1
         } else if global.isBroken {
             Console.print("Incorrect Usage.\n")
             level.showHelp()
+            return incorrectUsage().code
         } else if global.bool("help") {
             level.showHelp()
         } else if global.bool("version") {
@@ -43,7 +48,10 @@ struct EtcdctlApp {
         _ words: [CommandWord], at level: EtcdctlLevel, _ global: GoFlagSet
     ) async throws {
         guard let name = words.first?.text else { return level.showDefaultHelp() }
-        guard let command = level.command(name) else { return level.showHelp(of: name) }
+        guard let command = level.command(name) else {
+            level.showHelp(of: name)
+            throw Self.unknownCommand
+        }
         if !command.subcommands.isEmpty {
             return try await runGroup(command, Array(words.dropFirst()), global)
         }
@@ -51,15 +59,18 @@ struct EtcdctlApp {
         if own.isBroken {
             Console.print("Incorrect Usage.\n")
             level.showHelp(of: name)
+            throw incorrectUsage()
         } else if let (second, first) = own.doubled {
             Console.print("Cannot use two forms of the same flag: \(second) \(first)\n")
             level.showHelp(of: name)
+            throw Exit(1)
         } else if own.bool("help") {
             level.showHelp(of: name)
         } else if let action = command.action {
             try await action(EtcdctlContext(global: global, own: own))
         } else if let topic = own.arguments.first?.text {
             level.showHelp(of: topic)
+            if level.command(topic) == nil { throw Self.unknownCommand }
         } else {
             level.showHelp()
         }
@@ -76,12 +87,24 @@ struct EtcdctlApp {
         if let (second, first) = flags.doubled {
             Console.print("Cannot use two forms of the same flag: \(second) \(first)\n")
             level.showGroupHelp()
+            throw Exit(1)
         } else if flags.isBroken {
             Console.print("Incorrect Usage.\n")
             level.showGroupHelp()
+            throw Exit(1)
         } else {
             try await run(flags.arguments, at: level, global)
         }
+    }
+
+    private static let unknownCommand = Exit(3)
+
+    /// Names the way out if etcdctl 3 would take the line.
+    private func incorrectUsage() -> Exit {
+        if Etcdctl3App(line).isValid {
+            Console.error("This is a command line of etcdctl 3. Set ETCDCTL_API=3 for it.")
+        }
+        return Exit(1)
     }
 
     /// Reorders a command's words as etcdctl's parser does: the first flag and all later words move

@@ -3,10 +3,12 @@ internal import Glibc
 
 /// `--discovery-srv`: a cluster's client URLs from the DNS, those with TLS first.
 enum ServiceRecords {
-    static func clientURLs(of domain: String) throws(ClusterError) -> [String] {
+    /// - Parameter suffix: tells several clusters in one domain apart.
+    static func clientURLs(of domain: String, suffix: String = "") throws(ClusterError) -> [String]
+    {
         var (urls, reasons) = ([String](), [String]())
         for (service, scheme) in [("etcd-client-ssl", "https"), ("etcd-client", "http")] {
-            let name = "_\(service)._tcp.\(domain)"
+            let name = "_\(service)\(suffix.isEmpty ? "" : "-")\(suffix)._tcp.\(domain)"
             do throws(ClusterError) {
                 urls += try lookUp(name).map { "\(scheme)://\($0.host):\($0.port)" }
             } catch { reasons.append("lookup \(name)\(error)") }

@@ -5,7 +5,7 @@ internal import KvctlCommands
 internal import NIOCore
 internal import Platform
 
-/// `kvctl`, and etcdctl 2.3.8 when it is called `etcdctl`.
+/// `kvctl`, and etcdctl 2.3.8 or 3.5 when it is called `etcdctl`.
 @main
 enum Kvctl {
     static func main() async {

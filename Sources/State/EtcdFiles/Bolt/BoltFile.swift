@@ -43,6 +43,13 @@ struct BoltFile<File: StorageFile> {
     /// pages that were read.
     var hasChanged: Bool { (try? Self.newestMeta(of: file)) != meta }
 
+    /// In the order of their bytes.
+    var bucketNames: [String] {
+        buckets.keys.sorted { $0.lexicographicallyPrecedes($1) }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
+    }
+
     func has(_ bucket: String) -> Bool { buckets[Array(bucket.utf8)] != nil }
 
     func isEmpty(_ bucket: String) throws(EtcdDatabaseError) -> Bool {

@@ -91,7 +91,7 @@ package struct DatabaseContents: Sendable {
     }
 
     /// Returns whether the file has a checksum.
-    private static func verifyChecksum(
+    static func verifyChecksum(
         of file: some StorageFile, sizeBytes: Int
     ) throws(EtcdDatabaseError) -> Bool {
         let rest = sizeBytes % DatabaseFormat.sectorBytes
