@@ -128,4 +128,19 @@ import V3Model
         }
         #expect(refusal?.code == 12)
     }
+
+    @Test func aRangeStreamSortsByATargetThatHasNoOrder() throws {
+        let keys = try KeysCluster().keys
+        for (key, value) in [("ka", "3"), ("kb", "1"), ("kc", "2")] {
+            try keys.put(key, Array(value.utf8))
+        }
+        var request = RangeRequest(prefix: "k")
+        request.sortTarget = .value
+        let stream = try keys.grpc.open("/etcdserverpb.KV/RangeStream")
+        try stream.send(request)
+        stream.closeSending()
+        let message: RangeStreamResponse? = try stream.receive(timeout: .seconds(30))
+        let sorted = message?.rangeResponse.kvs.map { String(decoding: $0.key, as: UTF8.self) }
+        #expect(sorted == ["kb", "kc", "ka"])
+    }
 }

@@ -25,10 +25,9 @@ final class RangeStream: ServerStream {
 
     func start(_ request: RangeRequest, by caller: Caller) throws(V3Error) {
         try RequestCheck.check(request)
-        var request = request
-        // etcd takes a target without an order for no sorting here.
-        if request.sortOrder == .none { request.sortTarget = .key }
-        guard request.sortTarget == .key, request.sortOrder != .descend else {
+        // etcd lets any target pass that has no order, and sorts by it as `Range` does.
+        let isByKey = request.sortTarget == .key
+        guard request.sortOrder == .none || (isByKey && request.sortOrder == .ascend) else {
             throw V3Error(code: 12, message: "RangeStream does not support custom sort orders")
         }
         guard !request.hasFilters else {
@@ -36,8 +35,9 @@ final class RangeStream: ServerStream {
         }
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: request.range, by: caller)
-            let (keys, request) = (view.keys, request)
-            v3.walk(keysCount: keys.cost(ofCounting: request), for: call) { () throws(V3Error) in
+            let keys = view.keys
+            let cost = isByKey ? keys.cost(ofCounting: request) : keys.cost(of: request)
+            v3.walk(keysCount: cost, for: call) { () throws(V3Error) in
                 try keys.list(request)
             } then: { [self] response, list in
                 var last = response
