@@ -1,5 +1,6 @@
 import BlockingGRPC
 import BlockingHTTP
+import Foundation
 import ProcessSupport
 import Testing
 import V3Model
@@ -40,6 +41,33 @@ import V3Model
         #expect(try clients[leader].failure("Maintenance/MoveLeader", move) == nil)
         #expect(try clients[leader].status().leader == move.targetID)
         #expect(try clients[leader].failure("Maintenance/MoveLeader", move) == .notLeader)
+    }
+
+    @Test func aStatusWaitsForAMemberThatCatchesUp() throws {
+        let (cluster, clients) = try KvdCluster.operated(size: 3)
+        func restartAlone(_ flags: [String]) throws -> OperatorClient {
+            for member in cluster.members { member?.kill(SIGSTOP) }
+            try cluster.start(2, adding: flags)
+            try waitUntil("it listens") { (try? OperatorClient(cluster, 2).grpc.ping()) != nil }
+            return try OperatorClient(cluster, 2)
+        }
+        func resume() { for member in cluster.members { member?.kill(SIGCONT) } }
+        defer { resume() }
+        cluster.killNine(2)
+        #expect(try restartAlone([]).status().errors == [V3Error.noLeader.message])
+        cluster.killNine(2)
+        resume()
+
+        try waitUntil("two members take a write") {
+            try clients[0].failure("KV/Put", Self.put) == nil
+        }
+        let revision = try clients[0].status().header.revision
+        let late = try restartAlone(["--election-timeout", "30000"])
+        let call = try late.grpc.start("/etcdserverpb.Maintenance/Status", EmptyMessage())
+        try late.grpc.ping()
+        resume()
+        let status = try #require(try call.receive() as StatusResponse?)
+        #expect(status.header.revision >= revision && status.errors.isEmpty)
     }
 
     private func fill(_ client: OperatorClient) throws {

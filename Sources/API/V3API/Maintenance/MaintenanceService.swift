@@ -29,11 +29,24 @@ final class MaintenanceService: V3Service {
         ]
     }
 
-    /// Answers at once, also on a member that has no leader or catches up.
-    private func status(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) throws(V3Error)
-    {
-        try v3.view.users.authorizeUser(caller)
-        v3.inspect(for: call, { StatusResponse($0) }) { call.reply($0) }
+    /// Clients take the revision for the member's newest, so a member that catches up waits. It
+    /// answers after an election timeout in any case, because operators ask what is wrong with it.
+    private func status(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) {
+        guard !v3.engine.isReadable() else { return sendStatus(call, caller) }
+        var isWaiting = true
+        let answer = { [self] in
+            if exchange(&isWaiting, with: false), call.isOpen { sendStatus(call, caller) }
+        }
+        let timing = v3.member.configuration
+        v3.schedule(in: TimeAmount(timing.heartbeatInterval * timing.electionTicks), answer)
+        v3.engine.whenReadable(ticket: v3.ticket { _ in answer() })
+    }
+
+    private func sendStatus(_ call: any Call, _ caller: Caller) {
+        call.attempt { () throws(V3Error) in
+            try v3.view.users.authorizeUser(caller)
+            v3.inspect(for: call, { StatusResponse($0) }) { call.reply($0) }
+        }
     }
 
     private func alarm(_ call: any Call, _ request: AlarmRequest, _ caller: Caller) throws(V3Error)

@@ -23,7 +23,7 @@ extension StatusResponse {
             dbSizeQuota: Int64(engine.configuration.v3.quotaBytes ?? -1))
     }
 
-    /// The reasons for which this member refuses writes, with etcd's texts where it has them.
+    /// The reasons for which this member refuses calls, with etcd's texts where it has them.
     private static func errors(_ engine: Engine, _ alarms: [AlarmMember]) -> [String] {
         var errors = engine.leader == .none ? [V3Error.noLeader.message] : []
         errors += alarms.map {
@@ -34,6 +34,8 @@ extension StatusResponse {
         if engine.isDiskFull { refusals.append(.diskFull) }
         if engine.isDiskStalled { refusals.append(.diskStalled) }
         if engine.needsStateTransfer { refusals.append(.stateIsVoid) }
-        return errors + refusals.map(\.description)
+        errors += refusals.map(\.description)
+        guard errors.isEmpty, !engine.isReadable else { return errors }
+        return ["this member is catching up; its revision may be behind"]
     }
 }
