@@ -146,6 +146,14 @@ import V3Store
         #expect(try member.verify(path).text.contains("db: DAMAGED"))
     }
 
+    /// etcd's log ends with entry 52.
+    @Test func dataThatAnEarlierKvdHasLeftAreThereBeforeItsEntries() throws {
+        try Fixture.unpack("v3.4.23-under-kvd", into: member.directory)
+        let path = "\(member.directory.path)/v3.4.23-under-kvd"
+        #expect(try !restore(path).isOn)
+        #expect(try restore(path) { $0.restorePoint = .index(53) }.keys.keyCount == 1)
+    }
+
     @Test func anExportDropsV3DataOnlyOnRequest() throws {
         var export = EtcdExport()
         (export.directory, export.target) = (member.path, "\(member.directory.path)/back")

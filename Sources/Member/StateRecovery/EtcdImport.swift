@@ -35,6 +35,8 @@ package struct EtcdImport {
     package let databasePath: String
     /// nil if it is unreadable.
     package let database: EtcdDatabase?
+    /// The last entry before the data were abandoned, if they can still be loaded up to it.
+    package private(set) var lastIndexWithData: UInt64?
     private let base: Base
     private let missed: [Entry]
 
@@ -59,6 +61,9 @@ package struct EtcdImport {
         // Only an older kvd makes a snapshot without the v3 data, and then releases their log.
         if log.decision == .abandoned || (base.isOwn && !log.reachesBase) {
             fate = hasData ? .abandoned : .noData
+            if hasData, database != nil, log.isWholeUpToDecision {
+                lastIndexWithData = log.decisionIndex - 1
+            }
             return
         }
         if case .failure(let error) = found { throw Self.refusal("\(error)", path) }
@@ -134,13 +139,14 @@ private struct LogSurvey {
     private(set) var hasV3Writes = false
     /// The v3 entries between the database and the snapshot.
     private(set) var missed: [Entry] = []
-    private var decisionIndex: UInt64 = 0
+    private(set) var decisionIndex: UInt64 = 0
     private let firstIndex: UInt64
     /// The log has all entries from `firstIndex` up to before this one.
     private var nextIndex: UInt64
     private let base: EtcdImport.Base
 
     var reachesBase: Bool { nextIndex > base.index }
+    var isWholeUpToDecision: Bool { decision != nil && nextIndex > decisionIndex }
 
     init(
         _ walPath: String, after index: UInt64, base: EtcdImport.Base, _ storage: some FileStorage

@@ -38,8 +38,8 @@ extension PeerLink {
         case .mismatch("incompatible version"):
             transport.logger.error(
                 """
-                peer \(id) at \(url) refuses this member: incompatible version. It runs etcd 3, \
-                and \(ClusterVersion.etcd3Refusal)
+                peer \(id) at \(url) refuses this member: incompatible version. It runs etcd 3. \
+                \(ClusterVersion.etcd3Refusal)
                 """)
         case .mismatch(let text):
             transport.logger.error(

@@ -81,10 +81,14 @@ struct Etcd3DataDirectory {
     private func abandonment(_ source: EtcdImport) -> String {
         let key = source.database?.newestKey.map { String(decoding: $0.prefix(200), as: UTF8.self) }
         let data = key.map { "holds v3 keys, such as \($0.quotedAsGo)" } ?? "may hold v3 data"
+        // The log can have writes that the database lacks.
+        let copy = source.lastIndexWithData.map {
+            "\(configuration.dataDirectory) --at-index \($0)"
+        }
         return """
             \(configuration.dataDirectory) \(data). An earlier kvd has continued this cluster \
             without them, so THEY ARE NOT SERVED, and the v3 key space begins empty. \
-            `kvd-dump restore \(source.databasePath)` makes a new cluster with them
+            `kvd-dump restore \(copy ?? source.databasePath)` makes a new cluster with them
             """
     }
 

@@ -25,6 +25,9 @@ extension Progress {
     func readSnapshot(
         _ path: String, _ storage: some FileStorage
     ) throws(DumpError) -> LoadedSnapshot {
+        if (try? storage.open(path, for: .reading).read(count: 2, at: 0)) == [0x1f, 0x8b] {
+            throw DumpError("\(path): it is compressed with gzip. Unpack it with gunzip first.")
+        }
         // `etcdctl snapshot save` gives a file any name.
         if DatabaseContents.recognizes(path, storage: storage) {
             return try readDatabase(path, storage)
@@ -46,10 +49,12 @@ extension Progress {
 
     /// Returns the state of `snapshot`, or the empty one.
     ///
-    /// - Parameter importsEtcdData: adds the v3 data of an etcd 3, as a start does.
+    /// - Parameters:
+    ///   - importsEtcdData: adds the v3 data of an etcd 3, as a start does.
+    ///   - target: an index before these data were abandoned has them, too.
     func makeState(
         from snapshot: LoadedSnapshot?, _ files: MemberFiles, importsEtcdData: Bool,
-        _ storage: some FileStorage
+        for target: RestorePoint = .end, _ storage: some FileStorage
     ) throws(DumpError) -> MemberState {
         let state = MemberState()
         if let snapshot { state.restore(snapshot.image, monotonic: 0) }
@@ -60,7 +65,9 @@ extension Progress {
         try DumpError.catching { () throws(RecoveryError) in
             let source = try EtcdImport(
                 snapPath: snapPath, walPath: files.walPath, after: base, storage: storage)
-            guard let source, source.fate == .imported else { return }
+            let index = if case .index(let index) = target { index } else { UInt64.max }
+            guard let source, source.fate == .imported || index <= source.lastIndexWithData ?? 0
+            else { return }
             begin("reading \(source.databasePath)", totalBytes: 0)
             try source.load(into: state, storage: storage, progress: reached)
         }

@@ -137,7 +137,8 @@ struct StateSource {
         _ passedOver: inout [String], _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource? {
         let state = try progress.makeState(
-            from: loaded, files, importsEtcdData: options.importsEtcdData, storage)
+            from: loaded, files, importsEtcdData: options.importsEtcdData, for: options.target,
+            storage)
         state.acceptsAnyVersion = !options.isStrict
         let target = options.target
         let snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
