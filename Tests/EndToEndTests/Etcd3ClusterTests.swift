@@ -89,7 +89,8 @@ struct Etcd3ClusterTests {
     @Test func aNewMemberJoins() throws {
         var first = try start(0, asEtcd: true)
         try first.waitReady()
-        _ = try successful { try post("/v3/kv/put", #"{"key":"aw==","value":"dg=="}"#) }
+        // Listing alarms leaves a v3 entry, but no data. So the new member gets etcd's entries.
+        _ = try successful { try post("/v3/maintenance/alarm", "{}") }
         try waitUntil("its version") { try get("/version", on: 0).text.contains(#"cluster":"3."#) }
         killNine(first)
         first = try start(0, asEtcd: false)
