@@ -24,13 +24,11 @@ import Testing
         "proxy": "readonly",
         "max-request-bytes": "2000",
         "listen-client-http-urls": "http://127.0.0.1:2381",
-    ]
-
-    private static let refused = [
         "enable-v2": "false",
         "v2-deprecation": "write-only",
-        "experimental-enable-v2v3": "/v2",
     ]
+
+    private static let refused = ["experimental-enable-v2v3": "/v2"]
 
     /// Flags that keep no caller of the v2 API or of the peer port out.
     private static let others = """

@@ -131,7 +131,7 @@ import Testing
         ("name: \"a\\0\"", "f:1: name has a byte that is not text"),
         ("\npeer-transport-security: true", "f:2: peer-transport-security is a section"),
         ("\n\nheartbeat-interval: 300", "See heartbeat-interval (f:3)."),
-        ("enable-v2: false", "enable-v2 (f:1)=false switches the v2 API off"),
+        ("enable-v2: false\nproxy: on", "enable-v2 (f:1) or "),
         ("discovery-config: {client: {endpoints: [a]}}", "no discovery by the v3 API"),
         (laughs + "? *a9\n: x", "f:3: the file has more than 16 aliases"),
         (String(repeating: "[", count: 100_000), "f:1: the file has more than 128 opening"),

@@ -58,6 +58,9 @@ extension ClientServer {
         let method = request.head.method
         if method == .OPTIONS, ByteSearch.equal(line, "*") { return .answer(Answer(.ok, nil)) }
         switch RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch) {
+        case .endpoint(let endpoint, _) where !servesV2 && endpoint.isOfV2:
+            body.append("404 page not found: the v2 API is off (--enable-v2)\n")
+            return .answer(.page(.notFound))
         case .endpoint(.keys, let target):
             return handleKeys(request, target, ticket: ticket, isReadable: isReadable)
         case .endpoint(.monitoring(.backup), _):

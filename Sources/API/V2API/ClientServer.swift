@@ -31,6 +31,7 @@ final class ClientServer: LoopService {
     let router: (any RequestRouter)?
     lazy var foreignRoutes = configuration.foreignAPI?.makeRoutes(on: loop)
     let foreignBytesMax: Int
+    let servesV2: Bool
     let events: EventSender
     let meter = RequestMeter()
     let reads: ReadCounter
@@ -56,6 +57,7 @@ final class ClientServer: LoopService {
         (self.loop, engine, eventLoop) = (loop, loop.engine, loop.eventLoop)
         (self.configuration, self.shared, self.router) = (configuration, shared, router)
         foreignBytesMax = configuration.foreignAPI?.bodyBytesMax ?? 0
+        servesV2 = configuration.servesV2
         events = EventSender(loop, configuration)
         reads = ReadCounter(loop.engine.local)
         gate = AuthGate(shared.credentials)

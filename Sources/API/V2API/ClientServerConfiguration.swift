@@ -36,6 +36,9 @@ package struct ClientServerConfiguration: Sendable {
     /// not stand for users.
     package var commonName: (@Sendable (any Channel) -> String?)?
 
+    /// Without it, the routes of etcd's v2 API answer 404. See `Endpoint.isOfV2`.
+    package var servesV2 = true
+
     /// Serves further paths.
     package var foreignAPI: (any ForeignAPI)?
 

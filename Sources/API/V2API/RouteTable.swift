@@ -37,6 +37,15 @@ enum Endpoint: Equatable, Sendable {
     case version, logLevel, probe
     case monitoring(MonitoringEndpoint)
     case webPage(ClientServer.WebPageRoute)
+
+    /// Whether etcd has it only with `--enable-v2`.
+    var isOfV2: Bool {
+        switch self {
+        case .keys, .members, .machines, .auth, .invalidAuthPath: true
+        case .monitoring(let page): [.statsSelf, .statsStore, .statsLeader].contains(page)
+        case .version, .logLevel, .probe, .webPage: false
+        }
+    }
 }
 
 /// One line of the route table.

@@ -62,6 +62,7 @@ extension ServerConfiguration {
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
         port.hasCommonNamesForV2 = etcd3Sign != nil
+        port.servesV2 = servesV2
         if clientTLS.isCertificateDemandedByFlag {
             port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }

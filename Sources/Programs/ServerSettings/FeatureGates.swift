@@ -12,7 +12,7 @@ struct FeatureGates: Equatable, Sendable {
             [
                 "StopGRPCServiceOnDefrag", "TxnModeWriteWithSharedBuffer",
                 "FastLeaseKeepAlive", "PriorityRequest", "AllBeta",
-            ], FlagTable.v3Only
+            ], FlagTable.etcdInternals
         ),
     ]
 

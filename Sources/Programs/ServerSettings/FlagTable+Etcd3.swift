@@ -8,10 +8,11 @@ extension FlagTable {
     private static let v2Switches: [FlagDefinition] = [
         .init(
             "enable-v2", .boolean, default: "true", .etcd3, since: "3.2",
-            "An error if false, as kvd has no other API. Some data dirs of etcd 3 need it set."),
+            "Serves the keys, users, members and statistics of the v2 API. On the data dir of an "
+                + "etcd 3 with v3 auth, the default is false."),
         .init(
             "v2-deprecation", .text, default: "not-yet", .etcd3, since: "3.5",
-            "An error unless not-yet, as the later stages switch the v2 API off."),
+            "Each stage after not-yet is enable-v2=false. No stage deletes v2 keys."),
         .init(
             "feature-gates", .syntax(.featureGates), .etcd3, since: "3.6",
             "SetMemberLocalAddr=true calls peers from the first advertised peer address that is "
@@ -19,17 +20,17 @@ extension FlagTable {
                 + "experimental-enable-lease-checkpoint. The other gates get a warning."),
     ]
 
-    static let v3Only = "it concerns the v3 API only, which kvd does not have"
+    static let etcdInternals = "it tunes or traces a part of etcd that kvd does not have"
     static let alwaysVerifies =
         "kvd always verifies its data at a start, and compares members as -verify-every says"
 
-    /// None of these keeps a caller of the v2 API or of the peer port out.
+    /// None of these keeps a caller out.
     private static let withoutEffect: [FlagDefinition] =
         without(
-            v3Only, "experimental-gRPC-addr experimental-auto-compaction-retention",
+            etcdInternals, "experimental-gRPC-addr experimental-auto-compaction-retention",
             booleans: "experimental-v3demo", since: "2.3")
         + without(
-            v3Only,
+            etcdInternals,
             """
             client-cert-file
             client-key-file experimental-distributed-tracing-address
@@ -55,7 +56,7 @@ extension FlagTable {
             discovery-keepalive-time discovery-keepalive-timeout
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
-        + without("it adds figures of gRPC, which kvd does not have", "metrics")
+        + without("kvd always gives the same figures", "metrics")
         + without(
             "kvd always sets SO_REUSEADDR, so a restart need not wait for its ports", "",
             booleans: "socket-reuse-address")

@@ -28,19 +28,16 @@ extension ServerConfiguration {
         FlagTable.all.first { $0.isOfEtcd3 && setFlags.contains($0.name) }.map { spelling($0.name) }
     }
 
-    /// Returns a fault for each flag that switches the v2 API off.
-    func v2SwitchFaults(_ arguments: ServerArguments) -> [ConfigurationError] {
-        let stage = arguments.v2Deprecation
+    /// Returns a fault if the v2 API is off in a role that has no other.
+    func v2SwitchFaults() -> [ConfigurationError] {
+        guard !servesV2, proxy.mode != .off || discoveryService != nil else { return [] }
         return [
-            ("enable-v2", "false", "true", !arguments.enableV2),
-            ("v2-deprecation", stage, "not-yet", !stage.isEmpty && stage != "not-yet"),
-        ].filter(\.3).map { flag, value, wanted, _ in
             ConfigurationError(
                 .check,
-                "\(spelling(flag))=\(value) switches the v2 API off, and kvd serves no other",
-                advice: "Keep etcd for programs that use the v3 API. If the v2 API is wanted, set "
-                    + "\(spelling(flag))=\(wanted): users of the v3 API do not protect it.")
-        }
+                "\(spelling("enable-v2")) or \(spelling("v2-deprecation")) switches the v2 API "
+                    + "off, which a proxy and a discovery service are for",
+                advice: "Remove the flag, or let v3 clients call the members.")
+        ]
     }
 
     /// Returns a line for each port with a trusted CA alone, as its meaning depends on the sign.

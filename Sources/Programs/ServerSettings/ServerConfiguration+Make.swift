@@ -28,7 +28,7 @@ extension ServerConfiguration {
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
-        faults += configuration.v2SwitchFaults(arguments)
+        faults += configuration.v2SwitchFaults()
         if let flag = configuration.flagOfEtcd3 { configuration.followEtcd3(sign: flag) }
         return configuration
     }
@@ -58,6 +58,7 @@ extension ServerConfiguration {
         historyEventsCount = Int(clamping: arguments.historyEvents)
         historyBytesMax = Int(clamping: arguments.historyBytes)
         requestBytesMax = Int(clamping: arguments.maxRequestBytes)
+        servesV2 = arguments.enableV2 && ["", "not-yet"].contains(arguments.v2Deprecation)
         v3Limits = V3Limits(arguments, setFlags: setFlags)
         servesGateway = arguments.enableGrpcGateway
         keyBytesMax = Int(clamping: arguments.maxKeyBytes)

@@ -42,6 +42,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// The number of events kept for late watchers.
     package var historyEventsCount: Int
     package var historyBytesMax: Int
+    /// `--enable-v2` and `--v2-deprecation`
+    package var servesV2 = true
     package var v3Limits = V3Limits()
     /// `--enable-grpc-gateway`
     package var servesGateway = true
