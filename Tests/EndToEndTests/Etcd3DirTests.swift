@@ -1,3 +1,5 @@
+import BlockingHTTP
+import Foundation
 import ProcessSupport
 import Testing
 
@@ -22,6 +24,37 @@ import Testing
             #expect(log.contains("holds v3 keys, such as \"/service/db/leader\""), "\(log)")
             #expect(log.contains("protects neither the v2 keys nor /v2/members"), "\(log)")
             #expect(!log.contains("importing"))
+        }
+    }
+
+    @Test func v2StaysClosedWhereEtcdAskedForPasswords() throws {
+        let flags = ["--data-dir", try bench.unpack("v3.4.23-v3-auth")]
+        for (more, status) in [([], 404), (["--enable-v2"], 200)] {
+            try bench.expectStart(flags + more) { http in
+                let answer = try http.request("GET", "/v2/keys/")
+                #expect(answer.status == status)
+            }
+        }
+    }
+
+    /// The first releases skip unknown entries while `snap/db` exists.
+    @Test func theFirstV3WriteSetsAnUnusedDatabaseAside() throws {
+        let path = try bench.unpack("v3.4.23-under-kvd")
+        let flags = ["--data-dir", path, "--enable-v2"]
+        func databases() throws -> [String] {
+            try FileManager.default.contentsOfDirectory(atPath: "\(path)/member/snap")
+                .filter { $0.hasPrefix("db") }
+        }
+        try bench.expectStart(flags)
+        #expect(try databases() == ["db"])
+        try bench.expectStart(flags) { http in
+            let answer = try http.request("POST", "/v3/kv/put", form: #"{"key":"YQ=="}"#)
+            #expect(answer.status == 200)
+        }
+        #expect(try databases() == ["db.unused"])
+        try bench.expectStart(flags) { http in
+            let answer = try http.request("POST", "/v3/kv/range", form: #"{"key":"YQ=="}"#)
+            #expect(answer.text.contains(#""count":"1""#))
         }
     }
 }

@@ -1,3 +1,4 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Processes
@@ -34,12 +35,15 @@ struct StartBench {
 
     /// Expects that `--check` passes, and that a start takes a write. Returns the output of both.
     @discardableResult
-    func expectStart(_ flags: [String]) throws -> [String] {
+    func expectStart(
+        _ flags: [String], then use: (HTTPConnection) throws -> Void = { _ in }
+    ) throws -> [String] {
         let check = try start(flags + ["--check"])
         #expect(check.wait() == 0, "\(check.log)")
         let checked = check.log
         let member = try start(flags)
         try member.waitReady()
+        try use(HTTPConnection(port: ports[0]))
         member.kill(SIGTERM)
         member.wait()
         return [checked, member.log]

@@ -21,6 +21,24 @@ import Testing
         }
     }
 
+    @Test(arguments: commits) func theFirstV3WriteLeadsToFormat2(commit: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-killed")
+        func call(_ method: String) throws -> String {
+            try dirs.client().request("POST", "/v3/kv/\(method)", form: #"{"key":"YQ=="}"#).text
+        }
+        try dirs.start()
+        try waitUntil("the first v3 write") { try call("put").contains("header") }
+        // The first restart finds the write in the log, and the second in a snapshot.
+        for _ in 1...2 {
+            dirs.kill()
+            try dirs.start()
+            try dirs.compareLoad()
+            try dirs.compareAnswers()
+            #expect(try call("range").contains(#""count":"1""#))
+            try dirs.takeSnapshots()
+        }
+    }
+
     @Test func aBackupIsRestored() throws {
         let dirs = try ReleasedDataDirs("467216b-stopped")
         try dirs.restoreBackup()

@@ -38,6 +38,8 @@ package final class MemberDriver<IO: MemberIO> {
     /// The last index written to `AppliedIndexFile`, or being written.
     private var notedIndex: UInt64 = 0
     private var isNotingIndex = false
+    /// The data dir has etcd 3's database, and v3 is off.
+    private var hasUnusedDatabase: Bool
 
     // MARK: Snapshots
 
@@ -72,6 +74,7 @@ package final class MemberDriver<IO: MemberIO> {
     ) {
         (self.engine, self.files, self.io) = (engine, files, io)
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
+        hasUnusedDatabase = !engine.state.v3.isOn && files.directory.hasEtcdDatabase
     }
 
     /// Continues from a start that made `engine`.
@@ -204,6 +207,9 @@ package final class MemberDriver<IO: MemberIO> {
     }
 
     private func persist(_ batch: Raft.PersistBatch) {
+        if hasUnusedDatabase, batch.entries.contains(where: { V3Switch.id(in: $0.data) != nil }) {
+            setDatabaseAside()
+        }
         if let metadata = batch.snapshot?.metadata {
             io.note(.snapshotInstalled(metadata, sequence: batch.sequence))
             // Before the entries that follow the snapshot. Reports as the previous batch, because
@@ -216,6 +222,19 @@ package final class MemberDriver<IO: MemberIO> {
                 sequence: batch.sequence, hardState: batch.hardState, entries: batch.entries,
                 needsSync: batch.needsSync))
         submittedSequence = batch.sequence
+    }
+
+    /// Blocks for one sync, once in the life of a data dir, because the entry must not come first.
+    private func setDatabaseAside() {
+        hasUnusedDatabase = false
+        let path = DataDirectory<IO.Disk>.unusedEtcdDatabasePath(in: files.directory.path)
+        do throws(StorageError) {
+            try files.directory.setEtcdDatabaseAside()
+            log.notice("v3 is switched on: etcd's database, which is not served, is now \(path)")
+        } catch {
+            log.warning(
+                "\(error). Rename etcd's database to \(path), or an older kvd may skip writes")
+        }
     }
 
     /// Names a snapshot in the log, where a start looks for it, as etcd does.

@@ -60,7 +60,9 @@ package enum Daemon {
         let reason = ProxyReason.find(&configuration, machine, &notes)
         write(notes)
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
-        if let etcd3 { configuration.followEtcd3(sign: etcd3.databasePath) }
+        if reason == nil, let sign = Etcd3DataDirectory.sign(in: configuration.dataDirectory) {
+            configuration.followEtcd3(sign: sign)
+        }
         var findings = configuration.findings(machine)
         findings.add(logProblems)
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
@@ -70,6 +72,10 @@ package enum Daemon {
         }
         // The reservation has waited for an etcd that is ending.
         if let etcd3 { findings.add(etcd3.findings) }
+        if etcd3?.isV2Closed == true {
+            configuration.servesV2 = false
+            log.notice("the v2 API is off, as etcd had v3 auth here; --enable-v2 switches it on")
+        }
         // A start that will fail only checks the certificates and makes none.
         var checked = configuration
         checked.isCheckOnly = reservation == nil || !findings.faults.isEmpty

@@ -24,6 +24,20 @@ struct Etcd3DataDirectory {
         guard (try? storage.kind(of: databasePath)) == .file else { return nil }
     }
 
+    /// Returns the file that shows that an etcd 3 has used the data dir, or nil.
+    static func sign(in path: String) -> String? {
+        let unused = DataDirectory<PosixStorage>.unusedEtcdDatabasePath(in: path)
+        return [EtcdDatabase.path(in: path), unused].first {
+            (try? PosixStorage().kind(of: $0)) == .file
+        }
+    }
+
+    /// Whether etcd let no caller in without a password: it had v3 auth, and no `--enable-v2`.
+    var isV2Closed: Bool {
+        !configuration.setFlags.contains("enable-v2")
+            && (try? EtcdDatabase(databasePath, storage: storage))?.isAuthEnabled == true
+    }
+
     /// Whether kvd has never run here. Only kvd writes the vote record.
     var isUntouched: Bool {
         (try? storage.kind(of: "\(configuration.dataDirectory)/member/vote")) != .file

@@ -82,6 +82,9 @@ package final class KvdProcess {
             guard let client = try? HTTPConnection(port: clientPort, timeout: .seconds(10)),
                 let answer = try? client.request("PUT", "/v2/keys/_ready", form: "value=1")
             else { return false }
+            if answer.text.contains("--enable-v2") {
+                return (try? client.request("GET", "/readyz"))?.status == 200
+            }
             return answer.status == 200 || answer.status == 201
         }
     }
