@@ -37,8 +37,10 @@ final class ClusterService: V3Service {
     private func list(
         _ call: any Call, _ request: MemberListRequest, _ caller: Caller
     ) throws(V3Error) {
-        try v3.view.users.authorizeUser(caller)
-        v3.read(isSerializable: !request.linearizable, for: call) { [self] _ in call.reply(listing)
+        v3.read(isSerializable: !request.linearizable, for: call) { [self] view throws(V3Error) in
+            // A member that has just started may learn only now that auth is on.
+            try view.users.authorizeUser(caller)
+            call.reply(listing)
         }
     }
 
