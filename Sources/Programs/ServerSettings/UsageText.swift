@@ -3,7 +3,7 @@
 enum UsageText {
     static let usage = """
         usage: kvd [flags]
-               starts a server, a member of a cluster that speaks etcd 2.3's API
+               starts a server, a member of a cluster that serves etcd's v2 and v3 APIs
 
                kvd discovery [flags]
                starts a discovery service, which helps new clusters form (see --discovery)

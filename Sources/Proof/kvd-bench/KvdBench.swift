@@ -3,7 +3,7 @@ import BenchSuite
 internal import ArgumentParser
 internal import LoadGenerator
 
-/// `kvd-bench`: loads a server that speaks the etcd v2 HTTP API and says how it did. Flags in,
+/// `kvd-bench`: loads a server by etcd's v2 or v3 API and says how it did. Flags in,
 /// `BenchRun` called, report out; everything else is in LoadGenerator.
 @main
 struct KvdBench: ParsableCommand {
