@@ -110,15 +110,16 @@ run_parts() {
     for name in ${long_tests//|/ }; do
         grep -rqE "func \w*$name" Tests || fail "no test is called $name: mend long_tests in Scripts/testing.sh"
     done
-    local sockets='PeerTransportTests|TLSTests|DiscoveryTests|ProxyTests'
+    local sockets='PeerTransportTests|GRPCServerTests|TLSTests|DiscoveryTests|ProxyTests'
     local servers='V2APITests|KVClientTests|LoadGeneratorTests'
     run_tests "running the tests of the parts" \
-        --skip "EndToEndTests|DocsTests|$long_suites|$sockets|$servers|$long_tests"
+        --skip "EndToEndTests|V3APITests|DocsTests|$long_suites|$sockets|$servers|$long_tests"
     # Apart, as their servers and clients have time limits of their own.
     run_tests "running the tests of client port, client and generator" \
         --filter "^($servers)\." --skip "$long_tests"
-    run_tests "running the tests of peer port, discovery and proxy" \
+    run_tests "running the tests of peer port, gRPC, discovery and proxy" \
         --filter "^($sockets)\." --skip "$long_tests"
+    run_tests "running the tests of the v3 API" --filter '^V3APITests\.'
 }
 
 # The tests of Scripts/test.
