@@ -33,6 +33,7 @@ final class ClusterNode {
     private(set) var answers: [Ticket: Outcome] = [:]
     private(set) var notifications: [V2Store.Notification] = []
     private(set) var discardedCount = 0
+    private(set) var releasedIndex: UInt64 = 0
     /// Counts the leaders' snapshots that replaced its state.
     private(set) var installedCount = 0
     /// The index of the last snapshot that was not saved, because the cluster saves none.
@@ -204,7 +205,7 @@ extension ClusterNode: MemberIO {
 
     func write(_ batch: LogBatch) { written.append(batch) }
 
-    func releaseLog(through index: UInt64) {}
+    func releaseLog(through index: UInt64) { releasedIndex = index }
 
     func run<Result: Sendable>(
         _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void

@@ -61,6 +61,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         }
         incoming.forget(upTo: image.index)
         saved.oldestIndex = (try? snapshots.list())?.map(\.index).min()
+        saved.freeLogBytes = directory.storage.freeBytes(in: directory.walPath)
         return saved
     }
 
@@ -153,6 +154,8 @@ package struct SavedSnapshot: Sendable {
     /// The index of the oldest snapshot that is left, after which the log is needed. nil if the
     /// directory cannot be read.
     package var oldestIndex: UInt64?
+    /// The free space of the log's disk; nil if it is unknown.
+    var freeLogBytes: Int?
 }
 
 /// A snapshot for a follower.

@@ -17,6 +17,7 @@ extension MemberDriver {
                 files.isStopping
             }
         let request = request(for: wanted)
+        holds.feed(wanted.member, after: wanted.first - 1, now: io.clocks.monotonic)
         io.run(.readLog) { () -> Result<LogRead, LogCursorError> in
             var cursor = cursor
             do throws(LogCursorError) {
@@ -59,11 +60,36 @@ extension MemberDriver {
 
     private func fallBack(_ wanted: Raft.EntriesWanted, after error: LogCursorError) {
         feeds.end(wanted.member)
+        holds.end(wanted.member)
         let isDamaged = if case .damaged = error { true } else { false }
         log.log(
             level: isDamaged ? .warning : .info,
             "member \(wanted.member) needs a snapshot in place of entry \(wanted.first): \(error)")
         io.note(.logRead(error))
         engine.entriesUnavailable(wanted, isDamaged: isDamaged)
+    }
+
+    // MARK: The log that followers need
+
+    /// Releases the log that neither a snapshot nor a follower needs.
+    func releaseLog() {
+        if holds.hasFollowers {
+            let progress = engine.raftStatus.progress
+            holds.update(firstInMemory: engine.firstLogIndex, now: io.clocks.monotonic) { member in
+                progress.first { $0.id == member }?.match
+            }
+        }
+        guard holds.hasWaitingRelease else { return }
+        let offered = offers.values.lazy.map(\.file.metadata.index).min()
+        if let index = holds.nextRelease(offered: offered, isDiskFull: engine.isDiskFull) {
+            io.releaseLog(through: index)
+        }
+    }
+
+    /// A follower cannot catch up while its snapshot is being sent, so that time does not count.
+    func countAgainstHolds(_ entries: [Entry]) {
+        guard holds.hasWaitingRelease, offers.isEmpty else { return }
+        // A record takes at most 64 bytes more than its data.
+        holds.logGrew(by: entries.reduce(0) { $0 + $1.data.count + 64 })
     }
 }

@@ -50,7 +50,7 @@ extension MemberDriver {
             note(saved)
             nameInLog(saved.metadata)
             engine.snapshotSaved(index: index, stateBytes: saved.stateBytes)
-            if let oldest = saved.oldestIndex { releaseLog(through: oldest) }
+            allowRelease(after: saved)
             send(waiting)
         case .failure where files.isStopping:
             log.info("the snapshot at index \(index) is broken off, because this member stops")
@@ -64,10 +64,11 @@ extension MemberDriver {
         needsTurn()
     }
 
-    /// Keeps the log after a snapshot that is being sent, because the follower needs it next.
-    private func releaseLog(through index: UInt64) {
-        let offered = engine.isDiskFull ? nil : offers.values.map(\.file.metadata.index).min()
-        io.releaseLog(through: min(index, offered ?? index))
+    private func allowRelease(after saved: SavedSnapshot) {
+        guard let oldest = saved.oldestIndex else { return }
+        let bytes = LogHolds.allowance(stateBytes: saved.stateBytes, freeBytes: saved.freeLogBytes)
+        holds.allowRelease(through: oldest, allowance: bytes)
+        releaseLog()
     }
 
     /// The snapshot did not fit. Tries again, because other programs may free some space.
@@ -135,6 +136,7 @@ extension MemberDriver {
             return engine.reportSnapshot(wanted.member, succeeded: false)
         }
         feeds.sentSnapshot(at: outgoing.metadata.index, to: wanted.member)
+        holds.restart(wanted.member, after: outgoing.metadata.index, now: io.clocks.monotonic)
         switch outgoing {
         case .file(let file):
             offers[wanted.member] = SnapshotOffer(file: file, failures: failures)
@@ -150,8 +152,11 @@ extension MemberDriver {
     package func snapshotFinished(_ member: MemberID, succeeded: Bool) {
         advance()
         if succeeded {
-            offers[member] = nil
+            if let index = offers.removeValue(forKey: member)?.file.metadata.index {
+                holds.restart(member, after: index, now: io.clocks.monotonic)
+            }
         } else {
+            holds.end(member)
             offers[member]?.failedAt = io.clocks.monotonic
             offers[member]?.failures += 1
         }

@@ -48,6 +48,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// The snapshot files that followers are being sent, or whose transfer failed.
     var offers: [MemberID: SnapshotOffer<IO.Disk>] = [:]
     var feeds = DiskFeeds<IO.Disk>()
+    var holds = LogHolds()
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
 
@@ -104,6 +105,7 @@ package final class MemberDriver<IO: MemberIO> {
         advance()
         if !offers.isEmpty { withdrawOffers() }
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
+        releaseLog()
         engine.tick()
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
@@ -222,6 +224,7 @@ package final class MemberDriver<IO: MemberIO> {
                 sequence: batch.sequence, hardState: batch.hardState, entries: batch.entries,
                 needsSync: batch.needsSync))
         submittedSequence = batch.sequence
+        countAgainstHolds(batch.entries)
     }
 
     /// Blocks for one sync, once in the life of a data dir, because the entry must not come first.

@@ -25,7 +25,7 @@ package protocol MemberIO: AnyObject {
     /// Writes a batch after all earlier ones, and then calls `MemberDriver.persisted`.
     func write(_ batch: LogBatch)
 
-    /// No snapshot needs the log up to `index` any more.
+    /// No snapshot and no follower needs the log up to `index` any more.
     func releaseLog(through index: UInt64)
 
     /// Runs `job` where it can block, after all earlier jobs, and then calls `then` with its result
