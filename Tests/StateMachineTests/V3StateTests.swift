@@ -108,6 +108,30 @@ import V3Store
         #expect(changes.v3Keys.map { [$0.compactRevision, $0.revision] } == [[-1, 3], [3, 5]])
     }
 
+    @Test func waitingVersionsAreMergedUpToEachCompaction() {
+        let state = switchedOn()
+        var waiting = WaitingChanges()
+        func turns(_ commands: [V3Command]) -> [[Int64]] {
+            for command in commands {
+                apply(command, to: state)
+                var changes = StateChanges()
+                state.moveChanges(into: &changes)
+                _ = waiting.merge(WaitingChanges(taking: &changes))
+                #expect(changes.isEmpty)
+            }
+            var delivered = StateChanges()
+            waiting.complete(&delivered)
+            return delivered.v3Keys.map { [$0.compactRevision, $0.revision] }
+        }
+        func compaction(_ revision: Int64) -> V3Command {
+            .compaction(CompactionRequest(revision: revision))
+        }
+        #expect(turns(Array(repeating: put("a"), count: 50)) == [[-1, 51]])
+        #expect(turns([compaction(51), put("a"), put("a")]) == [[-1, 51], [51, 53]])
+        let many = turns((53..<93).flatMap { [compaction($0), put("a")] })
+        #expect(many == (Int64(77)..<93).map { [$0, $0 + 1] })
+    }
+
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func aRestoredStateContinuesEqually(seed: UInt64) throws {
         let state = randomState(seed: seed)

@@ -1,6 +1,8 @@
 import BlockingHTTP
+import ClientPort
 import MemberEngine
 import ProcessSupport
+import RaftModel
 import StateMachine
 import Testing
 import V2API
@@ -70,6 +72,48 @@ import V2Store
             #expect(events.starts(with: chunks) as Bool)
             #expect(try slow.request("GET", "/metrics").text.contains("kvd_watch_cut_total 1"))
             #expect(try write([1], to: node)[0] == fast.chunk())
+        }
+    }
+
+    /// Writes 1 MiB at a time without a client thread.
+    private func writeInEngine(count: Int, to node: SingleNode) throws {
+        let value = [UInt8](repeating: UInt8(ascii: "v"), count: 1 << 20)
+        for n in 0..<count {
+            let before = try node.onLoop { engine, _ in
+                let index = engine.state.storeIndex
+                Request(method: .put, path: Array("/1/d/\(n)".utf8), value: value).withView {
+                    engine.propose(Proposal(.v2($0)), ticket: .unanswered)
+                }
+                return index
+            }
+            try #require(node.onLoop { engine, _ in engine.state.storeIndex } > before)
+        }
+    }
+
+    @Test(arguments: [4, 20]) func aStalledThreadLosesItsStreamsAtALimit(count: Int) throws {
+        try SingleNode.with(clientThreads: 1) { node in
+            try limitHistory(of: node, toBytes: 2 << 20)
+            let (stream, poll) = (try stream(node), try HTTPConnection(port: node.port))
+            try poll.send("GET /v2/keys/d/0?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
+            _ = try poll.head()
+            try node.withStalledClientThreads {
+                try writeInEngine(count: count, to: node)
+                let left = try node.onLoop { engine, _ in engine.state.v2Store.watchersCount }
+                try #require(left == (count == 4 ? 1 : 0))
+            }
+            #expect(try poll.chunk()?.count ?? 0 > 1 << 20)
+            var heads: [String] = []
+            while heads.count < count, let chunk = try stream.chunk() {
+                heads.append(String(decoding: chunk.prefix(200), as: UTF8.self))
+            }
+            if count == 20 {
+                let last = heads.popLast() ?? ""
+                #expect(last.hasPrefix(#"{"errorCode":401,"#) && last.contains("fell behind"))
+            }
+            for (n, head) in heads.enumerated() { #expect(head.contains(#""key":"/d/\#(n)""#)) }
+            #expect(count == 20 || heads.count == count)
+            let again = try self.stream(node)
+            #expect(try write([1], to: node)[0] == again.chunk())
         }
     }
 

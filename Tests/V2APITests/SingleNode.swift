@@ -105,6 +105,15 @@ final class SingleNode: Sendable {
         for loop in clientGroup.makeIterator() { try loop.submit {}.wait() }
     }
 
+    /// Calls `body` while no client thread runs.
+    func withStalledClientThreads(_ body: () throws -> Void) rethrows {
+        let gate = DispatchSemaphore(value: 0)
+        let loops = clientGroup.map { Array($0.makeIterator()) } ?? []
+        for loop in loops { loop.execute { gate.wait() } }
+        defer { for _ in loops { gate.signal() } }
+        try body()
+    }
+
     /// Calls `body` with the monitor, on its loop.
     func onMonitor(_ body: @escaping @Sendable (MemberMonitor) -> Void) throws {
         try eventLoop.submit { [loop] in body(loop.value.monitor) }.wait()

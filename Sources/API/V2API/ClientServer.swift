@@ -102,6 +102,7 @@ final class ClientServer: LoopService {
     func deliver(_ changes: StateChanges) {
         if !changes.v2EndedWatches.isEmpty { endWatches(in: changes) }
         events.send(changes.v2Notifications)
+        if !changes.v2CutStreams.isEmpty { endStreams(changes.v2CutStreams) }
     }
 
     func willStop() { events.sendWaiting() }

@@ -91,4 +91,9 @@ extension Store {
     /// Returns false if the watcher is not registered.
     @discardableResult
     package func cancelWatch(_ id: WatcherID) -> Bool { hub.cancel(id) }
+
+    /// Cancels and returns the chosen members of feeds.
+    package func cancelFeedMembers(where isChosen: (WatcherID) -> Bool) -> [WatcherID] {
+        hub.cancelFeedMembers(where: isChosen)
+    }
 }

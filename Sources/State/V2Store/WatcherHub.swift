@@ -73,6 +73,13 @@ struct WatcherHub {
         return true
     }
 
+    /// Removes and returns the chosen members of feeds.
+    mutating func cancelFeedMembers(where isChosen: (WatcherID) -> Bool) -> [WatcherID] {
+        let ids = feeds.members.keys.filter(isChosen)
+        for id in ids { _ = cancel(id) }
+        return ids
+    }
+
     /// Removes and returns all watchers, in ascending order.
     mutating func cancelAll() -> [WatcherID] {
         let ids = locations.keys.filter { !feeds.isFeed($0) } + feeds.members.keys

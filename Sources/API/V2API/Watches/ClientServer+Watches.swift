@@ -68,6 +68,23 @@ extension ClientServer {
         meter.countCutStream()
     }
 
+    /// Ends the streams that the engine has cut, because this thread did not take their events.
+    func endStreams(_ watchers: [WatcherID]) {
+        events.sendWaiting()
+        let last = events.ending(
+            .eventIndexCleared,
+            cause: "the stream fell behind, because this member is too busy to send its events",
+            index: engine.view.storeIndex)
+        for watcher in watchers {
+            guard let connection = events.connection(of: WatchID(rawValue: watcher.rawValue)) else {
+                continue
+            }
+            connection.endWatch(last)
+            meter.countCutStream()
+        }
+        loop.flush()
+    }
+
     /// Ends the watches whose access is over. The error is the end of the body.
     func endWatches(where isOver: (WatchAccess?) -> Bool) {
         events.sendWaiting()

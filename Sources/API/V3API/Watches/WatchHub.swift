@@ -1,6 +1,7 @@
 internal import ClientPort
 internal import DequeModule
 internal import Platform
+internal import StateMachine
 internal import V3Store
 
 /// The watchers of one receiver that are behind.
@@ -28,7 +29,7 @@ final class WatchHub {
     }
 
     /// The live feed can be behind by this many compactions. One more costs it the oldest events.
-    private static let versionsMax = 16
+    private static let versionsMax = WaitingChanges.versionsMax
     private static let liveTurnNanoseconds: ClosedRange<Int64> = 500_000...10_000_000
     private static let catchUpTurnNanoseconds: ClosedRange<Int64> = 100_000...2_000_000
 

@@ -20,7 +20,7 @@ struct ClientThread {
     var delivery = ClientDelivery()
     private let requestsCount: ThreadCounter
     private var requestsCountSeen: UInt64 = 0
-    private let mailbox = Mailbox<ClientDelivery>()
+    private let mailbox = DeliveryBox()
 
     init(_ loop: NIOLoopBoundBox<ClientLoop>, requestsCount: ThreadCounter) {
         (self.loop, self.requestsCount) = (loop, requestsCount)
@@ -33,16 +33,15 @@ struct ClientThread {
         return count != requestsCountSeen
     }
 
-    /// Sends the turn's results to the client thread.
+    /// Sends the turn's results to the client thread. Returns false if too many events wait for it.
     ///
     /// - Parameter always: whether to wake the thread even if there are no results.
-    mutating func send(always: Bool = false) {
-        guard always || !delivery.isEmpty else { return }
-        let batch = delivery
-        delivery = ClientDelivery()
-        guard mailbox.put(batch) else { return }
-        loop.eventLoop.execute { [loop, mailbox] in
-            loop.value.receive(mailbox.takeAll())
+    mutating func send(_ history: HistoryBounds, always: Bool = false) -> Bool {
+        guard always || !delivery.isEmpty else { return true }
+        let state = mailbox.put(exchange(&delivery, with: ClientDelivery()), history)
+        if state.needsWake {
+            loop.eventLoop.execute { [loop, mailbox] in loop.value.receive(mailbox.takeAll()) }
         }
+        return !state.isOverLimit
     }
 }

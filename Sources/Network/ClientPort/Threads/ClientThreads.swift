@@ -78,8 +78,16 @@ final class ClientThreads {
         authRevisionSent = engine.authRevision
         for thread in threads.indices {
             swap(&threads[thread].delivery.changes, &changes[thread])
-            threads[thread].send(always: hasAuthChanged)
+            send(to: thread, always: hasAuthChanged)
         }
+    }
+
+    /// A thread that is too far behind loses its streams, after the events that wait for them.
+    private func send(to thread: Int, always: Bool = false) {
+        let history = engine.state.historyBounds
+        guard !threads[thread].send(history, always: always) else { return }
+        threads[thread].delivery.changes = engine.state.cutStreams(ofThread: thread)
+        _ = threads[thread].send(history)
     }
 
     private func append(_ answer: (ticket: Ticket, outcome: Outcome)) {
@@ -96,7 +104,7 @@ final class ClientThreads {
             for request in batch.requests { run(request, from: batch.thread) }
         }
         guard isFinished else { return wake() }
-        for thread in threads.indices { threads[thread].send() }
+        for thread in threads.indices { send(to: thread) }
     }
 
     private func run(_ request: EngineRequest, from thread: Int) {

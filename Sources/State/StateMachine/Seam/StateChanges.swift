@@ -9,6 +9,8 @@ package struct StateChanges: Sendable {
     package var v2EndedWatches: [WatcherID] = []
     /// The bounds of the history that those watches are told of. Valid only if there are any.
     package var v2History: (oldestIndex: UInt64, storeIndex: UInt64) = (0, 0)
+    /// Streams that end because their thread did not take their events in time.
+    package var v2CutStreams: [WatcherID] = []
     /// The v3 keys before each compaction of the turn, and then at its end. Empty if no revision
     /// was added. Watchers read their events from these.
     package var v3Keys: [RevisionView] = []
@@ -16,13 +18,14 @@ package struct StateChanges: Sendable {
     package init() {}
 
     package var isEmpty: Bool {
-        v2Notifications.isEmpty && v2EndedWatches.isEmpty && v3Keys.isEmpty
+        v2Notifications.isEmpty && v2EndedWatches.isEmpty && v2CutStreams.isEmpty && v3Keys.isEmpty
     }
 
     /// Keeps the memory for the next turn.
     package mutating func removeAll() {
         v2Notifications.removeAll(keepingCapacity: true)
         v2EndedWatches.removeAll()
+        v2CutStreams.removeAll()
         v3Keys.removeAll(keepingCapacity: true)
     }
 }
