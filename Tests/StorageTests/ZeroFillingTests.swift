@@ -24,7 +24,12 @@ import Testing
         #expect(try fillings(entriesInBatch: 1) == [true, true, true, true, true])
     }
 
-    @Test func largeBatchesGetZerosOnlyInTheFirstSegments() throws {
-        #expect(try fillings(entriesInBatch: 20) == [true, true, false, false, false])
+    @Test func largeBatchesGetZerosOnlyInTheFirstSegment() throws {
+        #expect(try fillings(entriesInBatch: 20) == [false, false, false, false, false])
+    }
+
+    /// A restart may find its segment more than half full.
+    @Test func aLogWithoutBatchesGetsZeros() {
+        #expect(BatchSizes().areSmall)
     }
 }

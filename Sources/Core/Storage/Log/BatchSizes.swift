@@ -18,6 +18,8 @@ struct BatchSizes {
     }
 
     var areSmall: Bool {
-        entryCount < batchCount * Self.sharedEntryCount && bytes < batchCount * Self.sharedBytes
+        guard batchCount > 0 else { return true }
+        return entryCount < batchCount * Self.sharedEntryCount
+            && bytes < batchCount * Self.sharedBytes
     }
 }

@@ -103,8 +103,7 @@ extension WAL {
     public func nextPreparation() -> SegmentPreparation<IO>? {
         guard wantsPreparation else { return nil }
         preparation = .underWay
-        // The first segments are recycled again and again, so their zeros are a one-time cost.
-        let paysOff = segmentCount <= options.recycledSegmentsMax || batchSizes.areSmall
+        let paysOff = batchSizes.areSmall
         batchSizes = BatchSizes()
         return makePreparation(writesZeros: options.writesZerosAhead && paysOff)
     }

@@ -6,7 +6,7 @@ public struct WALOptions: Sendable {
     public var segmentBytes = StorageDefaults.segmentBytes
     /// Whether new segments are filled with zeros before use. A sync of blocks that were written
     /// before is up to 40 % faster than a sync of preallocated blocks. A log that grows
-    /// beyond its first segments in large batches gets no zeros.
+    /// beyond its first segment in large batches gets no zeros.
     public var writesZerosAhead = true
     /// How many released segments are kept for reuse. Their blocks are allocated and written
     /// already.
