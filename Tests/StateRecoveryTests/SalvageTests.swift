@@ -126,6 +126,31 @@ import Testing
         Issue.record("the start does not end")
     }
 
+    @Test func newDamageDuringARejoinIsRepairedToo() throws {
+        try makeDamagedMember(isEndLost: false)
+        do {
+            let wal = try start(options).wal
+            for (commit, indices) in [(12, 8...16), (25, 17...25), (34, 26...34)] {
+                try wal.append(
+                    hardState: HardState(term: 1, vote: .none, commit: UInt64(commit)),
+                    entries: indices.map { entry(UInt64($0), 1) })
+                try wal.sync()
+            }
+            try wal.close()
+        }
+        storage.killProcess()
+        let names = try storage.list("/data/member/wal").filter { $0.hasSuffix(".wal") }.sorted()
+        storage.flipBit(1, ofByte: 2000, in: "/data/member/wal/\(names[names.count - 2])")
+        var later = options
+        (later.unixSeconds, later.rejoins) = (2, false)
+        let refusal = #expect(throws: RecoveryError.self) { _ = try start(later) }
+        #expect(refusal?.description.contains("--rejoin") == true)
+        storage.killProcess()
+        later.rejoins = true
+        let found = try start(later)
+        #expect(found.isRejoining && [12, 25].contains(found.log.lastIndex))
+    }
+
     /// Only the entries up to 7 are known to be committed before the damage.
     private func makeDamagedMember(isEndLost: Bool) throws {
         let directory = try makeMember([

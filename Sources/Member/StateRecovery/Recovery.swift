@@ -107,12 +107,8 @@ package struct Recovery<IO: FileStorage> {
         } catch {
             problem = error
         }
-        let isUnderWay = try RecoveryError.disk { () throws(StorageError) in
-            try directory.has(.rejoining)
-        }
-        guard options.rejoins, problem.isDamage, !isUnderWay || options.forcesNewCluster else {
-            throw problem
-        }
+        // New damage during a rejoin is like the first: each start asks for its goal anew.
+        guard options.rejoins, problem.isDamage else { throw problem }
         options.logger.warning("--rejoin: \(problem)")
         try updateVoteRecord(directory)
         try Salvage.run(directory, options)
