@@ -99,6 +99,21 @@ import Testing
         #expect(missing?.description == "/nowhere does not exist. Check the path.")
     }
 
+    @Test func aLogThatIsBeingReplacedIsRefusedWithTheWayOut() throws {
+        let member = try MemberFixture()
+        try member.fill(3, second: 1)
+        let storage = PosixStorage()
+        _ = try storage.open("\(member.walPath)/REPLACE.damaged-1", for: .creatingIfMissing)
+        for name in try storage.list(member.walPath) where name.hasSuffix(".wal") {
+            let path = "\(member.walPath)/\(name)"
+            try storage.rename(path, to: "\(path).damaged-1")
+        }
+        for path in [member.path, member.walPath] {
+            let error = #expect(throws: DumpError.self) { try Self.dump(path) }
+            #expect(error?.description.contains("Start kvd on this data dir as before") == true)
+        }
+    }
+
     @Test func filters() throws {
         let member = try MemberFixture()
         try member.fill(5, second: 1)

@@ -19,6 +19,30 @@ package struct MemberFiles: Equatable, Sendable {
     package static func find(
         _ path: String, wal: String? = nil, storage: some FileStorage
     ) throws(DumpError) -> MemberFiles {
+        let files = try locate(path, wal: wal, storage: storage)
+        try files.checkLogIsInPlace(storage)
+        return files
+    }
+
+    /// Throws if a start has stopped while it replaced the log. The segments are then a part of the
+    /// old log, a part of the new one, or none.
+    private func checkLogIsInPlace(_ storage: some FileStorage) throws(DumpError) {
+        guard Self.isBeingReplaced(walPath, storage) else { return }
+        throw DumpError(
+            "\(walPath) cannot be read yet: a start with --rejoin or --force-new-cluster stopped "
+                + "while it replaced the log. Start kvd on this data dir as before, which finishes "
+                + "that, and try again.")
+    }
+
+    /// Readers of the log report a directory that cannot be listed.
+    private static func isBeingReplaced(_ walPath: String, _ storage: some FileStorage) -> Bool {
+        (try? LogReplacement.interrupted(in: walPath, storage: storage)) != nil
+    }
+
+    /// Like `find`, for a reader that does not need the log.
+    static func locate(
+        _ path: String, wal: String? = nil, storage: some FileStorage
+    ) throws(DumpError) -> MemberFiles {
         let path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
         let names = try list(path, storage)
         if names.contains("member") {
@@ -27,7 +51,7 @@ package struct MemberFiles: Equatable, Sendable {
         if names.contains("wal") || names.contains("snap") {
             return try inMember(path, wal: wal, storage)
         }
-        if names.contains(where: { WALSegmentName($0) != nil }) {
+        if names.contains(where: { WALSegmentName($0) != nil }) || isBeingReplaced(path, storage) {
             return MemberFiles(memberPath: parent(ofLog: path, storage), walPath: path)
         }
         guard !names.contains("proxy") else {

@@ -58,7 +58,7 @@ package enum SnapshotDump {
         let own = SnapshotDirectory(path, storage: storage)
         let ownNames = try DumpError.catching { () throws(StorageError) in try own.list() }
         if !ownNames.isEmpty { return ownNames.map { own.path(of: $0) } }
-        let files = try MemberFiles.find(path, storage: storage)
+        let files = try MemberFiles.locate(path, storage: storage)
         guard let snapPath = files.snapPath else {
             throw DumpError("\(path) is a log's dir, without snapshots. Name the data dir.")
         }

@@ -24,7 +24,8 @@ package struct LogReplacement<IO: FileStorage> {
     }
 
     /// Returns the replacement that a crash has interrupted after its commit, or nil.
-    static func interrupted(in directory: String, storage: IO) throws(StorageError) -> Self? {
+    package static func interrupted(in directory: String, storage: IO) throws(StorageError) -> Self?
+    {
         try storage.list(directory).first { $0.hasPrefix(markerPrefix) }.map {
             Self(in: directory, tag: String($0.dropFirst(markerPrefix.count)), storage: storage)
         }
