@@ -49,6 +49,16 @@ import V3Model
         }
     }
 
+    /// A committed entry that cannot be decoded stops every member.
+    @Test func theDeepestRequestFitsIntoAnEntry() throws {
+        let deepest = (0..<132).reduce(TxnRequest()) { inner, _ in .init(success: [.txn(inner)]) }
+        _ = try TxnRequest.decode(deepest.encoded())
+        _ = try V3Entry.decode(V3Entry(.txn(deepest)).encoded())
+        #expect(throws: MessageError.tooDeep) {
+            try RequestOp.decode(RequestOp.txn(deepest).encoded())
+        }
+    }
+
     @Test func limitsDepthAndParts() {
         let deep = (0..<140).reduce(TxnRequest()) { inner, _ in TxnRequest(success: [.txn(inner)]) }
         #expect(throws: MessageError.tooDeep) { try TxnRequest.decode(deep.encoded()) }

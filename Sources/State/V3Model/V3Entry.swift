@@ -64,6 +64,16 @@ package struct V3Entry: WireMessage {
 
     package init() { self.init(.other) }
 
+    /// An entry holds its request one level deeper, and must take all that the API has taken.
+    package init(
+        _ bytes: UnsafeRawBufferPointer, limits: inout DecodingLimits
+    ) throws(MessageError) {
+        self.init()
+        limits.depthLeft += 1
+        defer { limits.depthLeft -= 1 }
+        try FieldCoder.read(bytes, into: &self, limits: &limits)
+    }
+
     package mutating func describe(to fields: inout FieldCoder) {
         fields.field(4, "put", choice: &command, V3Command.put) {
             if case .put(let value) = $0 { value } else { nil }
