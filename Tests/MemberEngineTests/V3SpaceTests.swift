@@ -1,4 +1,5 @@
 import MemberEngine
+import Platform
 import RaftModel
 import Testing
 import V3Model
@@ -35,6 +36,34 @@ import V3Store
         cluster.tick()
         #expect(cluster.keys(on: leader).alarms.isEmpty)
         #expect((try? cluster.run(Self.put, on: leader)?.get()) != nil)
+    }
+
+    @Test(arguments: [false, true])
+    func kubernetesCanCompactAFullCluster(lacksMemory: Bool) throws {
+        let (cluster, leader) = try EngineCluster.withV3 { $0.v3.quotaBytes = 20_000 }
+        if lacksMemory {
+            cluster[leader].memoryMeasured(
+                MemoryUse(limitBytes: 1_000_000, usedBytes: 900_000, residentBytes: 900_000))
+        } else {
+            try fill(cluster, on: leader)
+        }
+        let key = Array("compact_rev_key".utf8)
+        func isTaken(_ puts: PutRequest...) -> Bool {
+            let txn = TxnRequest(
+                success: puts.map(RequestOp.put), failure: [.range(RangeRequest(key: key))])
+            return (try? cluster.run(.txn(txn), on: leader)?.get()) != nil
+        }
+        let mark = PutRequest(key: key, value: Array("12".utf8))
+        for _ in 0..<30 { try #require(isTaken(mark)) }
+        #expect(cluster.keys(on: (leader + 1) % 3).find(key)?.version == 30)
+        #expect(!isTaken(mark, PutRequest(key: [1])))
+        #expect(!isTaken(PutRequest(key: key, value: Array(repeating: 0x31, count: 100))))
+
+        // Marks without compactions come to an end.
+        #expect((30..<200).first { _ in !isTaken(mark) } == 100)
+        let revision = cluster.keys(on: leader).revision
+        cluster.run(.compaction(CompactionRequest(revision: revision)), on: leader)
+        #expect(isTaken(mark))
     }
 
     @Test func anAlarmThatAClientRaisedStaysWithoutACompaction() throws {

@@ -54,6 +54,15 @@ import V3Store
         }
     }
 
+    @Test func aCompactionMarkThatEtcdHasRefusedStaysRefused() throws {
+        let state = try imported([.alarm(AlarmRequest(action: .activate, alarm: .noSpace))])
+        let mark = Self.data(.put(PutRequest(key: Array("compact_rev_key".utf8))))
+        for data in [[], mark, EtcdAdoption.entryData] { apply(data, to: state) }
+        #expect(state.v3.view.keys.revision == 1)
+        apply(mark, to: state)
+        #expect(state.v3.view.keys.revision == 2)
+    }
+
     @Test(arguments: [version(2, 3), switchOn])
     func aClusterThatWentOnWithoutTheDataIsNotFollowed(_ sign: [UInt8]) throws {
         let full = try imported([])

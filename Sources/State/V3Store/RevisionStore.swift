@@ -10,8 +10,11 @@ package final class RevisionStore {
     package func restore(_ view: RevisionView) { self.view = view }
 
     /// Applies a command wholly, or throws etcd's refusal and changes nothing.
-    package func apply(_ command: V3Command) throws(V3Error) -> V3Result {
-        try view.apply(command)
+    package func apply(_ command: V3Command, ignoresNoSpace: Bool = false) throws(V3Error)
+        -> V3Result
+    {
+        if !view.alarms.isEmpty { try view.checkAlarms(for: command, ignoresNoSpace) }
+        return try view.apply(command)
     }
 
     package var needsTidying: Bool { view.space.history.needsTidying }
@@ -23,7 +26,6 @@ package final class RevisionStore {
 
 extension RevisionView {
     fileprivate mutating func apply(_ command: V3Command) throws(V3Error) -> V3Result {
-        if !alarms.isEmpty { try checkAlarms(for: command) }
         var step = Step(revision)
         switch command {
         case .put(let request):
@@ -55,7 +57,7 @@ extension RevisionView {
         return .done(revision: revision)
     }
 
-    private func checkAlarms(for command: V3Command) throws(V3Error) {
+    fileprivate func checkAlarms(for command: V3Command, _ ignoresNoSpace: Bool) throws(V3Error) {
         let needsSpace: Bool
         switch command {
         case .put, .leaseGrant:
@@ -71,7 +73,7 @@ extension RevisionView {
             return
         }
         if hasAlarm(.corrupt) { throw .corrupt }
-        if needsSpace, hasAlarm(.noSpace) { throw .noSpace }
+        if needsSpace, !ignoresNoSpace, hasAlarm(.noSpace) { throw .noSpace }
     }
 
     private mutating func grant(_ request: LeaseGrantRequest) throws(V3Error) -> LeaseGrantResponse

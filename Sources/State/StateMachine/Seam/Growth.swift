@@ -1,6 +1,7 @@
 import RaftModel
 import V2Store
-package import V3Model
+import V3Model
+import V3Store
 
 /// What a command does to the memory of the store.
 package enum Growth: Sendable {
@@ -17,9 +18,14 @@ extension MemberState {
     package func growth(by proposal: Proposal) -> Growth {
         switch proposal.command {
         case .v2(let request): growth(by: request)
-        case .v3(let entry): entry.command.takesSpace ? .addition : .none
+        case .v3(let entry): needsSpace(entry.command) ? .addition : .none
         case .v3Switch: .none
         }
+    }
+
+    /// Whether a full member refuses the command.
+    func needsSpace(_ command: V3Command) -> Bool {
+        command.takesSpace && !CompactionMark.isAllowed(command, in: v3.store.view)
     }
 
     private func growth(by request: RequestView) -> Growth {
@@ -40,7 +46,7 @@ extension MemberState {
 
 extension V3Command {
     /// Whether it can add a version or a lease. Even a replacement does, until a compaction.
-    package var takesSpace: Bool {
+    fileprivate var takesSpace: Bool {
         switch self {
         case .put, .leaseGrant: true
         case .txn(let txn): Self.hasPut(txn)

@@ -45,12 +45,10 @@ extension MemberState {
             revision: keys.revision, compactRevision: keys.compactRevision,
             fullMembers: keys.alarms.filter { $0.alarm == .noSpace }.map(\.memberID))
     }
-}
 
-extension Proposal {
-    /// About the bytes that the command can add to the v3 key space; nil if it adds none.
-    package var v3AddedBytes: Int? {
-        guard case .v3(let entry) = command, entry.command.takesSpace else { return nil }
+    /// About the bytes that a command can add to the v3 key space; nil if the quota ignores it.
+    package func v3AddedBytes(by proposal: Proposal) -> Int? {
+        guard case .v3(let entry) = proposal.command, needsSpace(entry.command) else { return nil }
         return entry.encodedSize
     }
 }

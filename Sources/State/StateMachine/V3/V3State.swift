@@ -55,7 +55,13 @@ package final class V3State {
         case .compaction:
             keepForWatchers()
             return try store.apply(command)
-        default: return try store.apply(command)
+        default:
+            // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
+            // had.
+            let isMark =
+                store.view.hasAlarm(.noSpace) && !awaitsAdoption
+                && CompactionMark.isAllowed(command, in: store.view)
+            return try store.apply(command, ignoresNoSpace: isMark)
         }
         return .done(revision: store.view.revision)
     }

@@ -38,7 +38,8 @@ struct SpaceQuota {
     }
 
     mutating func judge(_ proposal: Proposal, _ state: MemberState, now: Int64) -> Verdict {
-        guard let added = proposal.v3AddedBytes, added > quota - state.v3BytesCount else {
+        guard let added = state.v3AddedBytes(by: proposal), added > quota - state.v3BytesCount
+        else {
             return .admit
         }
         let space = state.v3Space
