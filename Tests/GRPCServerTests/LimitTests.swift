@@ -54,6 +54,19 @@ import V3Model
         }
     }
 
+    @Test(arguments: [(0, 10_000), (10_000, 0)])
+    func theCapOnMemoryCountsWhatAWaitingCallKeeps(tokenBytes: Int, requestBytes: Int) throws {
+        try TestServer.with {
+            $0.memoryBytesMax = 100 << 10
+        } body: { _, client throws in
+            client.metadata["token"] = "t" + String(repeating: "t", count: tokenBytes)
+            let request = [UInt8](repeating: 0, count: requestBytes)
+            let held = try (0..<10).map { _ in try client.start("/test/Hold", bytes: request) }
+            #expect(code { try client.call("/test/Echo", bytes: [1]) } == 8)
+            withExtendedLifetime(held) {}
+        }
+    }
+
     @Test func tooManyCancellationsEndTheConnection() throws {
         try TestServer.with {
             $0.resetsMax = 5

@@ -49,6 +49,8 @@ final class ServerCall: Call {
     /// nil after the call has ended.
     private var counter: CallCounter?
     private var chargedBytes = 0
+    /// The largest request message. The method may keep it for as long as the call is open.
+    private var requestBytes = 0
     private var isResumeScheduled = false
 
     private let isGzip: Bool
@@ -95,7 +97,10 @@ final class ServerCall: Call {
     }
 
     private func updateCharge() {
-        let bytes = CallMemory.callBytes + queue.bytesCount + (unread?.capacity ?? 0)
+        var bytes = CallMemory.callBytes + queue.bytesCount + (unread?.capacity ?? 0)
+        bytes += metadata.token?.utf8.count ?? 0
+        // The engine limits the bytes of the writes that wait for it.
+        if status == nil, isStreaming || !mayCommit { bytes += requestBytes }
         session?.charge(bytes - chargedBytes)
         chargedBytes = bytes
     }
@@ -151,10 +156,12 @@ final class ServerCall: Call {
 
     private func deliver(_ message: UnsafeRawBufferPointer) {
         counter?.countReceived(bytes: message.count)
+        requestBytes = max(requestBytes, message.count)
         switch reader {
         case .unary(let body):
             reader = .none
             body(self, message)
+            if isOpen, !mayCommit { updateCharge() }
         case .streaming(let handler): handler.receive(message)
         case .none: break
         }
