@@ -7,7 +7,7 @@ import V3Model
     private static let name = Array("n".utf8)
 
     @Test func contendersOfAllMembersGetALockInTheirOrder() throws {
-        let server = try KeysCluster(size: 3)
+        let server = try KeysCluster(size: 3, ["--client-threads", "2"])
         let clients = try (0..<4).map { try server.connect($0 % 3) }
         let calls = try clients.enumerated().map { number, client in
             let lease = try client.grant(Int64(40 - number))
