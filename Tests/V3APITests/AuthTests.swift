@@ -131,6 +131,39 @@ private func basic(_ credentials: String) -> String {
         try waitUntil("it expires") { try app.timeToLive(short).ttl == -1 }
     }
 
+    /// Code 4 tells a client that it may repeat the write.
+    @Test func aWriteThatTimesOutDuringItsPasswordCheckIsNotMade() throws {
+        let (cluster, clients) = try start(1, ["--bcrypt-cost", "11"])
+        let client = clients[0]
+        try client.enableAuth()
+        client.metadata = ["token": basic("app:app-secret"), "grpc-timeout": "1m"]
+        let error = #expect(throws: V3Error.self) { try client.write("/app/late") }
+        client.metadata["grpc-timeout"] = nil
+        try client.write("/app/a")
+        let late: RangeResponse = try client.call(
+            "/etcdserverpb.KV/Range", RangeRequest(key: Array("/app/late".utf8)))
+        #expect(late.count == 0 || error?.code == 14)
+        withExtendedLifetime(cluster) {}
+    }
+
+    @Test func aMemberThatHasMissedTheStartOfAuthLetsNoStrangerCompact() throws {
+        let (cluster, clients) = try start(3)
+        cluster.killNine(2)
+        try waitUntil("a write without that member") { (try? clients[0].write("a")) != nil }
+        try clients[0].enableAuth()
+        for n in 0..<2 { cluster.members[n]?.kill(SIGSTOP) }
+        try cluster.start(2)
+        var stranger: GRPCClient?
+        try waitUntil("its port") {
+            stranger = try? GRPCClient(port: cluster.clientPorts[2])
+            return stranger != nil
+        }
+        let call = try stranger?.start("/etcdserverpb.KV/Compact", CompactionRequest(revision: 2))
+        try stranger?.ping()
+        for n in 0..<2 { cluster.members[n]?.kill(SIGCONT) }
+        #expect(throws: V3Error.self) { try call?.receiveBytes() }
+    }
+
     @Test func usersOutliveARestartAndAnUnusedTokenEnds() throws {
         let (cluster, clients) = try start(1)
         try clients[0].enableAuth()

@@ -94,6 +94,8 @@ package final class V3Loop {
                 return call.finish(error)
             }
             identify(call) { caller in
+                // A deadline may have passed meanwhile, and its code says that nothing was written.
+                guard call.isOpen else { return }
                 call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
             }
         }
@@ -157,7 +159,9 @@ package final class V3Loop {
     /// Switches v3 on if it is off. An error ends the call.
     func whenOn(for call: any Call, then: @escaping () -> Void) {
         guard !view.takesWrites else { return then() }
-        firstWrite.wait { error in if let error { call.finish(error) } else { then() } }
+        firstWrite.wait { error in
+            if let error { call.finish(error) } else if call.isOpen { then() }
+        }
     }
 
     /// Calls `then` with a version that has every acknowledged write, or, if `isSerializable`, with

@@ -87,8 +87,11 @@ final class KVService: V3Service {
     private func compact(
         _ call: any Call, _ request: CompactionRequest, _ caller: Caller
     ) throws(V3Error) {
-        try v3.view.users.authorize(proposing: .compaction(request), by: caller)
-        write(.compaction(request), by: caller, for: call)
+        // No permission is checked when it is applied, so this check needs the present users.
+        v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
+            try view.users.authorize(proposing: .compaction(request), by: caller)
+            write(.compaction(request), by: caller, for: call)
+        }
     }
 
     private func write(_ command: V3Command, by caller: Caller, for call: any Call) {
