@@ -64,6 +64,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
     cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
     cModule("Sources/Base/CSHA256", linking: ["crypto"]),
+    cModule("Sources/Base/CWebToken", linking: ["crypto"]),
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
