@@ -6,8 +6,8 @@ package struct V3Limits: Equatable, Sendable {
     package var operationsMax = 128
     package var progressInterval = WatchProgress.intervalByDefault
 
-    /// The peer port takes no larger entry.
-    private static let requestBytesRange = 1...1 << 27
+    /// An entry has to fit a message of the peer streams, with room to spare.
+    private static let requestBytesRange = 1...1 << 25
 
     static let definition = FlagDefinition(
         "max-txn-ops", .unsigned(0...UInt64(Int64.max)), default: "128", .etcd3, since: "3.3",
