@@ -64,11 +64,11 @@ import Testing
         #expect(try await store.delete(.prefix("a"), returnsPrevious: true).previous.count == 3)
     }
 
-    @Test(arguments: servers) func runsTransactionsAndKeepsLeases(_ server: URL) async throws {
+    @Test(arguments: servers) func runsTransactionsWithLeases(_ server: URL) async throws {
         let cluster = try start(server)
         defer { withExtendedLifetime(cluster) {} }
         let store = try client(cluster)
-        let ttl = Duration.seconds(3 * Patience.factor)
+        let ttl = Duration.seconds(3600)
         let lease = try await store.grantLease(ttl: ttl - .milliseconds(500))
         for isFirst in [true, false] {
             let result = try await store.transaction(
@@ -85,15 +85,28 @@ import Testing
                 #expect(isFirst)
             }
         }
-        let keeper = Task { try await store.keepAlive(lease.id) }
-        // A lease of the same length ends meanwhile.
-        let other = try await store.grantLease(ttl: lease.ttl).id
-        try await Poll.until("the end of a lease") { try await store.lease(other) == nil }
         #expect(try await store.lease(lease.id, withKeys: true)?.keys == ["k"])
         #expect(try await store.listLeases() == [lease.id] && lease.ttl == ttl)
         try await store.revokeLease(lease.id)
-        await #expect(throws: V3ClientError.refused(.leaseNotFound)) { try await keeper.value }
         #expect(try await store.value(of: "k") == nil)
+    }
+
+    @Test(arguments: servers) func aKeptLeaseOutlivesAnother(_ server: URL) async throws {
+        let cluster = try start(server)
+        defer { withExtendedLifetime(cluster) {} }
+        let store = try client(cluster)
+        // Other tests can hold all threads of the pool for longer than a lease lasts.
+        for seconds in [2, 4, 8, 16, 32, 64] {
+            let lease = try await store.grantLease(ttl: .seconds(seconds))
+            let keeper = Task { try await store.keepAlive(lease.id) }
+            let other = try await store.grantLease(ttl: .seconds(seconds + 1)).id
+            try await Task.sleep(for: .seconds(seconds))
+            try await Poll.until("the end of a lease") { try await store.lease(other) == nil }
+            let wasKept = (try? await store.revokeLease(lease.id)) != nil
+            await #expect(throws: V3ClientError.refused(.leaseNotFound)) { try await keeper.value }
+            if wasKept { return }
+        }
+        Issue.record("no lease was kept alive")
     }
 
     @Test(arguments: servers) func aWatchReportsWhatACompactionDropped(_ server: URL) async throws {

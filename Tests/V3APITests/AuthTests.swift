@@ -148,6 +148,7 @@ private func basic(_ credentials: String) -> String {
 
     @Test func aMemberThatHasMissedTheStartOfAuthLetsNoStrangerCompact() throws {
         let (cluster, clients) = try start(3)
+        try waitUntil("the first write, which needs all") { (try? clients[0].write("a")) != nil }
         cluster.killNine(2)
         try waitUntil("a write without that member") { (try? clients[0].write("a")) != nil }
         try clients[0].enableAuth()
