@@ -88,7 +88,9 @@ struct DatabaseSettings {
         if hasKeys, !database.has(DatabaseFormat.meta) {
             throw database.damage("it has no bucket `meta`")
         }
-        if consistentIndex > 0, !database.has(DatabaseFormat.keys) {
+        // `etcdctl backup` writes a database that has only `meta`.
+        let isOfServer = [DatabaseFormat.leases, DatabaseFormat.auth].contains { database.has($0) }
+        if consistentIndex > 0, isOfServer, !database.has(DatabaseFormat.keys) {
             throw database.damage("it has no bucket `key`")
         }
     }
