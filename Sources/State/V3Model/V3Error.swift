@@ -20,7 +20,6 @@ package struct V3Error: Error, Equatable, Sendable, CustomStringConvertible {
     package static func unimplemented(_ message: String) -> V3Error { V3Error(12, message) }
     package static func unavailable(_ message: String) -> V3Error { V3Error(14, message) }
 
-    package static let watchCanceled = V3Error(1, "watch canceled")
     package static let canceled = V3Error(1, "request canceled")
 
     package static let emptyKey = V3Error(3, "key is not provided")

@@ -15,7 +15,6 @@ internal import V3Store
 package final class V3Loop {
     private static var serviceTypes: [any V3Service.Type] {
         [
-            // One on each line.
             SnapshotService.self,
             LongReads.self,
             LeaderRequirement.self,
@@ -122,12 +121,12 @@ package final class V3Loop {
 
     /// Proposes a client's command. Any error ends the call.
     func propose(
-        _ command: V3Command, by caller: Caller, for call: (any Call)?,
+        _ command: V3Command, by caller: Caller, for call: any Call,
         then: @escaping (V3Result) throws(V3Error) -> Void
     ) {
-        call?.mayCommit = true
+        call.mayCommit = true
         submit(command, by: caller) { result in
-            do throws(V3Error) { try then(result.get()) } catch { call?.finish(error) }
+            call.attempt { () throws(V3Error) in try then(result.get()) }
         }
     }
 
