@@ -59,14 +59,17 @@ struct SpaceQuota {
     /// Returns the commands that end alarms. A member ends its own, and the leader those of all.
     mutating func tick(_ state: MemberState, _ raft: Raft, now: Int64) -> [V3Command] {
         let space = state.v3Space
+        let isCurrent = raft.leader != .none && state.appliedTerm == raft.term
         guard !space.fullMembers.isEmpty else {
-            if now >= raisingUntil { compactedBefore = space.compactRevision }
+            // After a start, the end of the log can still hold an older alarm.
+            let hasAll = isCurrent || state.appliedIndex >= raft.lastIndex
+            if hasAll, now >= raisingUntil { compactedBefore = space.compactRevision }
             return []
         }
         raisingUntil = .min
         let ended = space.fullMembers.filter { raft.isLeader || $0 == member.rawValue }
         // A member that replays its log sees alarms that have long ended.
-        guard raft.leader != .none, state.appliedTerm == raft.term else { return [] }
+        guard isCurrent else { return [] }
         guard !ended.isEmpty, now >= endingUntil, space.compactRevision != compactedBefore,
             state.v3BytesCount <= quota / 100 * Self.endPercent
         else { return [] }
