@@ -32,7 +32,6 @@ let arguments = outside("ArgumentParser", "swift-argument-parser")
 let deque = outside("DequeModule", "swift-collections")
 let histogram = outside("Histogram", "hdrhistogram-swift")
 let protobuf = outside("SwiftProtobuf", "swift-protobuf")
-let yams = outside("Yams", "Yams")
 
 func folderName(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
@@ -50,10 +49,10 @@ func cModule(_ path: String, linking libraries: [String] = []) -> Target {
     .target(
         name: folderName(path), path: path, linkerSettings: libraries.map { .linkedLibrary($0) })
 }
-func systemLibrary(_ path: String, pkgConfig: String) -> Target {
+func systemLibrary(_ path: String, pkgConfig: String, apt: String? = nil) -> Target {
     .systemLibrary(
         name: folderName(path), path: path, pkgConfig: pkgConfig,
-        providers: [.apt(["\(pkgConfig)-dev"])])
+        providers: [.apt([apt ?? "\(pkgConfig)-dev"])])
 }
 
 let otherTargets: [Target] = [
@@ -68,6 +67,7 @@ let otherTargets: [Target] = [
     systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
+    systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
     .target(
         name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
@@ -234,8 +234,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/ServerSettings",
         [
-            "Addresses", "Cluster", "LogOutput", "Platform", "TextFormats", "WebPage", arguments,
-            log, yams,
+            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "WebPage",
+            arguments, log,
         ]),
     program(
         "Sources/Programs/kvctl",
@@ -493,7 +493,6 @@ let package = Package(
         .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
         .package(url: "https://github.com/apple/swift-protobuf.git", from: "1.39.0"),
-        .package(url: "https://github.com/jpsim/Yams.git", from: "6.2.0"),
     ],
     targets: otherTargets + swiftTargets
 )

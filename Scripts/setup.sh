@@ -57,8 +57,8 @@ apt_install() {
 }
 
 require_packages() {
-    apt_install liblz4-dev libcrypt-dev libnghttp2-dev libssl-dev zlib1g-dev pkg-config ||
-        fail "liblz4-dev, libcrypt-dev, libnghttp2-dev, libssl-dev, zlib1g-dev and pkg-config could not be installed (see above)"
+    apt_install liblz4-dev libcrypt-dev libnghttp2-dev libssl-dev libyaml-dev zlib1g-dev pkg-config ||
+        fail "liblz4-dev, libcrypt-dev, libnghttp2-dev, libssl-dev, libyaml-dev, zlib1g-dev and pkg-config could not be installed (see above)"
 }
 
 # Installs Debian's etcd and its client if they are missing. A policy prevents the start of etcd's service

@@ -133,12 +133,13 @@ import Testing
         ("\n\nheartbeat-interval: 300", "See heartbeat-interval (f:3)."),
         ("enable-v2: false\nproxy: on", "enable-v2 (f:1) or "),
         ("discovery-config: {client: {endpoints: [a]}}", "no discovery by the v3 API"),
-        (laughs + "? *a9\n: x", "f:3: the file has more than 16 aliases"),
-        (String(repeating: "[", count: 100_000), "f:1: the file has more than 128 opening"),
-        (String(repeating: "- ", count: 50_000), "f:1: the file has more than 128 opening"),
+        (laughs + "? *a9\n: x", "f:5: the file has more than 16 levels or 2000 values"),
+        (String(repeating: "[", count: 100_000), "f:1: the file has more than 16 levels"),
+        (String(repeating: "- ", count: 50_000), "f:1: the file has more than 16 levels"),
         ((0..<400).map { String(repeating: " ", count: $0) + "a:\n" }.joined(), "16 levels"),
         ("a: [" + String(repeating: "x,", count: 2000) + "]", "2000 values"),
-        (String(repeating: "a: b\n", count: 140), "more than 128 keys are repeated"),
+        ("name: a\ncors: *none", "f:2: not valid YAML: found undefined alias"),
+        (" name: a\nmax-wals: 5\n- x", "not valid YAML"),
         (String(repeating: "#", count: 200_000), "f: the file has more than 128 KiB"),
     ]
 

@@ -3,8 +3,7 @@ internal import TextFormats
 /// The file of `--config-file`, as values of flags.
 ///
 ///     bytes ──▶ YAMLText ──▶ YAMLDocument ──▶ settings ──▶ FlagValues
-///               encoding,    Yams             FileKeys     checked as on the command line
-///               limits
+///               encoding     libyaml          FileKeys     checked as on the command line
 struct ConfigurationFile {
     private struct Setting {
         let flag: FlagDefinition

@@ -11,16 +11,11 @@ struct FileError: Error, Equatable {
 }
 
 /// The text of a YAML file, prepared for the parser.
-///
-/// Yams recurses into nested values and expands aliases while it looks for repeated keys. So the
-/// limits here are checked before it runs. They count characters, in comments too.
 struct YAMLText {
     static let bytesMax = 128 << 10
-    static let aliasesMax = 16
-    static let bracketsMax = 128
 
     /// The lines without their ends, indented by spaces.
-    private var lines: [[Unicode.Scalar]]
+    private let lines: [[Unicode.Scalar]]
 
     /// Takes UTF-8, or UTF-16 after a byte order mark. Other bytes become U+FFFD, so that they do
     /// no harm in comments.
@@ -33,22 +28,9 @@ struct YAMLText {
         var text = Self.decode(bytes).unicodeScalars[...]
         while text.first == "\u{FEFF}" { text.removeFirst() }
         lines = Self.split(text).map(Self.indentedBySpaces).map(Self.withSpaceAfterKey)
-        try checkBrackets()
-        try checkAliases()
     }
 
     var string: String { String(String.UnicodeScalarView(lines.joined(separator: ["\n"]))) }
-
-    /// Inserts `prefix` into the key that begins at this place. Both numbers count from 1. Returns
-    /// false unless a name begins there, with or without quotes.
-    mutating func prefixKey(line: Int, column: Int, with prefix: String) -> Bool {
-        guard lines.indices.contains(line - 1), column > 0 else { return false }
-        var rest = lines[line - 1].dropFirst(column - 1)
-        if rest.first == "\"" || rest.first == "'" { rest.removeFirst() }
-        guard rest.first?.properties.isAlphabetic == true else { return false }
-        lines[line - 1].insert(contentsOf: prefix.unicodeScalars, at: rest.startIndex)
-        return true
-    }
 
     private static func decode(_ bytes: [UInt8]) -> String {
         let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])
@@ -91,42 +73,6 @@ struct YAMLText {
         let rest = line.drop { $0 == " " }.drop(while: isOfName)
         if rest.starts(with: [":", "\u{A0}"]) { line[rest.startIndex + 1] = " " }
         return line
-    }
-
-    private func checkBrackets() throws(FileError) {
-        var count = 0
-        for (number, line) in zip(1..., lines) {
-            count += line.count { $0 == "[" || $0 == "{" }
-            // In `- - a` and `? ? a`, each indicator opens a level.
-            let indicators = line.prefix { " \t-?:".unicodeScalars.contains($0) }
-            count += max(0, indicators.split { $0 == " " || $0 == "\t" }.count - 1)
-            guard count <= Self.bracketsMax else {
-                throw FileError(
-                    line: number, "the file has more than \(Self.bracketsMax) opening brackets",
-                    advice: "Write lists with one `- item` a line, and shorten the comments.")
-            }
-        }
-    }
-
-    /// Counts each `*name` for which there is an `&name`.
-    private func checkAliases() throws(FileError) {
-        let anchors = Set(lines.flatMap { Self.names(after: "&", in: $0) })
-        var count = 0
-        for (number, line) in zip(1..., lines) {
-            count += Self.names(after: "*", in: line).count(where: anchors.contains)
-            guard count <= Self.aliasesMax else {
-                throw FileError(
-                    line: number, "the file has more than \(Self.aliasesMax) aliases",
-                    advice: "Write the values in their place.")
-            }
-        }
-    }
-
-    private static func names(
-        after sign: Unicode.Scalar, in line: [Unicode.Scalar]
-    ) -> [ArraySlice<Unicode.Scalar>] {
-        line.indices.filter { line[$0] == sign }.map { line[($0 + 1)...].prefix(while: isOfName) }
-            .filter { !$0.isEmpty }
     }
 
     private static func isOfName(_ scalar: Unicode.Scalar) -> Bool {

@@ -1,0 +1,2 @@
+// libyaml: the syntax of the configuration file.
+#include <yaml.h>
