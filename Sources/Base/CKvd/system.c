@@ -3,9 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
 #include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -132,33 +129,6 @@ size_t kvd_count_without_trailing_zeros(const void *bytes, size_t count) {
     }
     while (count > 0 && p[count - 1] == 0) count--;
     return count;
-}
-
-void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes) {
-#ifdef __GLIBC__
-    struct mallinfo2 info = mallinfo2();
-    *free_bytes = info.fordblks;
-    *used_bytes = info.uordblks + info.hblkhd;
-#else
-    *free_bytes = *used_bytes = 0;
-#endif
-}
-
-void kvd_heap_trim(void) {
-#ifdef __GLIBC__
-    malloc_trim(0);
-#endif
-}
-
-void kvd_heap_limit_arenas(int count) {
-#ifdef __GLIBC__
-    const char *tunables = getenv("GLIBC_TUNABLES");
-    if (getenv("MALLOC_ARENA_MAX")) return;
-    if (tunables && strstr(tunables, "glibc.malloc.arena_max")) return;
-    mallopt(M_ARENA_MAX, count);
-#else
-    (void)count;
-#endif
 }
 
 #if defined(__x86_64__)

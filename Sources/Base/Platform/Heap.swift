@@ -19,11 +19,18 @@ package struct Heap: Equatable, Sendable {
     /// Returns free pages to the system. Blocks other threads that allocate.
     package static func trim() { kvd_heap_trim() }
 
-    /// Limits malloc to one heap for every four processors. By default it has eight for each.
+    /// Sets malloc up for a server. It may execute the program again, so it must come before any
+    /// output, file or thread.
     ///
-    /// With fewer heaps, memory that one thread frees serves others, and more of it can be
-    /// returned. Call this before other threads exist.
-    package static func shareArenas(among processorCount: Int) {
+    /// - A turn frees the blocks of hundreds of requests, and the next turn takes as many. By
+    ///   default a thread keeps seven of each size. glibc reads that number only when a program
+    ///   starts. The blocks have at most 1 KiB, so a thread's cache stays below 17 MiB.
+    /// - Each large allocation would stop to join the blocks in the fast bins.
+    /// - With one heap for every four processors, and not eight for each, memory that one thread
+    ///   frees serves others, and more of it can be returned.
+    package static func tune(processorCount: Int) {
+        kvd_heap_restart_with_cache(512, CommandLine.unsafeArgv)
+        kvd_heap_disable_fast_bins()
         kvd_heap_limit_arenas(Int32(clamping: max(1, processorCount / 4)))
     }
 }

@@ -36,7 +36,7 @@ package enum Daemon {
     /// Runs the server until a signal, its removal from the cluster or a fault ends it.
     package static func main() {
         StopSignals.block()
-        Heap.shareArenas(among: Processors.usableCount)
+        Heap.tune(processorCount: Processors.usableCount)
         // A lookup of a name can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
         let arguments = Array(CommandLine.arguments.dropFirst())

@@ -84,4 +84,11 @@ void kvd_heap_trim(void);
 // changes where the environment says it (MALLOC_ARENA_MAX, GLIBC_TUNABLES), or malloc is another one.
 void kvd_heap_limit_arenas(int count);
 
+// Makes malloc join small free blocks at once, unless GLIBC_TUNABLES has a setting for them.
+void kvd_heap_disable_fast_bins(void);
+
+// Executes this program again, with a cache of `block_count` free blocks for each size and thread.
+// Returns if GLIBC_TUNABLES sets that number, as it does the second time, or if it cannot be done.
+void kvd_heap_restart_with_cache(int block_count, char *const *arguments);
+
 #endif
