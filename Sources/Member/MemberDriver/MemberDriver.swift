@@ -178,6 +178,8 @@ package final class MemberDriver<IO: MemberIO> {
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }
         io.deliver(answers: effects.answers, changes: effects.changes)
+        // They hold a version of the keys, which the next turn would have to copy around.
+        effects.changes.removeAll()
         // Nothing waits for the rest.
         if effects.isHoldingBack { scheduleRelease() }
         if !effects.garbage.isEmpty { io.discard(effects.garbage) }

@@ -29,7 +29,13 @@ struct ChunkedLog {
         chunk(at: position).changes[position % Self.chunkSize].main
     }
 
+    /// A copy of the whole change would touch its versions, which are rarely in the cache.
+    func skip(at position: Int) -> Int {
+        chunk(at: position).changes[position % Self.chunkSize].skip
+    }
+
     /// `position` may be `end`.
+    @inline(__always)
     func chunk(at position: Int) -> Chunk {
         let number = position / Self.chunkSize
         if number == end / Self.chunkSize { return openChunk }

@@ -53,7 +53,7 @@ struct History {
             change.repeatsKey = old.position >= lastMainStart
             change.skip = old.position
             for _ in 0..<slot.changeNumber.trailingZeroBitCount {
-                change.skip = change.skip >= start ? log[change.skip].skip : -1
+                change.skip = change.skip >= start ? log.skip(at: change.skip) : -1
             }
         }
         log.append(change)
