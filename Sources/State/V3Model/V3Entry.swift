@@ -1,3 +1,5 @@
+package import ProtoWire
+
 /// A change of the v3 state.
 package enum V3Command: Equatable, Sendable {
     case put(PutRequest)
@@ -73,6 +75,10 @@ package struct V3Entry: WireMessage {
         defer { limits.depthLeft -= 1 }
         try FieldCoder.read(bytes, into: &self, limits: &limits)
     }
+
+    // Callers know the type, and would otherwise get the generic forms.
+    package var encodedSize: Int { FieldCoder.measure(self) }
+    package func encode(to writer: inout WireWriter) { FieldCoder.write(self, to: &writer) }
 
     package mutating func describe(to fields: inout FieldCoder) {
         fields.field(4, "put", choice: &command, V3Command.put) {

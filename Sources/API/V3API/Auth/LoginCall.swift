@@ -55,7 +55,8 @@ struct LoginCall {
         var token = SimpleToken()
         guard let proof = token.proof else { return call.finish(.authFailed) }
         let entry = InternalAuthenticateRequest(name: request.name, simpleToken: proof)
-        v3.propose(.auth(.authenticate(entry)), by: Caller(), for: call) { _ throws(V3Error) in
+        v3.propose(.auth(.authenticate(entry)), by: Caller(), for: call) {
+            _, _ throws(V3Error) in
             guard let login = try users(with: hash).login(withProof: proof) else {
                 throw .authFailed
             }

@@ -7,8 +7,12 @@ extension V3Loop {
     /// Finds the user of a call. A call without credentials has an empty one, which the checks of
     /// permissions refuse.
     func identify(_ call: any Call, then: @escaping (Result<Caller, V3Error>) -> Void) {
-        let (metadata, users) = (call.metadata, view.users)
-        if metadata.token == nil, !users.isEnabled { return then(.success(Caller())) }
-        callers.identify(metadata, in: users, then: then)
+        guard !isAnonymous(call) else { return then(.success(Caller())) }
+        callers.identify(call.metadata, in: view.users, then: then)
+    }
+
+    /// Whether the call has the empty user, which takes no work to find.
+    func isAnonymous(_ call: any Call) -> Bool {
+        call.metadata.token == nil && !view.users.isEnabled
     }
 }

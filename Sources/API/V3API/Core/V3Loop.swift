@@ -85,17 +85,17 @@ package final class V3Loop {
         _ body: @escaping (any Call, Request, Caller) throws(V3Error) -> Void
     ) -> Method {
         .unary { [unowned self] call, bytes in
-            let request: Request
             do throws(V3Error) {
                 try admit(call, onLearner: onLearner)
-                request = try decode(bytes)
+                let request: Request = try decode(bytes)
+                guard !isAnonymous(call) else { return try body(call, request, Caller()) }
+                identify(call) { caller in
+                    // A deadline may have passed meanwhile. Its code says that nothing was written.
+                    guard call.isOpen else { return }
+                    call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
+                }
             } catch {
-                return call.finish(error)
-            }
-            identify(call) { caller in
-                // A deadline may have passed meanwhile, and its code says that nothing was written.
-                guard call.isOpen else { return }
-                call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
+                call.finish(error)
             }
         }
     }
@@ -114,45 +114,41 @@ package final class V3Loop {
     // MARK: - The engine
 
     /// Returns a ticket whose outcome goes to `then`.
-    func ticket(_ then: @escaping (Outcome) -> Void) -> Ticket { waiters.add(then) }
+    func ticket(_ then: @escaping (Outcome) -> Void) -> Ticket { waiters.add(.outcome(then)) }
 
     /// Forgets a ticket that will get no outcome.
     func cancel(_ ticket: Ticket) { waiters.remove(ticket) }
 
     /// Proposes a client's command. Any error ends the call.
+    ///
+    /// - Parameter answer: gets the call back. One that captures a single object costs no memory.
     func propose(
         _ command: V3Command, by caller: Caller, for call: any Call,
-        then: @escaping (V3Result) throws(V3Error) -> Void
+        answer: @escaping Waiter.Answer
     ) {
         call.mayCommit = true
-        submit(command, by: caller) { result in
-            call.attempt { () throws(V3Error) in try then(result.get()) }
-        }
+        submit(V3Entry(command, by: caller), for: .write(call, answer))
     }
 
     func submit(
         _ command: V3Command, by caller: Caller,
         then: @escaping (Result<V3Result, V3Error>) -> Void
     ) {
-        let entry = V3Entry(command, by: caller)
-        guard entry.encodedSize <= member.settings.requestBytesMax else {
-            return then(.failure(.requestTooLarge))
-        }
-        guard !view.takesWrites else { return submit(entry, then) }
-        firstWrite.wait { [self] error in
-            if let error { then(.failure(error)) } else { submit(entry, then) }
-        }
+        submit(V3Entry(command, by: caller), for: .result(then))
     }
 
-    private func submit(_ entry: V3Entry, _ then: @escaping (Result<V3Result, V3Error>) -> Void) {
-        let ticket = ticket { outcome in
-            switch outcome {
-            case .applied(.v3(let result), _): then(result)
-            case .refused(let refusal): then(.failure(V3Error(refusal)))
-            default: then(.failure(.timedOut))
-            }
+    private func submit(_ entry: V3Entry, for waiter: Waiter) {
+        let proposal = Proposal(.v3(entry))
+        guard proposal.v3BytesCount <= member.settings.requestBytesMax else {
+            return waiter.receive(.failure(.requestTooLarge))
         }
-        engine.propose(Proposal(.v3(entry)), ticket: ticket)
+        guard !view.takesWrites else {
+            return engine.propose(proposal, ticket: waiters.add(waiter))
+        }
+        firstWrite.wait { [self] error in
+            if let error { return waiter.receive(.failure(error)) }
+            engine.propose(proposal, ticket: waiters.add(waiter))
+        }
     }
 
     /// Switches v3 on if it is off. An error ends the call.

@@ -5,14 +5,14 @@ internal import NIOCore
 /// The continuations of one event loop that wait for the engine. They share one slot of the loop,
 /// because a call of any transport may wait several times. The engine limits their number.
 final class Waiters {
-    private var waiting: [UInt32: (Outcome) -> Void] = [:]
+    private var waiting: [UInt32: Waiter] = [:]
     private var next = Ticket.unanswered
 
     init(on loop: ClientLoop) { next = loop.add(receiver: self) }
 
-    func add(_ then: @escaping (Outcome) -> Void) -> Ticket {
+    func add(_ waiter: Waiter) -> Ticket {
         defer { next.request &+= 1 }
-        waiting[next.request] = then
+        waiting[next.request] = waiter
         return next
     }
 
@@ -25,7 +25,7 @@ extension Waiters: PortConnection {
     var idleSince: Int64? { nil }
 
     func receive(_ outcome: Outcome, request: UInt32) {
-        waiting.removeValue(forKey: request)?(outcome)
+        waiting.removeValue(forKey: request)?.receive(outcome)
     }
 
     // The calls' own connections have the output, and are stopped by the loop.

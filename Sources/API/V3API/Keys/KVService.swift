@@ -95,21 +95,23 @@ final class KVService: V3Service {
     }
 
     private func write(_ command: V3Command, by caller: Caller, for call: any Call) {
-        v3.propose(command, by: caller, for: call) { [self] result in
-            switch result {
-            case .put(var response):
-                response.header = v3.header(revision: response.header.revision)
-                call.reply(response)
-            case .deleteRange(var response):
-                response.header = v3.header(revision: response.header.revision)
-                reply(response, keysCount: response.prevKvs.count, to: call, LargeResponse.init)
-            case .txn(var response):
-                response.header = v3.header(revision: response.header.revision)
-                reply(response, keysCount: response.keysCount, to: call, LargeResponse.init)
-            case .done(let revision):
-                call.reply(CompactionResponse(header: v3.header(revision: revision)))
-            case .leaseGrant, .alarm: call.finish(V3Error.unexpectedResult)
-            }
+        v3.propose(command, by: caller, for: call) { [self] in answer($0, with: $1) }
+    }
+
+    private func answer(_ call: any Call, with result: V3Result) {
+        switch result {
+        case .put(var response):
+            response.header = v3.header(revision: response.header.revision)
+            call.reply(response)
+        case .deleteRange(var response):
+            response.header = v3.header(revision: response.header.revision)
+            reply(response, keysCount: response.prevKvs.count, to: call, LargeResponse.init)
+        case .txn(var response):
+            response.header = v3.header(revision: response.header.revision)
+            reply(response, keysCount: response.keysCount, to: call, LargeResponse.init)
+        case .done(let revision):
+            call.reply(CompactionResponse(header: v3.header(revision: revision)))
+        case .leaseGrant, .alarm: call.finish(V3Error.unexpectedResult)
         }
     }
 

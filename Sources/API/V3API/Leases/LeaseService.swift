@@ -38,7 +38,8 @@ final class LeaseService: V3Service {
         guard request.ttl <= Lease.ttlMax else { throw .leaseTTLTooLarge }
         let id = request.id == 0 ? Int64.random(in: 1 ... .max) : request.id
         let grant = LeaseGrantRequest(ttl: max(request.ttl, ttlMin), id: id)
-        v3.propose(.leaseGrant(grant), by: caller, for: call) { [v3] result throws(V3Error) in
+        v3.propose(.leaseGrant(grant), by: caller, for: call) {
+            [v3] call, result throws(V3Error) in
             guard case .leaseGrant(var response) = result else { throw .timedOut }
             response.header = v3.header(revision: response.header.revision)
             call.reply(response)
@@ -46,7 +47,8 @@ final class LeaseService: V3Service {
     }
 
     private func revoke(_ call: any Call, _ request: LeaseRevokeRequest, _ caller: Caller) {
-        v3.propose(.leaseRevoke(request), by: caller, for: call) { [v3] result throws(V3Error) in
+        v3.propose(.leaseRevoke(request), by: caller, for: call) {
+            [v3] call, result throws(V3Error) in
             guard case .done(let revision) = result else { throw .timedOut }
             call.reply(HeaderResponse(header: v3.header(revision: revision)))
         }

@@ -61,7 +61,7 @@ final class MaintenanceService: V3Service {
                 let header = v3.header(revision: view.keys.revision)
                 return call.reply(AlarmResponse(header: header, alarms: alarms))
             }
-            v3.propose(.alarm(request), by: caller, for: call) { result throws(V3Error) in
+            v3.propose(.alarm(request), by: caller, for: call) { call, result throws(V3Error) in
                 guard case .alarm(var response) = result else { throw .timedOut }
                 response.header = v3.header(revision: v3.view.keys.revision)
                 call.reply(response)

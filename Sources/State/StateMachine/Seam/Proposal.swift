@@ -15,9 +15,12 @@ package struct Proposal {
     let command: Command
     /// Nanoseconds from the request's arrival, or nil. Overflow wraps, as in etcd.
     package let timeToLive: Int64?
+    /// The size of a v3 entry without its id; 0 for other commands.
+    package let v3BytesCount: Int
 
     package init(_ command: Command, timeToLive: Int64? = nil) {
         (self.command, self.timeToLive) = (command, timeToLive)
+        v3BytesCount = if case .v3(let entry) = command { entry.encodedSize } else { 0 }
     }
 
     /// Whether it needs v3 to be on.
@@ -55,18 +58,18 @@ package struct Proposal {
         switch command {
         case .v2(let request):
             DetachedProposal(command: .v2(request.encoded()), timeToLive: timeToLive)
-        case .v3(let entry): DetachedProposal(command: .v3(entry), timeToLive: nil)
-        case .v3Switch: DetachedProposal(command: .v3Switch, timeToLive: nil)
+        case .v3, .v3Switch: DetachedProposal(command: .owned(self), timeToLive: nil)
         }
     }
 }
 
 /// A `Proposal` that owns its bytes.
-package struct DetachedProposal: Sendable {
+///
+/// `@unchecked Sendable`: only a command of v2 borrows bytes, and it is encoded here.
+package struct DetachedProposal: @unchecked Sendable {
     fileprivate enum Command {
         case v2([UInt8])
-        indirect case v3(V3Entry)
-        case v3Switch
+        indirect case owned(Proposal)
     }
 
     fileprivate let command: Command
@@ -81,8 +84,7 @@ package struct DetachedProposal: Sendable {
                 }
                 body(Proposal(.v2(request), timeToLive: timeToLive))
             }
-        case .v3(let entry): body(Proposal(.v3(entry)))
-        case .v3Switch: body(Proposal(.v3Switch))
+        case .owned(let proposal): body(proposal)
         }
     }
 }

@@ -15,7 +15,8 @@ package struct FieldCoder {
     private var pending = WireReader.Field(number: 0, wireType: 0)
     private var limits = DecodingLimits(partsLeft: 0)
     private var failure: MessageError?
-    private var listed: [MessageSchema.Field] = []
+    /// An array here would give every coder a reference to count.
+    private var listed: UnsafeMutablePointer<[MessageSchema.Field]>?
 
     private init(_ task: Task) { self.task = task }
 
@@ -55,8 +56,12 @@ package struct FieldCoder {
 
     static func schema(of message: some WireMessage) -> MessageSchema {
         var (coder, message) = (FieldCoder(.list), message)
-        message.describe(to: &coder)
-        return MessageSchema(fields: coder.listed)
+        var fields: [MessageSchema.Field] = []
+        withUnsafeMutablePointer(to: &fields) { fields in
+            coder.listed = fields
+            message.describe(to: &coder)
+        }
+        return MessageSchema(fields: fields)
     }
 
     // MARK: - Fields
@@ -127,7 +132,8 @@ package struct FieldCoder {
         _ number: Int, _ name: StaticString, _ kind: MessageSchema.Kind,
         _ occurrence: MessageSchema.Occurrence
     ) {
-        listed.append(.init(number: number, name: "\(name)", kind: kind, occurrence: occurrence))
+        listed?.pointee.append(
+            .init(number: number, name: "\(name)", kind: kind, occurrence: occurrence))
     }
 
     private mutating func append<Value: WireValue>(to values: inout [Value]) {
@@ -164,10 +170,10 @@ package struct FieldCoder {
     }
 
     mutating func addMessage(_ number: Int, _ message: some WireMessage) {
-        let count = Self.measure(message)
+        let count = message.encodedSize
         guard task == .write else { return size += WireSize.bytesField(number, count: count) }
         writer.bytesFieldHeader(number, count: count)
-        Self.write(message, to: &writer)
+        message.encode(to: &writer)
     }
 
     mutating func readVarint() -> UInt64? {

@@ -9,6 +9,11 @@ package protocol WireMessage: WireValue, Equatable, Sendable {
 
     /// Passes each field to `fields`, in the order of their numbers.
     mutating func describe(to fields: inout FieldCoder)
+
+    // `describe` provides these, too. As requirements they are compiled for each message, so that
+    // other modules run no generic code.
+    var encodedSize: Int { get }
+    func encode(to writer: inout WireWriter)
 }
 
 extension WireMessage {
