@@ -54,7 +54,8 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
             hasCallsToResume: { [self] in waitForTurn() },
             willHandleRequest: { [self] in
                 hasNewRequest = true
-                timeouts.began(at: loop.beginRequest(slot: ticket.connection))
+                let isAlone = session.callsCount == 1
+                timeouts.began(at: loop.beginRequest(slot: ticket.connection, isAlone: isAlone))
             },
             hasDeadline: { [self] in scheduleCheck(ofDeadline: $0) })
         if loop.isStopping { session.stop() }

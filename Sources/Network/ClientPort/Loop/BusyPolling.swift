@@ -33,8 +33,8 @@ struct BusyPolling {
         isPossible = processorCount > 1
     }
 
-    mutating func requestBegan(in slot: UInt32) {
-        if slot != self.slot { (self.slot, streak) = (slot, 0) }
+    mutating func requestBegan(in slot: UInt32, isAlone: Bool = true) {
+        if slot != self.slot || !isAlone { (self.slot, streak) = (slot, 0) }
     }
 
     /// Whether to poll after the only answer of this turn, which went to the connection in `slot`.

@@ -119,8 +119,10 @@ package final class ClientLoop {
     // MARK: - Requests
 
     /// Must be called before a request is handled. Returns the time in monotonic nanoseconds.
-    package func beginRequest(slot: UInt32) -> Int64 {
-        busyPolling.requestBegan(in: slot)
+    ///
+    /// - Parameter isAlone: false if the connection has other calls open.
+    package func beginRequest(slot: UInt32, isAlone: Bool = true) -> Int64 {
+        busyPolling.requestBegan(in: slot, isAlone: isAlone)
         now = MachineClock.monotonicNanoseconds
         engine.beginRequest(now: now)
         return now
@@ -191,11 +193,8 @@ package final class ClientLoop {
             slots[ticket.connection]?.receive(outcome, request: ticket.request)
         }
         flush()
-        guard changes.isEmpty else {
-            for service in services { service.deliver(changes) }
-            return
-        }
-        guard answers.count == 1 else { return }
+        if !changes.isEmpty { for service in services { service.deliver(changes) } }
+        guard answers.count == 1, !changes.namesWatches else { return }
         // A receiver answers on another connection. With a lone client, that made the last request.
         let slot = answers[0].0.connection
         pollForNextRequest(slot: receiverSlots.contains(slot) ? busyPolling.slot : slot)

@@ -17,8 +17,11 @@ package struct StateChanges: Sendable {
 
     package init() {}
 
-    package var isEmpty: Bool {
-        v2Notifications.isEmpty && v2EndedWatches.isEmpty && v2CutStreams.isEmpty && v3Keys.isEmpty
+    package var isEmpty: Bool { !namesWatches && v3Keys.isEmpty }
+
+    /// Whether a watch is known to be concerned. `v3Keys` come with or without watchers.
+    package var namesWatches: Bool {
+        !v2Notifications.isEmpty || !v2EndedWatches.isEmpty || !v2CutStreams.isEmpty
     }
 
     /// Keeps the memory for the next turn.
