@@ -64,10 +64,10 @@ import Testing
             }
         }
         try builder.endTree()
-        var sources = EventSources(image)
+        let sources = EventSources(image)
         var index = image.history.oldestIndex
         while let event = image.history[index] {
-            try add(event, sources.next(event), to: &builder)
+            try add(event, sources.places(of: event), to: &builder)
             index += 1
         }
         return try builder.finish(currentIndex: image.currentIndex, statistics: image.statistics)

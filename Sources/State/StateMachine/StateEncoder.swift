@@ -13,7 +13,7 @@ package struct StateEncoder: ~Copyable {
 
     private let image: StateImage
     private var stage: Stage
-    private var sources: EventSources
+    private let sources: EventSources
     private var bytes = PieceWriter()
     private var isStarted = false
     private var v3: V3PartWriter?
@@ -93,7 +93,7 @@ package struct StateEncoder: ~Copyable {
     }
 
     private mutating func write(_ event: Event) {
-        let places = sources.next(event)
+        let places = sources.places(of: event)
         let (node, previous) = (Self.source(places.node), Self.source(places.previous))
         bytes.byte(StateFormat.Part.event.rawValue)
         bytes.byte(event.action.rawValue)

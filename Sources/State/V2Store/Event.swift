@@ -159,6 +159,8 @@ extension Event {
         withUnsafePointer(to: (nodes, nodes.0 &+ end, nodes.1 &+ end)) { kvd_prefetch_each($0, 4) }
     }
 
+    func has(node: Item) -> Bool { storage.fields.pointee.node === node }
+
     /// Whether a directory was deleted or expired.
     var removesDirectory: Bool {
         storage.fields.pointee.node == nil && storage.fields.pointee.previous?.isDirectory == true

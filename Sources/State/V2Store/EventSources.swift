@@ -1,5 +1,5 @@
 /// Finds the items that events share with the tree and with each other, so that a snapshot contains
-/// them once. `next` is called for each event of an image, oldest first.
+/// them once.
 package struct EventSources {
     package enum Place: Equatable, Sendable {
         /// The event has no such node.
@@ -13,24 +13,23 @@ package struct EventSources {
     }
 
     private let tree: Tree
-    /// The files that events made, with the events' indices.
-    private var files: [ObjectIdentifier: UInt64] = [:]
+    private let history: EventHistory
 
-    package init(_ image: StoreImage) { tree = image.tree }
+    package init(_ image: StoreImage) { (tree, history) = (image.tree, image.history) }
 
-    package mutating func next(_ event: Event) -> (node: Place, previous: Place) {
+    package func places(of event: Event) -> (node: Place, previous: Place) {
         let fields = event.fields
-        // `previous` first, because an event cannot replace the file that it makes.
-        let previous = fields.previous.map { location(of: $0, event) } ?? .none
-        guard let node = fields.node else { return (.none, previous) }
-        let found = location(of: node, event)
-        if !node.isDirectory { files[ObjectIdentifier(node)] = event.index }
-        return (found, previous)
+        return (
+            fields.node.map { location(of: $0, event) } ?? .none,
+            fields.previous.map { location(of: $0, event) } ?? .none
+        )
     }
 
     private func location(of item: Item, _ event: Event) -> Place {
         if item.isDirectory { return .here }
-        if let index = files[ObjectIdentifier(item)] { return .event(index) }
+        // A file has the index of the event that made it.
+        let index = item.modifiedIndex
+        if index < event.index, history[index]?.has(node: item) == true { return .event(index) }
         guard case .found(let found) = tree.find(event.key),
             found.toOpaque() == Unmanaged.passUnretained(item).toOpaque()
         else { return .here }
