@@ -15,21 +15,25 @@ extension Recovery {
             return try snapshots.list()
         }
         for name in names {
+            let verification = LogVerification(
+                of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
+                snapshotBytes: fileBytes(of: name, snapshots), options.logger)
             let loaded: LoadedSnapshot
             do throws(SnapshotLoadError) { loaded = try snapshots.load(name) } catch {
                 try setAside(name, error, snapshots, options.logger)
                 continue
             }
-            guard let (wal, log) = try readLog(after: name, directory, options) else { continue }
+            guard let (wal, log) = try openLog(verification, after: name, directory, options)
+            else { continue }
             try checkCluster(loaded, name, log, directory)
             options.logger.info(
                 "loaded snapshot \(name): \(loaded.image.nodeCount) keys at index \(name.index)")
             return try Recovery(loaded, wal, log, directory, options)
         }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in
-            try WAL.recover(
-                in: directory, keepsEntries: false, options: options.wal,
-                progress: reportProgress(options))
+            let verification = LogVerification(
+                of: directory, after: .none, snapshotBytes: 0, options.logger)
+            return try WAL.open(verification.finish(), in: directory, options: options.wal)
         }
         return try Recovery(nil, wal, log, directory, options)
     }
@@ -65,13 +69,13 @@ extension Recovery {
 
     /// Returns nil if the log does not contain the snapshot. The member stopped while it took the
     /// snapshot over from a leader, so an older one and the log are all that it ever acknowledged.
-    private static func readLog(
-        after name: SnapshotName, _ directory: DataDirectory<IO>, _ options: Options
+    private static func openLog(
+        _ verification: LogVerification<IO>, after name: SnapshotName,
+        _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> (WAL<IO>, RecoveredLog)? {
         do throws(WALError) {
-            let (wal, log) = try WAL.recover(
-                in: directory, from: WALSnapshotRecord(index: name.index, term: name.term),
-                keepsEntries: false, options: options.wal, progress: reportProgress(options))
+            let (wal, log) = try WAL.open(
+                verification.finish(), in: directory, options: options.wal)
             return (wal, log)
         } catch {
             guard error.concernsOnlyTheSnapshot else { throw RecoveryError(error) }
@@ -98,13 +102,10 @@ extension Recovery {
             """)
     }
 
-    /// Logs a line every few seconds.
-    private static func reportProgress(_ options: Options) -> (Int, Int) -> Void {
-        var pace = ProgressPace()
-        return { read, total in
-            guard pace.isDue() else { return }
-            options.logger.info("reading the log: \(read >> 20) of \(total >> 20) MB")
-        }
+    /// Returns 0 for a file that cannot be read. Its load reports why.
+    private static func fileBytes(of name: SnapshotName, _ snapshots: SnapshotDirectory<IO>) -> Int
+    {
+        (try? snapshots.storage.open(snapshots.path(of: name), for: .reading).sizeBytes()) ?? 0
     }
 
     /// Renames a damaged snapshot as etcd does, so that no later start reads it.

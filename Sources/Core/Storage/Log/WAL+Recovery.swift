@@ -13,9 +13,17 @@ extension WAL {
         expecting expected: WALMetadata? = nil, options: WALOptions = .init(),
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
-        try recover(
+        let verified = try verify(
             try lock(directory, storage), in: directory, storage: storage, from: snapshot,
-            expecting: expected, keepsEntries: true, options: options, progress: progress)
+            expecting: expected, keepsEntries: true, progress: progress)
+        return try open(verified, in: directory, storage: storage, options: options)
+    }
+
+    /// A log that is locked and was read, and that nothing was written to.
+    package struct Verified: Sendable {
+        fileprivate let locked: LockedSegment<IO>
+        fileprivate let log: RecoveredLog
+        fileprivate let tail: LogReader<IO>.Tail
     }
 
     private static func lock(
@@ -29,35 +37,56 @@ extension WAL {
     }
 
     /// Takes over the lock that `directory` holds.
-    ///
-    /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
     package static func recover(
         in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord = .none,
-        keepsEntries: Bool = true, options: WALOptions,
-        progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
+        options: WALOptions
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
+        try open(try verify(in: directory, from: snapshot), in: directory, options: options)
+    }
+
+    /// The first half of `recover`, which only reads.
+    ///
+    /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
+    package static func verify(
+        in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord,
+        keepsEntries: Bool = true, progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
+    ) throws(WALError) -> Verified {
         let locked =
             if let held = directory.logLock.segment { held } else {
                 try lock(directory.walPath, directory.storage)
             }
-        let recovered = try recover(
+        return try verify(
             locked, in: directory.walPath, storage: directory.storage, from: snapshot,
-            expecting: nil, keepsEntries: keepsEntries, options: options, progress: progress)
+            expecting: nil, keepsEntries: keepsEntries, progress: progress)
+    }
+
+    /// The second half of `recover`.
+    package static func open(
+        _ verified: Verified, in directory: DataDirectory<IO>, options: WALOptions
+    ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
+        let recovered = try open(
+            verified, in: directory.walPath, storage: directory.storage, options: options)
         directory.logLock.release()
         return recovered
     }
 
     /// The caller locks the log before it is read, because a server that is stopping may still
     /// write.
-    private static func recover(
+    private static func verify(
         _ locked: LockedSegment<IO>, in directory: String, storage: IO,
         from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, keepsEntries: Bool,
-        options: WALOptions,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)?
-    ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
+    ) throws(WALError) -> Verified {
         let (log, tail) = try LogReader<IO>.readWithTail(
             directory, storage: storage, from: snapshot, expecting: expected,
             keepsEntries: keepsEntries, progress: progress)
+        return Verified(locked: locked, log: log, tail: tail)
+    }
+
+    private static func open(
+        _ verified: Verified, in directory: String, storage: IO, options: WALOptions
+    ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
+        let (locked, log, tail) = (verified.locked, verified.log, verified.tail)
         let path = "\(directory)/\(tail.position.segment)"
         let file = locked.file
         let (hasReserve, sizeBytes) = try rethrowing(path) { () throws(StorageError) in
