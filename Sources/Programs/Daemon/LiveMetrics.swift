@@ -14,6 +14,7 @@ final class LiveMetrics: MemberReporter {
     private let engine: Engine
     private let writer: LogWriter<PosixStorage>
     private let snapshots: SnapshotStatistics
+    private let turns: TurnTimes
     private let peers: PeerTransport
     /// Set when the integrity checks begin.
     var scrubber: IntegrityChecker?
@@ -23,13 +24,13 @@ final class LiveMetrics: MemberReporter {
 
     init(
         _ engine: Engine, _ writer: LogWriter<PosixStorage>,
-        _ snapshots: SnapshotStatistics, _ peers: PeerTransport, _ problems: LiveProblems,
-        storagePaths: [String]
+        _ snapshots: SnapshotStatistics, _ turns: TurnTimes, _ peers: PeerTransport,
+        _ problems: LiveProblems, storagePaths: [String]
     ) {
         live = problems
         self.storagePaths = storagePaths
         (self.engine, self.writer, self.peers) = (engine, writer, peers)
-        self.snapshots = snapshots
+        (self.snapshots, self.turns) = (snapshots, turns)
     }
 
     var localID: MemberID { engine.configuration.member }
@@ -76,6 +77,7 @@ final class LiveMetrics: MemberReporter {
     }
 
     func write(into page: inout MetricsPage) {
+        turns.write(into: &page)
         writeLog(&page)
         writeSnapshots(&page)
         if let scrubber { write(scrubber.statistics, &page) }

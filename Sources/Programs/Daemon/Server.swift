@@ -152,7 +152,7 @@ final class Server: Sendable {
         let backups = LiveBackups(engine)
         monitor.backupProvider = backups
         let metrics = LiveMetrics(
-            engine, writer, node.io.statistics, peers,
+            engine, writer, node.io.statistics, node.io.turnTimes, peers,
             LiveProblems(
                 dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
                 heartbeat: configuration.heartbeatInterval),

@@ -28,6 +28,7 @@ final class ServerIO: MemberIO {
     var parts: Parts?
     weak var driver: MemberDriver<ServerIO>?
     let statistics = SnapshotStatistics()
+    let turnTimes = TurnTimes()
     private var polling = SyncPolling()
     private let eventLoop: any EventLoop
     private let workers: SnapshotWorkers
@@ -51,7 +52,9 @@ final class ServerIO: MemberIO {
 
     private func turn() {
         guard let driver else { return }
+        let start = MachineClock.monotonicNanoseconds
         driver.turn()
+        turnTimes.record(nanoseconds: MachineClock.monotonicNanoseconds - start)
         let sequence = polling.poll(
             if: driver.engine.isAlone && parts?.clients.canSpareEngine == true)
         if let sequence { driver.persisted(through: sequence) }
