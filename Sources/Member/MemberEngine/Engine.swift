@@ -715,7 +715,7 @@ extension Engine {
     /// Renews the turn's budget, and continues where the last turn has ended. Returns the bytes of
     /// the entries that were left.
     private func resumeApplying() -> Int {
-        state.expiryBudget = turnBytesMax == .max ? .max : 2 * configuration.expiryStepCount
+        state.removalBudget = turnBytesMax == .max ? .max : 2 * configuration.expiryStepCount
         // An accepted snapshot covers the entries, and Raft already has its members.
         guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return 0 }
         let entries = exchange(&unapplied, with: [])

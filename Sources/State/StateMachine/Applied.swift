@@ -6,7 +6,7 @@ package enum Applied {
     /// The first entry of a new leader.
     case nothing
     case command(Outcome)
-    /// A SYNC has used up `MemberState.expiryBudget`. The same entry has to be applied again.
+    /// The entry has used up `MemberState.removalBudget`, and has to be applied again.
     case unfinished
     /// The change for Raft, or nil if it was refused.
     case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)

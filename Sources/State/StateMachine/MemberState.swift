@@ -20,12 +20,12 @@ package final class MemberState {
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
     package var acceptsAnyVersion = false
-    /// The number of keys that may still expire. The engine renews it for each turn.
-    package var expiryBudget = Int.max
-    /// Whether the store has a part of the entry after `appliedIndex`: see `Applied.unfinished`.
+    /// The number of keys that may still expire, or go with a range or lease of v3. The engine
+    /// renews it for each turn.
+    package var removalBudget = Int.max
+    /// Whether the entry after `appliedIndex` is begun: see `Applied.unfinished`.
     package private(set) var isWithinEntry = false
     private var endedWatches: [WatcherID] = []
-    private var replacedV3: V3View?
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
 
@@ -113,8 +113,8 @@ package final class MemberState {
 
     /// Returns the keys that were removed since the last call, or nil if they were few.
     package func collectGarbage() -> Garbage? {
-        guard v2Store.hasRemovedContent || replacedV3 != nil else { return nil }
-        return Garbage(v2Content: v2Store.takeRemovedContent(), v3: replacedV3.take())
+        guard v2Store.hasRemovedContent || v3.hasGarbage else { return nil }
+        return Garbage(v2Content: v2Store.takeRemovedContent(), v3: v3.takeGarbage())
     }
 
     // MARK: Commands
@@ -164,7 +164,9 @@ package final class MemberState {
             case .auth: authRevision += 1
             default: break
             }
-            let result = v3.apply(request, index: entry.index)
+            let result = v3.apply(request, index: entry.index, budget: &removalBudget)
+            isWithinEntry = result == nil
+            guard let result else { return .unfinished }
             var outcome = Applied.Outcome(id: request.header.id, result: .v3(result))
             if case .success = result, let id = request.command.changedLease {
                 outcome.note = .leaseChanged(id)
@@ -177,7 +179,7 @@ package final class MemberState {
         if let report = HashReport(view) {
             return .command(Applied.Outcome(id: view.id, note: .hashReported(report)))
         }
-        isWithinEntry = !v2Store.expire(upTo: view.time, budget: &expiryBudget)
+        isWithinEntry = !v2Store.expire(upTo: view.time, budget: &removalBudget)
         guard !isWithinEntry else { return .unfinished }
         let time = view.leaderTime
         let stamp = WallStamp(view) ?? logOrigin?.stamp(ofSync: time, at: appliedIndex + 1)
@@ -253,7 +255,8 @@ package final class MemberState {
         v3.restore(view)
         for entry in missed {
             guard let request = try? V3Entry.decode(entry.data) else { continue }
-            _ = v3.apply(request, index: entry.index)
+            var budget = Int.max
+            _ = v3.apply(request, index: entry.index, budget: &budget)
         }
         authRevision += 1
     }
@@ -341,7 +344,7 @@ package final class MemberState {
 
     // MARK: Snapshots
 
-    /// Returns an immutable copy of the state in O(1). While `isWithinEntry`, it lacks some keys
+    /// Returns an immutable copy of the state in O(1). While `isWithinEntry`, it can lack keys
     /// that the next entry removes.
     package func image(confState: ConfState? = nil) -> StateImage {
         StateImage(
@@ -357,7 +360,6 @@ package final class MemberState {
     ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
-        if v3.isOn { replacedV3 = v3.view }
         v3.restore(image.v3)
         (appliedIndex, appliedTerm) = (image.index, image.term)
         isWithinEntry = false

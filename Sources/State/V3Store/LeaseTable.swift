@@ -60,8 +60,9 @@ struct LeaseTable {
     subscript(id: Int64) -> Lease? { withUnsafeBytes(of: id.bigEndian, leases.find) }
 
     /// Returns the keys in byte order.
-    func keys(of id: Int64) -> [[UInt8]] {
-        TreeCursor(attachments, within: Self.bounds(of: id)).map { Array($0.bytes[8...]) }
+    func keys(of id: Int64, countMax: Int = .max) -> [[UInt8]] {
+        TreeCursor(attachments, within: Self.bounds(of: id)).prefix(countMax)
+            .map { Array($0.bytes[8...]) }
     }
 
     func keyCount(of id: Int64) -> Int {

@@ -17,6 +17,18 @@ package final class RevisionStore {
         return try view.apply(command)
     }
 
+    /// Returns the command in a form that goes in steps, or nil if it has none.
+    package func deletion(by command: V3Command) -> LongDeletion? {
+        switch command {
+        case .deleteRange, .leaseRevoke: LongDeletion(command, in: view)
+        default: nil
+        }
+    }
+
+    // A caller in another module would copy the whole view for these.
+    package var bytesCount: Int { view.bytesCount }
+    package func hasAlarm(_ type: AlarmType) -> Bool { view.hasAlarm(type) }
+
     package var needsTidying: Bool { view.space.history.needsTidying }
 
     /// Frees what compactions have dropped, which no read, size or hash can notice. `budget` counts

@@ -10,7 +10,7 @@ import StateMachine
 /// A step is a SYNC with the expiration of the last key that it is to remove. Any member that
 /// applies it removes the same keys, also an etcd. The leader proposes the next step when it has
 /// applied the last one. Keys of the very same time are in one step, which members apply in several
-/// turns (`MemberState.expiryBudget`).
+/// turns (`MemberState.removalBudget`).
 struct ExpirySteps {
     private let keyCount: Int
     /// The entry of the last SYNC, if it was a step.

@@ -25,7 +25,7 @@ extension MemberState {
 
     /// Whether a full member refuses the command.
     func needsSpace(_ command: V3Command) -> Bool {
-        command.takesSpace && !CompactionMark.isAllowed(command, in: v3.store.view)
+        command.takesSpace && !CompactionMark.isAllowed(command, in: v3.store)
     }
 
     private func growth(by request: RequestView) -> Growth {

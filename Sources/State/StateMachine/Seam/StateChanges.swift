@@ -36,5 +36,5 @@ package struct StateChanges: Sendable {
 /// Removed keys that take long to free. Their owner releases them on a thread that can block.
 package struct Garbage: Sendable {
     let v2Content: RemovedContent
-    let v3: V3View?
+    let v3: RevisionView?
 }

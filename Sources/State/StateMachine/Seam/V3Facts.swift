@@ -37,7 +37,7 @@ extension MemberState {
     package func keyCount(ofLease id: Int64) -> Int { v3.store.view.keyCount(ofLease: id) }
 
     /// The size of keys and history, which the quota limits.
-    package var v3BytesCount: Int { v3.store.view.bytesCount }
+    package var v3BytesCount: Int { v3.store.bytesCount }
 
     package var v3Space: V3Space {
         let keys = v3.store.view

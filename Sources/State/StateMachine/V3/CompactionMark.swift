@@ -12,11 +12,12 @@ enum CompactionMark {
     /// The marks since the last compaction, which bounds the space that they take.
     private static let versionsMax: Int64 = 100
 
-    /// Whether the only put of `command` is a mark, and `keys` has room for one more.
-    static func isAllowed(_ command: V3Command, in keys: RevisionView) -> Bool {
+    /// Whether the only put of `command` is a mark, and the store has room for one more.
+    static func isAllowed(_ command: V3Command, in store: RevisionStore) -> Bool {
         guard let put = onlyPut(of: command), put.key == key, put.value.count <= valueBytesMax,
             !put.ignoreValue
         else { return false }
+        let keys = store.view
         let compacted = keys.find(key, at: max(1, keys.compactRevision))?.version ?? 0
         return (keys.find(key)?.version ?? 0) &- compacted < versionsMax
     }

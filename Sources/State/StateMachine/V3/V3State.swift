@@ -17,6 +17,10 @@ package final class V3State {
     /// The keys before each compaction since the last `takeChanges`.
     private var beforeCompactions: [RevisionView] = []
     private var isReplaced = false
+    /// The command of the entry that is being applied, if it takes several turns.
+    private var deletion: LongDeletion?
+    /// A version whose end frees many keys.
+    private var garbage: RevisionView?
 
     /// A replay takes no changes, and must not keep a version for each of its compactions.
     private static let keptVersionsMax = 4
@@ -35,11 +39,17 @@ package final class V3State {
 
     func switchOn() { (isOn, skipsThrough, newest) = (true, 0, nil) }
 
-    func apply(_ entry: V3Entry, index: UInt64) -> Result<V3Result, V3Error> {
+    /// Returns nil if the entry removes more keys than `budget`. The state is then unchanged, and
+    /// the next call must bring the same entry.
+    func apply(_ entry: V3Entry, index: UInt64, budget: inout Int) -> Result<V3Result, V3Error>? {
+        guard deletion == nil else { return continueDeletion(entry.command, budget: &budget) }
         newest = nil
         do throws(V3Error) {
             let checked = awaitsAdoption ? entry.command.checkedByEveryEtcd : entry.command
             try users.authorize(checked, by: entry.header.caller) { store.view.keys(ofLease: $0) }
+            if beginDeletion(entry.command, budget: &budget) {
+                return continueDeletion(entry.command, budget: &budget)
+            }
             let result = try apply(entry.command, index: index)
             counts.count(entry.command, result)
             return .success(result)
@@ -47,6 +57,27 @@ package final class V3State {
             return .failure(error)
         }
     }
+
+    /// Returns false for a command that fits the budget, and charges it.
+    private func beginDeletion(_ command: V3Command, budget: inout Int) -> Bool {
+        guard let long = store.deletion(by: command) else { return false }
+        if long.keyCount > budget { deletion = long } else { budget -= long.keyCount }
+        return deletion != nil
+    }
+
+    private func continueDeletion(_ command: V3Command, budget: inout Int)
+        -> Result<V3Result, V3Error>?
+    {
+        guard let (keys, result) = deletion?.advance(budget: &budget) else { return nil }
+        (garbage, deletion, newest) = (store.view, nil, nil)
+        store.restore(keys)
+        counts.count(command, result)
+        return .success(result)
+    }
+
+    var hasGarbage: Bool { garbage != nil }
+
+    func takeGarbage() -> RevisionView? { garbage.take() }
 
     private func apply(_ command: V3Command, index: UInt64) throws(V3Error) -> V3Result {
         switch command {
@@ -59,8 +90,8 @@ package final class V3State {
             // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
             // had.
             let isMark =
-                store.view.hasAlarm(.noSpace) && !awaitsAdoption
-                && CompactionMark.isAllowed(command, in: store.view)
+                store.hasAlarm(.noSpace) && !awaitsAdoption
+                && CompactionMark.isAllowed(command, in: store)
             return try store.apply(command, ignoresNoSpace: isMark)
         }
         return .done(revision: store.view.revision)
@@ -77,7 +108,7 @@ package final class V3State {
 
     /// Frees some of what compactions have dropped. Returns whether more is left.
     package func tidy() -> Bool {
-        guard isOn, store.needsTidying else { return false }
+        guard isOn, deletion == nil, store.needsTidying else { return false }
         newest = nil
         var budget = Self.tidyCount
         store.tidy(budget: &budget)
@@ -99,6 +130,8 @@ package final class V3State {
     }
 
     package func restore(_ view: V3View) {
+        if isOn { garbage = store.view }
+        deletion = nil
         store.restore(view.keys)
         (users, isOn, skipsThrough) = (view.users, view.isOn, view.skipsThrough)
         (newest, isReplaced) = (view, true)

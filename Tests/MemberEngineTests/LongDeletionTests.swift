@@ -1,0 +1,93 @@
+import MemberEngine
+import RaftModel
+import StateMachine
+import Testing
+import V3Model
+import V3Store
+
+/// Deletions of many v3 keys. A turn removes at most 20.
+@Suite struct LongDeletionTests {
+    private static let keyCount: UInt8 = 200
+    private static let commands: [V3Command] = [
+        .deleteRange(DeleteRangeRequest(key: [1], rangeEnd: [2], prevKv: true)),
+        .leaseRevoke(LeaseRevokeRequest(id: 7)),
+    ]
+
+    private func filled() throws -> (EngineCluster, leader: Int) {
+        let (cluster, leader) = try EngineCluster.withV3 { $0.expiryStepCount = 10 }
+        cluster.grant(7, ttl: 600, on: leader)
+        for number in 0..<Self.keyCount {
+            _ = cluster.submit(.put(PutRequest(key: [1, number], lease: 7)), on: leader)
+        }
+        cluster.run(.put(PutRequest(key: [2])), on: leader)
+        cluster.tick()
+        return (cluster, leader)
+    }
+
+    /// Runs the members until none has work, and returns the number of turns within an entry.
+    private func finish(_ cluster: EngineCluster, on i: Int, afterEachTurn: () -> Void = {}) -> Int
+    {
+        var count = 0
+        for _ in 0..<500 {
+            cluster.step()
+            if cluster[i].state.isWithinEntry { count += 1 }
+            afterEachTurn()
+        }
+        return count
+    }
+
+    @Test(arguments: commands)
+    func itTakesSeveralTurnsAndEqualsOneStep(command: V3Command) throws {
+        let (cluster, leader) = try filled()
+        let atOnce = RevisionStore()
+        atOnce.restore(cluster.keys(on: leader))
+        let (hashBefore, expected) = (atOnce.view.contentHash, try atOnce.apply(command))
+
+        let ticket = cluster.submit(command, on: leader)
+        let turnsCount = finish(cluster, on: leader) {
+            for i in cluster.members.indices {
+                #expect(
+                    [hashBefore, atOnce.view.contentHash].contains(cluster.keys(on: i).contentHash))
+            }
+        }
+        #expect(turnsCount >= 9)
+        guard case .applied(.v3(let result), _)? = cluster.answer(ticket, on: leader) else {
+            Issue.record("no answer")
+            return
+        }
+        #expect(result == .success(expected))
+        cluster.tick()
+        for i in cluster.members.indices {
+            _ = finish(cluster, on: i)
+            #expect(cluster.keys(on: i).contentHash == atOnce.view.contentHash)
+        }
+    }
+
+    @Test(arguments: commands)
+    func aLaterWriteWaitsForIt(command: V3Command) throws {
+        let (cluster, leader) = try filled()
+        _ = cluster.submit(command, on: leader)
+        _ = cluster.submit(.put(PutRequest(key: [1, Self.keyCount - 1])), on: leader)
+        _ = finish(cluster, on: leader)
+        #expect(cluster.keys(on: leader).keyCount == 2)
+        #expect(cluster.keys(on: leader).find([1, Self.keyCount - 1])?.version == 1)
+    }
+
+    @Test func aSnapshotEndsIt() throws {
+        let (cluster, leader) = try filled()
+        let state = MemberState()
+        let image = cluster[leader].state.image()
+        func apply(_ command: V3Command) {
+            let data = Proposal(.v3(V3Entry(command))).entryData(id: 1)
+            _ = state.apply(.init(index: image.index + 1, data: data), monotonic: 0, wall: 0)
+        }
+        state.restore(image, monotonic: 0)
+        state.removalBudget = 5
+        apply(Self.commands[0])
+        try #require(state.isWithinEntry)
+        state.restore(image, monotonic: 0)
+        state.removalBudget = .max
+        apply(.put(PutRequest(key: [3])))
+        #expect(state.v3.view.keys.keyCount == Int(Self.keyCount) + 2)
+    }
+}
