@@ -27,7 +27,8 @@ final class WatchStream: CallHandler, WatchReceiver {
     private var isCreating = false
     private var isHandling = false
     private var progress = StreamProgress()
-    private var isProgressWaiting = false
+    private var isProgressWanted = false
+    private var isObservingHub = false
     private var noticeTimer: Scheduled<Void>?
 
     init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub) {
@@ -180,21 +181,31 @@ final class WatchStream: CallHandler, WatchReceiver {
 
     private func requestProgress() {
         progress.require(v3.view.keys.revision)
-        if !isProgressWaiting { answerProgress() }
+        isProgressWanted = true
+        answerProgress()
     }
 
     /// As in etcd, there is no answer if a watcher is behind. The request waits only for the hub to
-    /// reach the store.
+    /// reach the store. A hub without watchers gets there without a round, so each request looks.
     private func answerProgress() {
-        isProgressWaiting = false
-        guard !watchers.isEmpty, backlog.watchersCount == 0, lostCount == 0 else { return }
+        guard exchange(&isProgressWanted, with: false), !watchers.isEmpty,
+            backlog.watchersCount == 0, lostCount == 0
+        else { return }
         let revision = hub.completed
         guard progress.canAnswer(with: revision) else {
-            isProgressWaiting = true
-            return hub.afterNextRound { [weak self] in self?.answerProgress() }
+            isProgressWanted = true
+            return observeHub()
         }
         guard !progress.hasStart(after: revision) else { return }
         call.send(WatchResponse(header: v3.header(revision: revision), watchID: Self.noID))
+    }
+
+    private func observeHub() {
+        guard !exchange(&isObservingHub, with: true) else { return }
+        hub.afterNextRound { [weak self] in
+            self?.isObservingHub = false
+            self?.answerProgress()
+        }
     }
 
     /// Streams that began together get different intervals, so that their notices spread out.
