@@ -59,8 +59,9 @@ package struct TransportConfiguration: Sendable {
     }
 
     package struct Bounds: Sendable {
-        /// One message on a stream, or all entries of one frame.
-        package var streamMessageBytesMax = 64 << 20
+        /// One message on a stream, or all entries of one frame. It has room for the largest
+        /// request that any member can be set to take, which has 128 MiB.
+        package var streamMessageBytesMax = 130 << 20
         /// The body of a POST, which can hold the snapshot of an etcd member.
         package var postBytesMax = 512 << 20
         /// Unsent bytes of each stream.
