@@ -51,6 +51,20 @@ import Testing
         #expect(followers.map { cluster.value(of: "/k", on: $0) } == ["29", "29"])
     }
 
+    @Test func aMemberThatIsAloneHoldsItsCommitIndexOverLongerPauses() throws {
+        let (cluster, _) = try EngineCluster.started(size: 1) { $0.hold = HoldSettings() }
+        for number in 0..<20 {
+            cluster.monotonic += 10_000_000
+            _ = cluster.put("/k", "\(number)", on: 0)
+            cluster.settle()
+        }
+        #expect(cluster.members[0].hardState.commit == cluster[0].appliedIndex - 1)
+        cluster.monotonic += 20_000_000
+        cluster.members[0].fireTimers()
+        cluster.settle()
+        #expect(cluster.members[0].hardState.commit == cluster[0].appliedIndex)
+    }
+
     @Test func aFollowerWithClientsDoesNotWait() {
         write(0..<30, on: followers[0])
         #expect(followers.map { cluster.value(of: "/k", on: $0) } == ["29", "28"])

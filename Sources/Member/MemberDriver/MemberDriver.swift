@@ -201,7 +201,7 @@ package final class MemberDriver<IO: MemberIO> {
     private func scheduleRelease() {
         guard !isReleaseScheduled, let hold = engine.configuration.hold else { return }
         isReleaseScheduled = true
-        io.wait(hold.limit) { [weak self] in
+        io.wait(hold.limit(isAlone: engine.isAlone)) { [weak self] in
             guard let self else { return }
             isReleaseScheduled = false
             guard effects.isHoldingBack else { return }

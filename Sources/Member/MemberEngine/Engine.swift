@@ -155,7 +155,7 @@ extension Engine {
             askForTime()
             requestReadIndices(.new)
             v3.serve(&raft, state, now: now, into: &effects)
-            raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, now: now)
+            raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, isAlone: isAlone, now: now)
             drainRaft(spentBytes: resumedBytes)
             raft.hold = nil
             if state.v3.tidy() { effects.hasEntriesToApply = true }
@@ -724,7 +724,8 @@ extension Engine {
     }
 
     private func apply(_ entries: ArraySlice<Entry>) {
-        applying: for (position, entry) in zip(entries.indices, entries) {
+        applying: for position in entries.indices {
+            let entry = entries[position]
             let applied = state.apply(entry, monotonic: now, wall: wallNow)
             // The next entry would free it on this thread.
             if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }

@@ -4,7 +4,7 @@ import RaftModel
 
 /// When a leader holds appends back for the next write, and for how long.
 package struct HoldSettings: Sendable {
-    /// Nothing is held longer.
+    /// Nothing that a follower waits for is held longer.
     package var limit = Duration.milliseconds(2)
     /// So many batches in a row make a run.
     package var runLengthMin = 16
@@ -13,6 +13,10 @@ package struct HoldSettings: Sendable {
     package var exemption = Duration.milliseconds(2500)
 
     package init() {}
+
+    /// A member that is alone holds back only the record of its commit index. No client waits for
+    /// that, and each one costs a wake-up of the log's thread.
+    package func limit(isAlone: Bool) -> Duration { isAlone ? limit * 10 : limit }
 }
 
 /// Recognizes a run of writes on a leader, during which Raft may hold appends back
@@ -23,7 +27,7 @@ package struct HoldSettings: Sendable {
 struct WriteRun {
     private let lengthMin: Int
     /// A longer pause ends a run; 0 if there are no runs.
-    private let pauseMax: Int64
+    private let pauseMax: (inCluster: Int64, alone: Int64)
     private let exemption: Int64
     private var length = 0
     private var lastIndex: UInt64 = 0
@@ -35,12 +39,16 @@ struct WriteRun {
 
     init(_ settings: HoldSettings?) {
         lengthMin = settings?.runLengthMin ?? .max
-        pauseMax = settings?.limit.inNanoseconds ?? 0
+        pauseMax = (
+            settings?.limit(isAlone: false).inNanoseconds ?? 0,
+            settings?.limit(isAlone: true).inNanoseconds ?? 0
+        )
         exemption = settings?.exemption.inNanoseconds ?? 0
     }
 
     /// Returns the hold for the next pump.
-    mutating func nextHold(lastIndex: UInt64, now: Int64) -> Raft.AppendHold? {
+    mutating func nextHold(lastIndex: UInt64, isAlone: Bool, now: Int64) -> Raft.AppendHold? {
+        let pauseMax = isAlone ? pauseMax.alone : pauseMax.inCluster
         guard pauseMax > 0 else { return nil }
         if let idleSince, now - idleSince > pauseMax { length = 0 }
         if lastIndex != self.lastIndex { (self.lastIndex, length) = (lastIndex, length &+ 1) }
