@@ -13,7 +13,8 @@ import StorageIO
 /// A member of an `EngineCluster`. It runs the code of `kvd`, with its log in variables and its
 /// snapshots on a simulated disk.
 final class ClusterNode {
-    private let configuration: EngineConfiguration
+    /// A change takes effect with the next restart.
+    var configuration: EngineConfiguration
     private unowned let cluster: EngineCluster
     private let i: Int
     private let files: DriverFiles<SimulatedStorage>

@@ -74,6 +74,23 @@ import V3Store
         #expect(cluster.run(Self.put, on: leader) == .failure(.noSpace))
     }
 
+    /// The alarm is not known to be committed at the start, so ticks come before it is applied.
+    @Test func noSpaceEndsAfterARestartWithAHigherQuota() throws {
+        let (cluster, leader) = try EngineCluster.withV3 { $0.v3.quotaBytes = 20_000 }
+        let commit = cluster[leader].appliedIndex
+        try fill(cluster, on: leader)
+        for i in cluster.members.indices {
+            cluster.crash(i)
+            cluster.setCommit(of: i, to: commit)
+            cluster.members[i].configuration.v3.quotaBytes = 1_000_000
+            cluster.restart(i)
+        }
+        cluster.tick()
+        try #require(cluster.keys(on: leader).alarms.isEmpty)
+        cluster.tick(times: 50)
+        #expect((try? cluster.run(Self.put, on: leader)?.get()) != nil)
+    }
+
     @Test func periodicCompactionKeepsTheRetention() throws {
         let (cluster, leader) = try EngineCluster.withV3 { $0.v3.retention = .time(.seconds(2)) }
         for _ in 0..<70 {
