@@ -1,4 +1,5 @@
 import Cluster
+import Platform
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -38,7 +39,10 @@ import Testing
         return state
     }
 
-    private func start(_ batches: [[Entry]], commit: UInt64) throws -> Recovery<SimulatedStorage> {
+    private func start(
+        _ batches: [[Entry]], commit: UInt64,
+        prepare: (DataDirectory<SimulatedStorage>) throws -> Void = { _ in }
+    ) throws -> Recovery<SimulatedStorage> {
         let directory = try DataDirectory.open("/data", storage: storage)
         let wal = try WAL.create(
             in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal)
@@ -47,6 +51,7 @@ import Testing
         }
         try wal.append(hardState: HardState(term: 2, vote: .none, commit: commit), entries: [])
         try wal.close()
+        try prepare(directory)
         return try Recovery.start(directory, options)
     }
 
@@ -92,6 +97,29 @@ import Testing
         #expect(found.state.appliedIndex == 6 && found.log.entries.map(\.index) == [7, 8])
         for entry in found.log.entries { _ = found.state.apply(entry, monotonic: 0, wall: 0) }
         #expect(found.state.membership.ids == [MemberID(1)])
+    }
+
+    /// Beside a file of this size the log is verified on another thread.
+    @Test(arguments: [false, true])
+    func theLogAfterALargeSnapshotIsAppliedAlsoIfThatIsDamaged(isDamaged: Bool) throws {
+        var random = SplitMix64(seed: 1)
+        let value = (0..<80_000).map { _ in random.next() }.withUnsafeBytes { [UInt8]($0) }
+        let large = (4...11).map { (index: UInt64) in
+            let put = Request(method: .put, path: Array("/1/\(index)".utf8), value: value)
+            return Entry(term: 1, index: index, data: put.encoded())
+        }
+        let rest = Self.puts(12...15, term: 1)
+        let image = Self.state(after: large).image()
+        let header = SnapshotHeader(
+            image, member: Self.ids.memberID, cluster: Self.ids.clusterID, createdAt: 0)
+        let found = try start([large, rest], commit: 15) { directory in
+            let snapshots = SnapshotDirectory(directory.snapPath, storage: storage)
+            let file = try SnapshotSave(image, header, in: snapshots, pace: .unlimited).run().file
+            try #require(file.fileBytes > 4 << 20)
+            if isDamaged { storage.flipBit(0, ofByte: file.fileBytes / 2, in: file.path) }
+        }
+        #expect(found.snapshot.index == (isDamaged ? 0 : 11))
+        #expect(found.state.contentHash == Self.state(after: large + rest).contentHash)
     }
 
     /// A snapshot of this size is read on a second thread, which has to end after either error.

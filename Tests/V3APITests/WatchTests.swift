@@ -74,6 +74,22 @@ import V3Model
         #expect(try watches.next().watchID == -1)
     }
 
+    /// The first request waits for the hub, which then skips the deletion for lack of watchers.
+    @Test func progressIsAnsweredAfterAllWatchersWereReplaced() throws {
+        let keys = try KeysCluster().keys
+        try keys.fill("a", count: 1900)
+        let watches = try keys.watches()
+        try watches.create(WatchCreateRequest(key: [1]))
+        let revision = try keys.delete(prefix: "a").header.revision
+        try watches.requestProgress()
+        try watches.cancel(0)
+        try watches.stream.send(WatchRequest.create(WatchCreateRequest(key: [1])))
+        try watches.requestProgress()
+        while try !watches.next().created {}
+        let progress = try watches.next()
+        #expect(progress.watchID == -1 && progress.header.revision == revision)
+    }
+
     @Test func aWatcherThatIsUpToDateGetsWhatTheSameBatchCompacts() throws {
         let keys = try KeysCluster().keys
         let watches = try keys.watches()
