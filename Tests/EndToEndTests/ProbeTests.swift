@@ -42,6 +42,7 @@ import Testing
         let page = try get(metrics, "/metrics")
         #expect(
             page.contains(#"etcd_server_healthcheck{name="linearizable_read",type="readyz"} 0"#))
+        #expect(page.contains(/\nkvd_engine_turn_duration_seconds_count [1-9]/))
         #expect(page.contains(#"etcd_server_version{server_version="3.5.30"} 1"#))
         #expect(!page.contains(#"etcd_http_received_total{method="PUT"} 0"#))
     }
