@@ -73,6 +73,23 @@ import V3Store
         #expect(cluster.keys(on: leader).find([1, Self.keyCount - 1])?.version == 1)
     }
 
+    /// Keepalives wait for it, and a stream does not read more than a thousand of them.
+    @Test func itsTimeDoesNotCountAgainstLeases() throws {
+        let (cluster, leader) = try filled()
+        cluster.grant(8, ttl: 2, on: leader)
+        _ = cluster.submit(Self.commands[0], on: leader)
+        let start = cluster.monotonic
+        _ = finish(cluster, on: leader) {
+            guard cluster[leader].state.isWithinEntry else { return }
+            cluster.monotonic += 400_000_000
+            cluster.members[leader].tick()
+        }
+        try #require(cluster.monotonic - start > 3_000_000_000)
+        cluster.tick()
+        #expect(cluster.hasLease(8, on: leader))
+        #expect(cluster.ticksUntilEnd(of: 8, on: leader) <= 20)
+    }
+
     @Test func aSnapshotEndsIt() throws {
         let (cluster, leader) = try filled()
         let state = MemberState()

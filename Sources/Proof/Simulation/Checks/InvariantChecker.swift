@@ -98,8 +98,9 @@ struct InvariantChecker {
                 "commit before apply",
                 "\(engine.memberID) has applied entry \(index), which is not committed")
         }
-        guard engine.state.isWithinEntry || engine.state.contentHash == reference.hashes[Int(index)]
-        else {
+        // Keys of v2 expire in place. A deletion of v3 must not show before its end.
+        let isExpiring = engine.state.isWithinEntry && !engine.state.v3.isDeleting
+        guard isExpiring || engine.state.contentHash == reference.hashes[Int(index)] else {
             throw Violation(
                 "equal stores", "\(engine.memberID) has another store after entry \(index)")
         }

@@ -242,7 +242,9 @@ extension Host: MemberIO {
             }
             knownCommit = commit
         }
-        if engine.state.isWithinEntry { simulator.coverage.count(.expiryResumed) }
+        if engine.state.isWithinEntry {
+            simulator.coverage.count(engine.state.v3.isDeleting ? .deletionResumed : .expiryResumed)
+        }
         guard applied != knownApplied else { return }
         try simulator.checker.hasState(engine)
         knownApplied = applied

@@ -14,7 +14,7 @@ package struct Coverage: Sendable {
         // Memory limits.
         case growthRefused, growthRefusedForOther, replacementRefused, deletedWhileFull
         // Clocks.
-        case wallClockJumped, clockDrifted, expiryStep, expiryResumed
+        case wallClockJumped, clockDrifted, expiryStep, expiryResumed, deletionResumed
         // Members.
         case memberAdded, memberRemoved, memberUpdated, memberChangeRefused, memberChangeAmbiguous
         case leadershipTransferred, memberInvited

@@ -37,6 +37,9 @@ package final class V3State {
     /// See `V3View.awaitsAdoption`.
     package var awaitsAdoption: Bool { skipsThrough > 0 }
 
+    /// Whether a deletion has begun and goes on in the next turn.
+    package var isDeleting: Bool { deletion != nil }
+
     func switchOn() { (isOn, skipsThrough, newest) = (true, 0, nil) }
 
     /// Returns nil if the entry removes more keys than `budget`. The state is then unchanged, and

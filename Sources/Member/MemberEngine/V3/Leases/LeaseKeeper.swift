@@ -24,6 +24,8 @@ struct LeaseKeeper {
     /// The nanoseconds that this member has run since the start of the keeper.
     private var elapsed: Int64 = 0
     private var seenAt: Int64
+    /// The nanoseconds for which a deletion has held up the log.
+    private var deletingFor: Int64 = 0
     /// The leases of earlier terms that may be missing in `deadlines`.
     private var inherited: AnyIterator<Int64>?
     /// The leases that the current pass for checkpoints has not visited.
@@ -44,10 +46,13 @@ struct LeaseKeeper {
     var time: Int64 { elapsed / 1_000_000 }
 
     /// Called at least once a tick. The clock leaves out the pauses of this member, because it
-    /// could not take keepalives then.
-    mutating func advance(now: Int64) {
+    /// could not take keepalives then. Nor can it during a long deletion.
+    mutating func advance(now: Int64, isDeleting: Bool) {
         let gap = now - exchange(&seenAt, with: now)
-        elapsed += gap > timeouts.heartbeat + timeouts.election / 2 ? timeouts.heartbeat : gap
+        let pauseMax = timeouts.heartbeat + timeouts.election / 2
+        deletingFor = isDeleting ? deletingFor + gap : 0
+        guard deletingFor <= pauseMax else { return }
+        elapsed += gap > pauseMax ? timeouts.heartbeat : gap
     }
 
     private static func milliseconds(_ seconds: Int64) -> Int64 {
