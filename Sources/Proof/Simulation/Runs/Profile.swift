@@ -146,6 +146,7 @@ package struct Profile: Sendable {
             .v3SwitchRefused, .v3SwitchedOn, .v3WriteAnswered, .v3Read, .v3Compacted,
             .v3CompactedByMember, .noSpaceRaised, .noSpaceEnded, .v3WatchEvent, .v3WatchResumed,
             .v3WatchCompacted, .leaseExpired, .snapshotInstalled, .restarted, .backupRead,
+            .deletionResumed,
         ])
 
     static let leases = Profile(
