@@ -139,7 +139,7 @@ import Testing
         ((0..<400).map { String(repeating: " ", count: $0) + "a:\n" }.joined(), "16 levels"),
         ("a: [" + String(repeating: "x,", count: 2000) + "]", "2000 values"),
         ("name: a\ncors: *none", "f:2: not valid YAML: found undefined alias"),
-        (" name: a\nmax-wals: 5\n- x", "not valid YAML"),
+        ("{name: a", "not valid YAML"),
         (String(repeating: "#", count: 200_000), "f: the file has more than 128 KiB"),
     ]
 

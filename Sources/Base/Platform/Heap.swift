@@ -19,18 +19,24 @@ package struct Heap: Equatable, Sendable {
     /// Returns free pages to the system. Blocks other threads that allocate.
     package static func trim() { kvd_heap_trim() }
 
-    /// Sets malloc up for a server. It may execute the program again, so it must come before any
-    /// output, file or thread.
+    /// Sets malloc up for a server. Call this before other threads exist.
     ///
-    /// - A turn frees the blocks of hundreds of requests, and the next turn takes as many. By
-    ///   default a thread keeps seven of each size. glibc reads that number only when a program
-    ///   starts. The blocks have at most 1 KiB, so a thread's cache stays below 17 MiB.
-    /// - Each large allocation would stop to join the blocks in the fast bins.
-    /// - With one heap for every four processors, and not eight for each, memory that one thread
-    ///   frees serves others, and more of it can be returned.
+    /// Each large allocation would stop to join the blocks in the fast bins. With one heap for
+    /// every four processors, and not eight for each, memory that one thread frees serves others,
+    /// and more of it can be returned.
     package static func tune(processorCount: Int) {
-        kvd_heap_restart_with_cache(512, CommandLine.unsafeArgv)
         kvd_heap_disable_fast_bins()
         kvd_heap_limit_arenas(Int32(clamping: max(1, processorCount / 4)))
+    }
+
+    /// Executes the program again with larger caches of free blocks, because glibc reads their size
+    /// only at a start. Returns in the second run. It must come before any output or lock.
+    ///
+    /// A turn frees the blocks of hundreds of requests, and the next turn takes as many. By default
+    /// a thread keeps seven for each size up to 1 KiB. One more of each takes 33 KiB, so a thread's
+    /// cache stays below 17 MiB, and below a sixtieth of the limit.
+    package static func restartWithThreadCaches(memoryLimit: Int?) {
+        let count = min(512, max(7, (memoryLimit ?? .max) / (2 << 20)))
+        kvd_heap_restart_with_cache(Int32(count), CommandLine.unsafeArgv)
     }
 }

@@ -47,8 +47,18 @@ package enum Daemon {
             arguments: arguments, environment: environment(), machine: machine)
         switch result {
         case .exit(let report): end(report)
-        case .run(let configuration): run(configuration, machine)
+        case .run(let configuration):
+            if configuration.configurationFile.map(canBeReadAgain) ?? true {
+                Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
+            }
+            run(configuration, machine)
         }
+    }
+
+    /// A pipe cannot.
+    private static func canBeReadAgain(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }
 
     private static func run(_ asked: ServerConfiguration, _ machine: HostEnvironment) -> Never {

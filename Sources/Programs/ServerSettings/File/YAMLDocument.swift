@@ -29,7 +29,7 @@ struct YAMLDocument {
         var composer = Composer(events)
         let first = try events.next()
         let root = try composer.value(from: first)
-        // A mistake of indentation shows only at the document's end.
+        // This event ends the document.
         _ = try events.next()
         hasMoreDocuments = Self.hasMore(events)
         switch root {
