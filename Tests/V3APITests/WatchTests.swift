@@ -77,7 +77,7 @@ import V3Model
     /// The first request waits for the hub, which then skips the deletion for lack of watchers.
     @Test func progressIsAnsweredAfterAllWatchersWereReplaced() throws {
         let keys = try KeysCluster().keys
-        try keys.fill("a", count: 1900)
+        try keys.fill("a", count: 30_000)
         let watches = try keys.watches()
         try watches.create(WatchCreateRequest(key: [1]))
         let revision = try keys.delete(prefix: "a").header.revision
