@@ -15,6 +15,8 @@ import StorageIO
 final class ClusterNode {
     /// A change takes effect with the next restart.
     var configuration: EngineConfiguration
+    /// Whether waits below a millisecond need the clock, too.
+    var timesShortWaits = false
     private unowned let cluster: EngineCluster
     private let i: Int
     private let files: DriverFiles<SimulatedStorage>
@@ -200,7 +202,7 @@ extension ClusterNode: MemberIO {
 
     func wait(_ duration: Duration, then: @escaping () -> Void) {
         // Clocks stand still between ticks, and a turn that continues must not wait for one.
-        guard duration >= .milliseconds(1) else { return jobs.append(then) }
+        guard duration >= .milliseconds(1) || timesShortWaits else { return jobs.append(then) }
         timers.append((clocks.monotonic + duration.inNanoseconds, then))
     }
 

@@ -90,6 +90,25 @@ import V3Store
         #expect(cluster.ticksUntilEnd(of: 8, on: leader) <= 20)
     }
 
+    /// The event loop reads its sockets only when no task is due.
+    @Test func noTurnIsDueDirectlyAfterAnother() throws {
+        let (cluster, leader) = try filled()
+        _ = cluster.submit(Self.commands[0], on: leader)
+        for _ in 0..<20 where !cluster[leader].state.isWithinEntry { cluster.step() }
+        let member = cluster.members[leader]
+        member.timesShortWaits = true
+        for _ in 0..<3 {
+            cluster.monotonic += 3_000_000
+            _ = member.turn(isStalled: false)
+        }
+        try #require(cluster[leader].state.isWithinEntry && member.isIdle)
+        member.fireTimers()
+        #expect(member.isIdle)
+        cluster.monotonic += 100_000
+        member.fireTimers()
+        #expect(!member.isIdle)
+    }
+
     @Test func aSnapshotEndsIt() throws {
         let (cluster, leader) = try filled()
         let state = MemberState()

@@ -30,6 +30,8 @@ package final class MemberDriver<IO: MemberIO> {
     private var effects = Effects()
     private var isTurnScheduled = false
     private var isReleaseScheduled = false
+    /// Counts the calls of `turnAfterInput`.
+    private var waitNumber: UInt64 = 0
     /// The last batch that went to the log.
     private var submittedSequence: UInt64 = 0
     /// When this batch is durable, a leader's snapshot has replaced the state. A damaged state is
@@ -193,9 +195,14 @@ package final class MemberDriver<IO: MemberIO> {
         if let reason = effects.stop { stopSoon(for: reason) }
     }
 
-    /// An event loop runs all its tasks before it looks at its sockets, so the turn has to wait.
+    /// An event loop runs all due tasks before it looks at its sockets, so the turn has to wait.
+    /// Only the newest wait counts. An older one ends during a turn that a tick has caused, and
+    /// from then on each would end during the other's turn.
     private func turnAfterInput() {
-        io.wait(.microseconds(100)) { [weak self] in self?.needsTurn() }
+        waitNumber &+= 1
+        io.wait(.microseconds(100)) { [weak self, waitNumber] in
+            if self?.waitNumber == waitNumber { self?.needsTurn() }
+        }
     }
 
     private func scheduleRelease() {
