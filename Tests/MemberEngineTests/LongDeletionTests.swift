@@ -24,7 +24,7 @@ import V3Store
         return (cluster, leader)
     }
 
-    /// Runs the members until none has work, and returns the number of turns within an entry.
+    /// Runs far more turns than a deletion needs, and returns how many were within an entry.
     private func finish(_ cluster: EngineCluster, on i: Int, afterEachTurn: () -> Void = {}) -> Int
     {
         var count = 0

@@ -100,11 +100,11 @@ import Testing
         #expect(throws: WALError.self) { try LogFixture.recover(directory.walPath, storage) }
         // The log does not know this snapshot. The next attempt still has the lock.
         #expect(throws: WALError.self) {
-            try WAL.recover(
-                in: directory, from: WALSnapshotRecord(index: 9, term: 1), options: options)
+            try WAL.verify(in: directory, from: WALSnapshotRecord(index: 9, term: 1))
         }
         #expect(throws: WALError.self) { try LogFixture.recover(directory.walPath, storage) }
-        let (wal, _) = try WAL.recover(in: directory, options: options)
+        let (wal, _) = try WAL.open(
+            WAL.verify(in: directory, from: .none), in: directory, options: options)
         #expect(throws: WALError.self) { try LogFixture.recover(directory.walPath, storage) }
         for index in 1...40 as ClosedRange<UInt64> {
             try wal.append(

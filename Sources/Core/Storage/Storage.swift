@@ -22,8 +22,8 @@
 ///     prepared ──▶ written ──▶ closed ──▶ archived ──▶ released ──▶ recycled ──▶ prepared
 ///                                                              └──▶ removed
 ///
-/// Starting: `DataDirectory.open` locks the directory. `WAL.recover` reads the log after a snapshot
-/// into a `RecoveredLog`, and opens it for appending.
+/// Starting: `DataDirectory.open` locks the directory. `WAL.verify` reads the log after a snapshot
+/// into a `RecoveredLog`, and `WAL.open` opens it for appending. `WAL.recover` does both.
 ///
 /// All access to files goes through `StorageIO.FileStorage`.
 public enum StorageDefaults {

@@ -48,17 +48,17 @@ package enum Daemon {
         switch result {
         case .exit(let report): end(report)
         case .run(let configuration):
-            if configuration.configurationFile.map(canBeReadAgain) ?? true {
+            if !configuration.isCheckOnly, canBeReadAgain(configuration) {
                 Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
             }
             run(configuration, machine)
         }
     }
 
-    /// A pipe cannot.
-    private static func canBeReadAgain(_ path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    /// A configuration file that is a pipe cannot.
+    private static func canBeReadAgain(_ configuration: ServerConfiguration) -> Bool {
+        guard let path = configuration.configurationFile else { return true }
+        return (try? PosixStorage().kind(of: path)) == .file
     }
 
     private static func run(_ asked: ServerConfiguration, _ machine: HostEnvironment) -> Never {

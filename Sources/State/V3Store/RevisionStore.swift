@@ -19,6 +19,7 @@ package final class RevisionStore {
 
     /// Returns the command in a form that goes in steps, or nil if it has none.
     package func deletion(by command: V3Command) -> LongDeletion? {
+        // Passing the view copies it, which a put should not pay for.
         switch command {
         case .deleteRange, .leaseRevoke: LongDeletion(command, in: view)
         default: nil

@@ -26,7 +26,7 @@ enum Waiter {
         case .outcome: assertionFailure("it waits for no command")
         case .result(let then): then(result)
         case .write(let call, let answer):
-            do { try answer(call, result.get()) } catch { call.finish(error) }
+            call.attempt { () throws(V3Error) in try answer(call, result.get()) }
         }
     }
 }

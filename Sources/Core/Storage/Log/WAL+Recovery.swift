@@ -36,15 +36,7 @@ extension WAL {
         return locked
     }
 
-    /// Takes over the lock that `directory` holds.
-    package static func recover(
-        in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord = .none,
-        options: WALOptions
-    ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
-        try open(try verify(in: directory, from: snapshot), in: directory, options: options)
-    }
-
-    /// The first half of `recover`, which only reads.
+    /// The first half of `recover`, which only reads. It uses the lock that `directory` holds.
     ///
     /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
     package static func verify(

@@ -111,7 +111,7 @@ package final class V3State {
 
     /// Frees some of what compactions have dropped. Returns whether more is left.
     package func tidy() -> Bool {
-        guard isOn, deletion == nil, store.needsTidying else { return false }
+        guard isOn, !isDeleting, store.needsTidying else { return false }
         newest = nil
         var budget = Self.tidyCount
         store.tidy(budget: &budget)
