@@ -21,7 +21,7 @@ long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
 main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s'
 main_processes+='|ClosingTests/theLastAnswer|StalledMemberTests|WallTimeTests|Etcd3ClusterTests'
-main_processes+='|HeapTuningTests'
+main_processes+='|HeapTuningTests|MainHeapTests'
 main_processes+='|ProbeTests|ListenerTests|MountedDiskTests|ConfigurationFileTests|MemoryLimitTests)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.

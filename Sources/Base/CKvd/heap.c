@@ -25,7 +25,21 @@ void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes) {
 
 void kvd_heap_trim(void) { malloc_trim(0); }
 
+// Set before other threads exist.
+static bool shows_arenas;
+
+bool kvd_heap_is_main(void) {
+    // This is too large for a thread's cache, which may hold blocks of other arenas.
+    size_t *volatile block = shows_arenas ? malloc(2048) : NULL;
+    // The word before a block is its size, with the flag NON_MAIN_ARENA.
+    bool is_main = !block || !(block[-1] & 4);
+    free(block);
+    return is_main;
+}
+
 void kvd_heap_limit_arenas(int count) {
+    // With another allocator, such as a sanitizer's, glibc's arenas stay empty.
+    shows_arenas = mallinfo2().arena > 0;
     if (getenv("MALLOC_ARENA_MAX") || is_tuned("glibc.malloc.arena_max")) return;
     mallopt(M_ARENA_MAX, count);
 }
@@ -60,6 +74,7 @@ void kvd_heap_restart_with_cache(int block_count, char *const *arguments) {
 
 void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes) { *free_bytes = *used_bytes = 0; }
 void kvd_heap_trim(void) {}
+bool kvd_heap_is_main(void) { return true; }
 void kvd_heap_limit_arenas(int count) {}
 void kvd_heap_disable_fast_bins(void) {}
 void kvd_heap_restart_with_cache(int block_count, char *const *arguments) {}

@@ -138,3 +138,13 @@ void kvd_prefetch_each(const void *pointers, size_t count) {
     const void *const *each = pointers;
     for (size_t i = 0; i < count; i++) __builtin_prefetch(each[i], 1);
 }
+
+// A prefetch waits until its page is found. In this order the processor looks for many at once.
+void kvd_prefetch_objects(const void *pointers, size_t count, size_t size) {
+    const char *const *each = pointers;
+    for (size_t offset = 0; offset < size; offset += 64) {
+        for (size_t i = 0; i < count; i++) {
+            if (each[i]) __builtin_prefetch(each[i] + offset, 1);
+        }
+    }
+}

@@ -2,6 +2,8 @@ import CKvd
 
 /// The memory that malloc has. By itself it returns only free memory at the end of a heap.
 package struct Heap: Equatable, Sendable {
+    static let countMax = 32
+
     package var freeBytes: Int
     package var usedBytes: Int
 
@@ -26,7 +28,7 @@ package struct Heap: Equatable, Sendable {
     /// and more of it can be returned.
     package static func tune(processorCount: Int) {
         kvd_heap_disable_fast_bins()
-        kvd_heap_limit_arenas(Int32(clamping: max(1, processorCount / 4)))
+        kvd_heap_limit_arenas(Int32(clamping: min(countMax, max(1, processorCount / 4))))
     }
 
     /// Executes the program again with larger caches of free blocks, because glibc reads their size

@@ -104,8 +104,10 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     func importEtcdSnapshot(
         _ snapshot: Snapshot, createdAt: Int64, clusterTime: Int64
     ) throws -> ReceivedSnapshot {
-        var image = try snapshot.data.withUnsafeBytes { data in
-            try EtcdSnapshot.decodeStore(data, snapshot.metadata)
+        var image = try MainHeap.run(named: "kvd-build") {
+            try snapshot.data.withUnsafeBytes {
+                try EtcdSnapshot.decodeStore($0, snapshot.metadata)
+            }
         }
         image.clusterTime = clusterTime
         let urgency = SnapshotUrgency()

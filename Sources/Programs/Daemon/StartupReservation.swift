@@ -35,7 +35,7 @@ struct StartupReservation {
                     path, storage: PosixStorage(), walPath: configuration.walDirectory)
             }
         }
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let group = startEngineThread()
         let processorCount = Processors.usableCount
         let threadCount =
             isProxy ? 0 : configuration.clientThreadCount(processorCount: processorCount)
@@ -54,6 +54,17 @@ struct StartupReservation {
             patience: .seconds(1))
         return StartupReservation(
             group: group, clientGroup: clientGroup, directory: directory, ports: ports)
+    }
+
+    /// The engine frees the keys that the main thread loads, so they must share a heap.
+    private static func startEngineThread() -> MultiThreadedEventLoopGroup {
+        MainHeap.findThread {
+            MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        } isServed: { group in
+            (try? group.next().submit { MainHeap.servesThisThread }.wait()) ?? true
+        } stop: { group in
+            try? group.syncShutdownGracefully()
+        }
     }
 
     /// Releases a member's ports, and binds the client ports for a proxy, which has one thread.

@@ -3,6 +3,7 @@ import Foundation
 /// The resources that a process uses, as counted by the kernel.
 package struct Footprint: Sendable, Equatable {
     package var residentBytes = 0
+    package var peakResidentBytes = 0
     package var descriptorCount = 0
     package var threadCount = 0
 
@@ -15,6 +16,7 @@ package struct Footprint: Sendable, Equatable {
             let words = line.split(whereSeparator: \.isWhitespace)
             switch words.first {
             case "VmRSS:": residentBytes = (Int(words[1]) ?? 0) * 1024
+            case "VmHWM:": peakResidentBytes = (Int(words[1]) ?? 0) * 1024
             case "Threads:": threadCount = Int(words[1]) ?? 0
             default: break
             }

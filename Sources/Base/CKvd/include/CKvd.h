@@ -1,11 +1,12 @@
 // What kvd needs from the machine and Swift cannot say, or cannot say fast enough.
 //
-// Nothing here allocates, blocks (but for the named system calls) or keeps state, except the
-// tables of the CRC, which a constructor fills before main. A function that wraps a system call
-// returns 0 or the errno, never -1.
+// Apart from the functions for the heap, nothing here allocates, blocks (but for the named system
+// calls) or keeps state, except the tables of the CRC, which a constructor fills before main. A
+// function that wraps a system call returns 0 or the errno, never -1.
 #ifndef KVD_CSYSTEM_H
 #define KVD_CSYSTEM_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -73,6 +74,9 @@ size_t kvd_count_without_trailing_zeros(const void *bytes, size_t count);
 // Asks the processor to load what each of the `count` pointers at `pointers` points to, for writing.
 void kvd_prefetch_each(const void *pointers, size_t count);
 
+// The same for the first `size` bytes behind each pointer. Null pointers are allowed.
+void kvd_prefetch_objects(const void *pointers, size_t count, size_t size);
+
 // What malloc holds and nobody uses, and what is used. Takes time in proportion to the pieces that the
 // former is in, and keeps other threads from allocating meanwhile. Both 0 where malloc does not tell.
 void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes);
@@ -83,6 +87,10 @@ void kvd_heap_trim(void);
 // How many heaps malloc spreads threads over, at most; to be said before there are other threads. Nothing
 // changes where the environment says it (MALLOC_ARENA_MAX, GLIBC_TUNABLES), or malloc is another one.
 void kvd_heap_limit_arenas(int count);
+
+// Whether this thread allocates from the main thread's arena. True before `kvd_heap_limit_arenas`,
+// and where malloc does not show it.
+bool kvd_heap_is_main(void);
 
 // Makes malloc join small free blocks at once, unless GLIBC_TUNABLES has a setting for them.
 void kvd_heap_disable_fast_bins(void);

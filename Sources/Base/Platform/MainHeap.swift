@@ -1,0 +1,77 @@
+import CKvd
+
+/// Puts the threads that allocate keys and values on malloc's main heap.
+///
+/// malloc ties each thread to one of its heaps, and a freed block returns to the heap that it came
+/// from. If a state were loaded on another heap than the engine's, every write would take new
+/// memory and leave a hole that the engine cannot use, up to twice the state's size.
+///
+/// A thread cannot choose its heap. But once all heaps are in use, new threads get them in turn.
+package enum MainHeap {
+    /// The first round takes the heaps that are unused, and the second one all in turn.
+    private static let attemptsMax = 2 * Heap.countMax
+
+    /// Also true if `Heap.tune` was not called, or if the program has another allocator.
+    package static var servesThisThread: Bool { kvd_heap_is_main() }
+
+    /// Starts threads until one is on the main heap, and returns that one.
+    ///
+    /// - Parameter isServed: returns `servesThisThread` as that thread sees it.
+    package static func findThread<Thread>(
+        start: () -> Thread, isServed: (Thread) -> Bool, stop: (Thread) -> Void
+    ) -> Thread {
+        // The heap of a thread that has ended would go to the next one.
+        var others: [Thread] = []
+        defer { others.forEach(stop) }
+        while true {
+            let thread = start()
+            if isServed(thread) || others.count == attemptsMax { return thread }
+            others.append(thread)
+        }
+    }
+
+    /// Runs `body` on a thread of the main heap, which may be the caller's, and waits for it.
+    package static func run<Value, Failure>(
+        named name: String, _ body: () throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        guard !servesThisThread else { return try body() }
+        var result: Result<Value, Failure>?
+        run(named: name, waitingFor: { result = Result(catching: body) })
+        guard let result else { preconditionFailure("the thread was joined") }
+        return try result.get()
+    }
+
+    private static func run(named name: String, waitingFor body: () -> Void) {
+        withoutActuallyEscaping(body) { body in
+            findThread(
+                start: { Candidate(named: name) }, isServed: \.isServed, stop: { $0.end(with: {}) }
+            ).end(with: body)
+        }
+    }
+
+    /// A thread that tells its heap, and then waits for one job.
+    private struct Candidate {
+        private struct Job: @unchecked Sendable {
+            let run: () -> Void
+        }
+
+        let isServed: Bool
+        private let job = SleepingLock<Job?>(nil)
+        private let thread: WorkerThread
+
+        init(named name: String) {
+            let answer = SleepingLock<Bool?>(nil)
+            thread = WorkerThread(named: name) { [job] in
+                let isServed = servesThisThread
+                answer.withLockAndWake { $0 = isServed }
+                job.wait(upTo: nil, orElse: Job {}) { $0.take() }.run()
+            }
+            isServed = answer.wait(upTo: nil, orElse: false) { $0 }
+        }
+
+        func end(with body: @escaping () -> Void) {
+            job.withLockAndWake { $0 = Job(run: body) }
+            thread.join()
+        }
+    }
+}

@@ -1,0 +1,35 @@
+import BlockingHTTP
+import ProcessSupport
+import Testing
+
+/// On eight processors or more, malloc has several heaps.
+@Suite struct MainHeapTests {
+    private static let (keyCount, valueBytes) = (800, 80_000)
+
+    private func writeAll(to cluster: KvdCluster) throws {
+        let client = try cluster.client(0)
+        let form = "value=" + String(repeating: "v", count: Self.valueBytes)
+        for key in 0..<Self.keyCount {
+            let put = try client.request("PUT", "/v2/keys/\(key)", form: form)
+            try #require(put.status < 300, "\(put.text)")
+        }
+    }
+
+    @Test func writesUseTheMemoryOfTheValuesThatAStartHasLoaded() throws {
+        let cluster = try KvdCluster(size: 1)
+        try cluster.startAll()
+        try cluster.waitReady()
+        try writeAll(to: cluster)
+        cluster.killNine(0)
+        // Neither history nor a snapshot keeps the replaced values.
+        try cluster.start(
+            0, adding: ["--history-bytes=1000000", "--snapshot-bytes=\(1 << 32)"],
+            environment: ["MALLOC_ARENA_MAX": "4"])
+        try cluster.waitReady()
+        let id = try #require(cluster.members[0]).processID
+        let loaded = try Footprint(of: id).peakResidentBytes
+        try writeAll(to: cluster)
+        let growth = try Footprint(of: id).peakResidentBytes - loaded
+        #expect(growth < Self.keyCount * Self.valueBytes / 2)
+    }
+}
