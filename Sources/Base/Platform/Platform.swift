@@ -2,8 +2,10 @@
 ///
 ///     MachineClock, WallClock       time since boot, monotonic time, time of day
 ///     WorkerThread, SerialWorker    a thread; a thread that runs jobs in order
+///     WorkerPool, JobQueue          threads that share the jobs of one owner
 ///     SleepingLock                  a lock with a condition to wait for
 ///     Heap, HeapTrimPolicy          free memory of malloc, and when to return it
+///     MainHeap                      the heap that holds the keys, and threads that use it
 ///     ControlGroup, Processors      the limits of a container
 ///     MemoryMeter                   the memory in use, against a limit
 ///     SplitMix64                    random numbers from a seed
