@@ -8,6 +8,21 @@ enum LZ4Frame {
     /// Size of a block, and of the largest input of a compressor.
     static let blockBytes = 256 << 10
 
+    /// The first bytes of every frame. They announce `preferences`.
+    static let head: [UInt8] = [0x04, 0x22, 0x4d, 0x18, 0x74, 0x50, 0xff]
+    /// The head of a frame with the same blocks, but without a checksum of the whole content.
+    fileprivate static let headOfBlocks: [UInt8] = [0x04, 0x22, 0x4d, 0x18, 0x70, 0x50, 0x84]
+    /// The size of a block's length, of a checksum, and of the mark that ends the blocks.
+    static let wordBytes = 4
+
+    /// Returns the size of a block with its length and its checksum, from its first word. Returns
+    /// nil if no block can have that length.
+    static func storedBytes(ofBlock word: UInt32) -> Int? {
+        // The highest bit marks a block that is not compressed.
+        let length = Int(word & 0x7fff_ffff)
+        return (1...blockBytes).contains(length) ? length + 2 * wordBytes : nil
+    }
+
     static var preferences: LZ4F_preferences_t {
         var preferences = LZ4F_preferences_t()
         preferences.frameInfo.blockSizeID = LZ4F_max256KB
@@ -91,6 +106,15 @@ final class LZ4Decompressor {
         guard let context else { throw .outOfMemory }
         self.context = context
         output = .allocate(byteCount: LZ4Frame.blockBytes, alignment: 16)
+    }
+
+    /// Returns a decompressor for whole blocks of any frames, in any order.
+    static func forBlocks() throws(LZ4Error) -> LZ4Decompressor {
+        let decompressor = try LZ4Decompressor()
+        _ = try LZ4Frame.headOfBlocks.span.bytes.withUnsafeBytes { head throws(LZ4Error) in
+            try decompressor.decompress(head)
+        }
+        return decompressor
     }
 
     deinit {

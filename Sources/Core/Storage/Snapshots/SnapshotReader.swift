@@ -1,4 +1,3 @@
-import Glibc
 internal import RaftModel
 public import StorageIO
 
@@ -31,6 +30,8 @@ public final class SnapshotReader<IO: FileStorage> {
     private var offset: Int
     private var crc = CRC32C()
     private var openedBytes: UInt64 = 0
+    /// The first word of the next block, once `readBlock` has begun.
+    private var nextWord: UInt32?
     private var isDone = false
 
     public init(_ path: String, storage: IO) throws(SnapshotError) {
@@ -83,11 +84,8 @@ public final class SnapshotReader<IO: FileStorage> {
             self.decompressor = decompressor
             let (output, used) = try decompressor.decompress(input)
             return (output, used, decompressor.isAtEnd)
-        } catch .outOfMemory {
-            // The file may be intact, so it must not count as damaged.
-            throw SnapshotError(.storage(StorageError(.read, path, code: ENOMEM)), file: path)
         } catch {
-            throw Self.damaged(.frame(error.name), path, offset)
+            throw SnapshotError(error, file: path, offsetBytes: offset)
         }
     }
 
@@ -103,15 +101,21 @@ public final class SnapshotReader<IO: FileStorage> {
 
     private func fill(_ memory: UnsafeMutableRawBufferPointer) throws(SnapshotError) {
         let count = min(memory.count, frameEnd - offset)
-        guard count > 0 else { throw Self.damaged(.frame("it has no end"), path, offset) }
-        let space = UnsafeMutableRawBufferPointer(rebasing: memory[..<count])
+        try readFrame(into: UnsafeMutableRawBufferPointer(rebasing: memory[..<count]))
+        waiting = 0..<count
+    }
+
+    /// Fills `space` with the next bytes of the frame.
+    private func readFrame(into space: UnsafeMutableRawBufferPointer) throws(SnapshotError) {
+        guard !space.isEmpty, space.count <= frameEnd - offset else {
+            throw Self.damaged(.frame("it has no end"), path, offset)
+        }
         let got = try SnapshotError.catching(path) { () throws(StorageError) in
             try file.read(into: space, at: offset)
         }
-        guard got == count else { throw Self.damaged(.noTrailer, path, offset + got) }
+        guard got == space.count else { throw Self.damaged(.noTrailer, path, offset + got) }
         crc.update(UnsafeRawBufferPointer(space))
-        waiting = 0..<count
-        offset += count
+        offset += got
     }
 
     private func finish() throws(SnapshotError) {
@@ -164,5 +168,59 @@ extension SnapshotReader {
     /// Reads the whole file, and throws if it is damaged.
     public func verify() throws(SnapshotError) {
         while try next() != nil {}
+    }
+}
+
+/// The other way to read the state, for threads that decompress at the same time. It must come
+/// before any call of `next`, which returns nil after `finishBlocks`.
+///
+/// It leaves out only LZ4's checksum of the whole content, which one thread would have to compute.
+/// The checksums of the blocks and of the file cover every byte that is read.
+extension SnapshotReader {
+    /// Reads the next block for a `BlockDecompression`. Returns false after the last one.
+    package func readBlock(into block: inout StoredBlock) throws(SnapshotError) -> Bool {
+        let word = if let nextWord { nextWord } else { try readHead() }
+        guard word != 0 else { return false }
+        block.offsetBytes = offset - LZ4Frame.wordBytes
+        guard let count = LZ4Frame.storedBytes(ofBlock: word) else {
+            throw Self.damaged(.frame("a block has an impossible size"), path, block.offsetBytes)
+        }
+        // One call reads the rest of this block and the first word of the next.
+        let end = count + LZ4Frame.wordBytes
+        if block.memory.count < end { block.memory = [UInt8](repeating: 0, count: end + end / 8) }
+        nextWord = try block.memory.withUnsafeMutableBufferPointer { memory throws(SnapshotError) in
+            let bytes = UnsafeMutableRawBufferPointer(memory)
+            bytes.storeBytes(of: word.littleEndian, as: UInt32.self)
+            try readFrame(into: .init(rebasing: bytes[LZ4Frame.wordBytes..<end]))
+            return UnsafeRawBufferPointer(bytes).u32(count)
+        }
+        block.count = count
+        return true
+    }
+
+    /// Throws unless the whole file is intact. Call it after the last block.
+    ///
+    /// - Parameter stateBytes: the size of all blocks after their decompression.
+    package func finishBlocks(stateBytes: Int) throws(SnapshotError) {
+        _ = try readFrame(count: LZ4Frame.wordBytes)
+        openedBytes = UInt64(stateBytes)
+        try finish()
+    }
+
+    /// Returns the first word after the frame's head.
+    private func readHead() throws(SnapshotError) -> UInt32 {
+        let bytes = try readFrame(count: LZ4Frame.head.count + LZ4Frame.wordBytes)
+        guard bytes.starts(with: LZ4Frame.head) else {
+            throw Self.damaged(.frame("it has another head"), path, header.sizeBytes)
+        }
+        return bytes.withUnsafeBytes { $0.u32(LZ4Frame.head.count) }
+    }
+
+    private func readFrame(count: Int) throws(SnapshotError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: count)
+        try bytes.withUnsafeMutableBufferPointer { memory throws(SnapshotError) in
+            try readFrame(into: UnsafeMutableRawBufferPointer(memory))
+        }
+        return bytes
     }
 }
