@@ -18,6 +18,9 @@ struct DirectoryBuilder {
         self.keepsItems = keepsItems
     }
 
+    /// Valid as long as the builder.
+    var name: UnsafeRawBufferPointer { directory.name }
+
     /// Returns false if the name does not follow the last one.
     mutating func add(_ item: Item) -> Bool {
         guard keepsItems else {
@@ -31,6 +34,8 @@ struct DirectoryBuilder {
         }
         guard Bytes.compare(last.items[last.count - 1].name, item.name) < 0 else { return false }
         if last.count == Self.fill {
+            // Its names are still in the cache.
+            last.rebuildHeads()
             leaves.append(.make(level: 0, width: TreeNode.widthMax))
         } else if last.isFull {
             leaves[leaves.count - 1] = last.copied(width: last.width * 2)
@@ -41,8 +46,8 @@ struct DirectoryBuilder {
 
     /// Returns the directory with its content.
     func finish() -> Item {
-        guard !leaves.isEmpty else { return directory }
-        for leaf in leaves { leaf.rebuildHeads() }
+        guard let lastLeaf = leaves.last else { return directory }
+        lastLeaf.rebuildHeads()
         var nodes = leaves
         // The first and the last item below each node.
         var edges = leaves.map { ($0.items[0], $0.items[$0.count - 1]) }

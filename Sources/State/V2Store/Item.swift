@@ -54,14 +54,24 @@ final class Item: ManagedBuffer<Item.Header, UInt8> {
     static func file(
         name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, _ stamp: Stamp
     ) -> Item {
-        let item = allocate(
-            nameCount: name.count, valueCount: value.count, isDirectory: false, stamp)
-        let tail = item.tail
-        if let base = name.baseAddress { tail.copyMemory(from: base, byteCount: name.count) }
-        if let base = value.baseAddress {
-            (tail + name.count).copyMemory(from: base, byteCount: value.count)
-        }
+        let item = unfilledFile(name: name, valueCount: value.count, stamp)
+        if let base = value.baseAddress { item.fillValue(from: base) }
         return item
+    }
+
+    /// The file's value is undefined until `fillValue`.
+    @inline(__always)
+    static func unfilledFile(name: UnsafeRawBufferPointer, valueCount: Int, _ stamp: Stamp) -> Item
+    {
+        let item = allocate(
+            nameCount: name.count, valueCount: valueCount, isDirectory: false, stamp)
+        if let base = name.baseAddress { item.tail.copyMemory(from: base, byteCount: name.count) }
+        return item
+    }
+
+    @inline(__always)
+    func fillValue(from source: UnsafeRawPointer) {
+        (tail + nameCount).copyMemory(from: source, byteCount: valueCount)
     }
 
     static func directory(name: UnsafeRawBufferPointer, _ stamp: Stamp) -> Item {

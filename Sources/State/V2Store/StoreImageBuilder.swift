@@ -17,9 +17,9 @@
 /// the memory of a second store. It ends with `finishComparison`.
 package struct StoreImageBuilder: ~Copyable {
     private var directories: [DirectoryBuilder]
-    /// The path of the innermost open directory, and the sum of the content of each open one.
-    private var path: [UInt8] = []
-    private var sums = [ContentSum.none]
+    private var sums = PartialSums()
+    private var batch: NodeBatch?
+    private var unsettledCount = 0
     private var hasExpiring = false
     private var events: [Event] = []
     private var indices: (first: UInt64, last: UInt64)?
@@ -57,36 +57,61 @@ package struct StoreImageBuilder: ~Copyable {
         try check(name)
         let stamp = Item.Stamp(
             createdIndex: createdIndex, modifiedIndex: modifiedIndex, expiration: expiration)
-        directories.append(
-            DirectoryBuilder(.directory(name: name, stamp), keepsItems: original == nil))
-        path.append(StorePath.slash)
-        path.append(contentsOf: name)
-        sums.append(.none)
+        let directory = Item.directory(name: name, stamp)
+        directories.append(DirectoryBuilder(directory, keepsItems: original == nil))
+        take(.init(item: directory, kind: .enter))
         shared?.enter(name)
     }
 
+    /// - Parameter isValueKept: whether `value` stays valid until the open batch has run.
     package mutating func addFile(
         name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, createdIndex: UInt64,
-        modifiedIndex: UInt64, expiration: Int64
+        modifiedIndex: UInt64, expiration: Int64, isValueKept: Bool = false
     ) throws(StoreImageError) {
         try check(name)
         let stamp = Item.Stamp(
             createdIndex: createdIndex, modifiedIndex: modifiedIndex, expiration: expiration)
-        let count = path.count
-        path.append(StorePath.slash)
-        path.append(contentsOf: name)
         let known = shared?.file(name: name, value: value, stamp)
-        try add(known ?? .file(name: name, value: value, stamp))
-        path.removeSubrange(count...)
+        let isCopiedLater = known == nil && isValueKept
+        let file =
+            isCopiedLater
+            ? .unfilledFile(name: name, valueCount: value.count, stamp)
+            : known ?? .file(name: name, value: value, stamp)
+        try add(file)
+        take(.init(item: file, kind: .file, value: isCopiedLater ? value.baseAddress : nil))
     }
 
     package mutating func close() throws(StoreImageError) {
         guard directories.count > 1 else { throw StoreImageError(.unbalanced, step: stepCount) }
         let directory = directories.removeLast().finish()
-        directory.sum = sums.removeLast()
         shared?.leave()
         try add(directory)
-        while let last = path.popLast(), last != StorePath.slash {}
+        take(.init(item: directory, kind: .leave))
+    }
+
+    /// Leaves the copying and hashing of the next nodes to a batch, which another thread can run.
+    /// This thread still allocates all memory, so the tree is on one heap.
+    package mutating func beginBatch() {
+        precondition(batch == nil)
+        let path = directories.dropFirst().flatMap { [StorePath.slash] + $0.name }
+        batch = NodeBatch(at: path)
+        unsettledCount += 1
+    }
+
+    /// Returns nil if no batch was begun.
+    package mutating func endBatch() -> NodeBatch? { batch.take() }
+
+    /// Takes a batch back after its run. All must come back in their order, before the tree ends
+    /// and before a node is added outside of a batch.
+    package mutating func settle(_ batch: NodeBatch) {
+        sums.append(batch.sums)
+        unsettledCount -= 1
+    }
+
+    @inline(__always)
+    private mutating func take(_ step: NodeBatch.Step) {
+        assert(batch != nil || unsettledCount == 0)
+        if batch == nil { sums.take(step) } else { batch?.steps.append(step) }
     }
 
     private mutating func check(_ name: UnsafeRawBufferPointer) throws(StoreImageError) {
@@ -97,10 +122,8 @@ package struct StoreImageBuilder: ~Copyable {
         if !isName { throw StoreImageError(.badName, step: stepCount) }
     }
 
-    /// Adds an item to the innermost open directory. `path` must be the item's own path.
+    /// Adds an item to the innermost open directory.
     private mutating func add(_ item: Item) throws(StoreImageError) {
-        let sum = path.withBytes { ContentSum.of(item, at: $0) }
-        sums[sums.count - 1] = sums[sums.count - 1] + sum
         hasExpiring = hasExpiring || item.expiration != 0
         if !directories[directories.count - 1].add(item) {
             throw StoreImageError(.notSorted, step: stepCount)
@@ -112,8 +135,9 @@ package struct StoreImageBuilder: ~Copyable {
         guard directories.count == 1, tree == nil else {
             throw StoreImageError(.unbalanced, step: stepCount)
         }
+        precondition(unsettledCount == 0)
         let root = directories[0].finish()
-        root.sum = sums[0]
+        root.sum = sums.total
         // With equal sums the trees are equal.
         guard original == nil || original?.tree.root.sum == root.sum else {
             throw StoreImageError(.differs, step: stepCount)

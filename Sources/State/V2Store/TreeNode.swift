@@ -140,7 +140,8 @@ extension TreeNode {
         let count = count
         var (low, index) = (0, 7)
         while index < count {
-            low &+= heads[index] < head ? 8 : 0
+            // For `? 8 : 0` the compiler branches, which the processor cannot predict here.
+            low &+= 8 &* Int(unsafeBitCast(heads[index] < head, to: UInt8.self))
             index &+= 8
         }
         while low < count, heads[low] < head { low &+= 1 }
