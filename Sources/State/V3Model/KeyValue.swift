@@ -6,8 +6,9 @@ internal import ProtoWire
 ///
 /// The fields are in this order, and zeros and empty ones are left out. etcd writes the same bytes,
 /// so hashes and files agree with its own.
+@usableFromInline
 package struct KeyValue: WireMessage {
-    package let bytes: [UInt8]
+    @usableFromInline package let bytes: [UInt8]
 
     package init() { bytes = [] }
 
@@ -15,20 +16,11 @@ package struct KeyValue: WireMessage {
         key: UnsafeRawBufferPointer, createRevision: Int64, modRevision: Int64, version: Int64,
         value: UnsafeRawBufferPointer, lease: Int64
     ) {
-        func size(_ number: Int64) -> Int { number == 0 ? 0 : 1 + WireSize.varint(number.varint) }
-        func size(count: Int) -> Int { count == 0 ? 0 : WireSize.bytesField(1, count: count) }
-        let numbersSize = size(createRevision) + size(modRevision) + size(version) + size(lease)
-        let total = size(count: key.count) + size(count: value.count) + numbersSize
-        bytes = [UInt8](unsafeUninitializedCapacity: total) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            if !key.isEmpty { writer.bytesField(1, key) }
-            if createRevision != 0 { writer.varintField(2, createRevision.varint) }
-            if modRevision != 0 { writer.varintField(3, modRevision.varint) }
-            if version != 0 { writer.varintField(4, version.varint) }
-            if !value.isEmpty { writer.bytesField(5, value) }
-            if lease != 0 { writer.varintField(6, lease.varint) }
-            count = total
-        }
+        var fields = Fields()
+        (fields.key, fields.value, fields.lease) = (key, value, lease)
+        (fields.createRevision, fields.modRevision) = (createRevision, modRevision)
+        fields.version = version
+        self.init(fields)
     }
 
     package init(
@@ -51,11 +43,29 @@ package struct KeyValue: WireMessage {
     }
 
     package init(_ fields: Fields) {
-        self.init(
-            key: fields.key, createRevision: fields.createRevision,
-            modRevision: fields.modRevision, version: fields.version, value: fields.value,
-            lease: fields.lease)
+        let size = fields.encodedSize
+        bytes = [UInt8](unsafeUninitializedCapacity: size) { memory, count in
+            fields.encode(into: UnsafeMutableRawBufferPointer(memory))
+            count = size
+        }
     }
+
+    /// Decodes `encoded` into `memory`, which should have the same size. So one thread can allocate
+    /// and another decode.
+    package init(
+        _ encoded: UnsafeRawBufferPointer, into memory: consuming [UInt8]
+    ) throws(MessageError) {
+        let fields: Fields
+        do { fields = try Fields(encoded) } catch { throw .malformed(error) }
+        guard fields.encodedSize == memory.count else {
+            self = KeyValue(fields)
+            return
+        }
+        memory.withUnsafeMutableBytes(fields.encode)
+        self = KeyValue(encoded: memory)
+    }
+
+    private init(encoded: [UInt8]) { bytes = encoded }
 
     package mutating func describe(to fields: inout FieldCoder) {
         guard !fields.fields(encoded: bytes) else { return }
@@ -85,7 +95,7 @@ package struct KeyValue: WireMessage {
     package var lease: Int64 { withFields(\.lease) }
 
     /// The place of the key in `bytes`.
-    package var keyBounds: Range<Int> {
+    @usableFromInline package var keyBounds: Range<Int> {
         guard bytes.count > 2, bytes[0] == 0x0a else { return 0..<0 }
         if bytes[1] < 0x80 { return 2..<(2 + Int(bytes[1])) }
         let count = withFields(\.key.count)
@@ -93,6 +103,7 @@ package struct KeyValue: WireMessage {
         return start..<(start + count)
     }
 
+    @inlinable
     package func withKey<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         let bounds = keyBounds
         return bytes.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[bounds])) }
@@ -136,6 +147,27 @@ package struct KeyValue: WireMessage {
                 default: try reader.skip(field)
                 }
             }
+        }
+
+        @inline(__always)
+        fileprivate var encodedSize: Int {
+            func size(_ number: Int64) -> Int {
+                number == 0 ? 0 : 1 + WireSize.varint(number.varint)
+            }
+            func size(count: Int) -> Int { count == 0 ? 0 : WireSize.bytesField(1, count: count) }
+            let numbersSize = size(createRevision) + size(modRevision) + size(version) + size(lease)
+            return size(count: key.count) + size(count: value.count) + numbersSize
+        }
+
+        @inline(__always)
+        fileprivate func encode(into memory: UnsafeMutableRawBufferPointer) {
+            var writer = WireWriter(memory)
+            if !key.isEmpty { writer.bytesField(1, key) }
+            if createRevision != 0 { writer.varintField(2, createRevision.varint) }
+            if modRevision != 0 { writer.varintField(3, modRevision.varint) }
+            if version != 0 { writer.varintField(4, version.varint) }
+            if !value.isEmpty { writer.bytesField(5, value) }
+            if lease != 0 { writer.varintField(6, lease.varint) }
         }
     }
 }

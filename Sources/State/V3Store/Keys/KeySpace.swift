@@ -47,28 +47,35 @@ struct KeySpace {
     // MARK: - Writes
 
     /// Makes the version that `make` returns for the present one the newest of `key`.
+    ///
+    /// - Parameter sum: that of the new version, if it is known.
     mutating func write(
         _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, isDeletion: Bool,
-        _ make: (KeyValue?) -> KeyValue
+        sum: ContentSum? = nil, _ make: (KeyValue?) -> KeyValue
     ) -> (old: KeyValue?, new: KeyValue) {
         let position = history.end
         let (old, new) = tree.update(key) {
             Slot(make($0?.live), sub: sub, isLive: !isDeletion, at: position, replacing: $0)
         }
         history.append(new, replacing: old, main: main)
-        written += .of(new.kv, sub: sub)
+        written += sum ?? .of(new.kv, sub: sub)
         return (old?.live, new.kv)
     }
 
+    /// Starts to load the memory that writes of these keys will touch.
+    func prefetch(_ keys: [KeyValue]) { tree.prefetch(keys) }
+
     /// Loads a record from before the compacted revision, and returns the version that it replaces.
     /// The history must still be empty.
-    mutating func loadCompacted(_ kv: KeyValue, sub: UInt32, isDeletion: Bool) -> KeyValue? {
+    mutating func loadCompacted(
+        _ kv: KeyValue, sub: UInt32, isDeletion: Bool, sum: ContentSum
+    ) -> KeyValue? {
         let old: Slot?
         if isDeletion {
             old = kv.withKey { tree.remove($0) }
         } else {
             old = tree.insert(Slot(kv, sub: sub, isLive: true, at: -1, replacing: nil))
-            written += .of(kv, sub: sub)
+            written += sum
         }
         if let old { written -= .of(old.kv, sub: old.sub) }
         return old?.kv

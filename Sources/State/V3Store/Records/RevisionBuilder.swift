@@ -35,6 +35,9 @@ package struct RevisionBuilder {
     /// Leaves room for more revisions than a store can ever write.
     package static let revisionMax: Int64 = 1 << 62
 
+    /// So many searches wait for memory at the same time.
+    private static let groupSize = 16
+
     private var view = RevisionView()
     private let compactRevision: Int64
     private var last: (main: Int64, sub: Int64) = (0, 0)
@@ -48,14 +51,28 @@ package struct RevisionBuilder {
 
     /// Records must come in order of revision.
     package mutating func add(_ record: Record) throws(RevisionBuilderError) {
+        try add(record, RecordSummary(record))
+    }
+
+    /// Adds the records of a batch that has run.
+    package mutating func add(_ batch: RecordBatch) throws(RevisionBuilderError) {
+        let entries = batch.entries
+        for start in stride(from: 0, to: entries.count, by: Self.groupSize) {
+            let group = start..<min(start + Self.groupSize, entries.count)
+            view.space.prefetch(group.map { entries[$0].record.kv })
+            for index in group { try add(entries[index].record, entries[index].summary) }
+        }
+    }
+
+    private mutating func add(
+        _ record: Record, _ summary: RecordSummary
+    ) throws(RevisionBuilderError) {
         let main = record.main
         guard (1...Self.revisionMax).contains(main) else { throw .revisionOutOfRange(main) }
         guard let sub = UInt32(exactly: record.sub), (main, record.sub) > last else {
             throw .recordOutOfOrder(main: main, sub: record.sub)
         }
-        let (hasKey, modRevision, lease) = record.kv.withFields {
-            (!$0.key.isEmpty, $0.modRevision, $0.lease)
-        }
+        let (hasKey, modRevision) = (!record.kv.keyBounds.isEmpty, summary.modRevision)
         guard !hasKey || record.isDeletion || modRevision == main else {
             throw .recordHasOtherRevision(main: main, modRevision: modRevision)
         }
@@ -65,11 +82,14 @@ package struct RevisionBuilder {
         record.kv.withKey { key in
             let isDeletion = record.isDeletion
             let kv = isDeletion ? KeyValue(deletionOf: key, at: main) : record.kv
+            let sum = isDeletion ? .of(kv, sub: sub) : summary.sum
             let old =
                 main < compactRevision
-                ? view.space.loadCompacted(kv, sub: sub, isDeletion: isDeletion)
-                : view.space.write(key, main: main, sub: sub, isDeletion: isDeletion) { _ in kv }
-                    .old
+                ? view.space.loadCompacted(kv, sub: sub, isDeletion: isDeletion, sum: sum)
+                : view.space.write(key, main: main, sub: sub, isDeletion: isDeletion, sum: sum) {
+                    _ in kv
+                }.old
+            let lease = summary.lease
             view.leaseTable.move(key, from: old?.lease ?? 0, to: isDeletion ? 0 : lease)
         }
     }

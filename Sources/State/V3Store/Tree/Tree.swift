@@ -1,3 +1,5 @@
+import CKvd
+
 /// A B+tree in byte order with value semantics. A copy costs O(1), and a change copies the nodes on
 /// its path that another version shares.
 ///
@@ -24,6 +26,25 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
                 return isFound ? $0.elements[index] : nil
             }
         }
+    }
+
+    /// Starts to load the memory that updates of `keys` will touch. One search after the other
+    /// would wait for each node, so all searches go down together, level by level.
+    func prefetch(_ keys: [some ContiguousKey]) {
+        var addresses = [UnsafeRawPointer?](
+            repeating: Unmanaged.passUnretained(root).toOpaque(), count: keys.count)
+        var isAtLeaves = keys.isEmpty
+        while !isAtLeaves {
+            for index in keys.indices {
+                guard let address = addresses[index] else { continue }
+                Unmanaged<Node>.fromOpaque(address)._withUnsafeGuaranteedRef { node in
+                    isAtLeaves = node.isLeaf
+                    addresses[index] = keys[index].withKey { node.address(towards: $0) }
+                }
+            }
+            kvd_prefetch_objects(addresses, addresses.count, isAtLeaves ? 384 : Node.searchedBytes)
+        }
+        withExtendedLifetime(root) {}
     }
 
     /// Stores what `make` returns for the present element of `key`. The result must have that key.

@@ -123,13 +123,8 @@ extension TreeNode {
     /// A search from the root must lead `key` to this node.
     @inline(__always)
     func search(_ key: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
-        let (heads, prefixCount) = (heads, prefixCount)
-        let head = ByteOrder.word(key, at: prefixCount)
-        var (low, high) = (0, 0)
-        for index in 0..<headCount {
-            low &+= heads[index] < head ? 1 : 0
-            high &+= heads[index] <= head ? 1 : 0
-        }
+        let prefixCount = prefixCount
+        var (low, high) = tied(with: key)
         while low < high {
             let middle = (low + high) / 2
             let order = withKey(at: middle) { ByteOrder.compare($0, key, from: prefixCount) }
@@ -137,6 +132,36 @@ extension TreeNode {
             if order < 0 { low = middle + 1 } else { high = middle }
         }
         return (low, false)
+    }
+
+    /// Returns the elements or separators that have the same head as `key`.
+    @inline(__always)
+    private func tied(with key: UnsafeRawBufferPointer) -> (low: Int, high: Int) {
+        let heads = heads
+        let head = ByteOrder.word(key, at: prefixCount)
+        let headCount = headCount
+        var low = 0
+        // For `? 1 : 0` the compiler branches, which the processor cannot predict here.
+        for index in 0..<headCount {
+            low &+= Int(unsafeBitCast(heads[index] < head, to: UInt8.self))
+        }
+        var high = low
+        while high < headCount, heads[high] == head { high &+= 1 }
+        return (low, high)
+    }
+
+    /// The size of a whole leaf, which also covers an inner node up to its censuses.
+    static var searchedBytes: Int { 64 + width(isLeaf: true) * (8 + MemoryLayout<Element>.stride) }
+
+    /// Returns the address of the child for `key`, or of the object of an element that may have
+    /// `key`. Does not touch that memory.
+    @inline(__always)
+    func address(towards key: UnsafeRawBufferPointer) -> UnsafeRawPointer? {
+        guard isLeaf else {
+            return UnsafeRawPointer(children + childIndex(for: key)).load(as: UnsafeRawPointer.self)
+        }
+        let (low, high) = tied(with: key)
+        return low < high ? UnsafeRawPointer(elements + low).load(as: UnsafeRawPointer.self) : nil
     }
 
     @inline(__always)
