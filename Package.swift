@@ -100,7 +100,10 @@ let swiftTargets: [Target] = [
     module("Sources/State/Passwords", ["CCrypt", "COpenSSL"]),
     module(
         "Sources/State/StateMachine",
-        ["Cluster", "ProtoWire", "RaftModel", "V2Store", "V3Auth", "V3Model", "V3Store"]),
+        [
+            "Cluster", "Platform", "ProtoWire", "RaftModel", "V2Store", "V3Auth", "V3Model",
+            "V3Store",
+        ]),
     module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
     module("Sources/State/V2Store", ["CKvd"]),
     module("Sources/State/V3Auth", ["Passwords", "V3Model"]),

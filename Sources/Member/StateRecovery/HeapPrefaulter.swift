@@ -1,41 +1,30 @@
 import Glibc
 import Platform
 
-/// Maps the pages that the heap will grow into, on a thread of its own. Page faults take up to half
-/// of the time in which a state is built.
+/// Maps the pages that the heap will grow into, on the threads of a pool. Page faults take up to
+/// half of the time in which a state is built.
 ///
 /// It finds the pages by allocating a block and freeing it at once, because malloc serves the next
 /// requests from there. Mapping changes no bytes, so a wrong guess only wastes time.
 final class HeapPrefaulter {
+    private static let inputBytesMin = 32 << 20
     private static let aheadBytes = 4 << 20
+    /// The heap cannot grow during a call, so the calls are short.
     private static let stepBytes = 256 << 10
+    /// Limits the jobs that wait if the pool falls behind.
+    private static let jobsMax = 2 * aheadBytes / stepBytes
     /// `MADV_POPULATE_WRITE`. Kernels before 5.14 refuse it, and the builder takes the faults.
     private static let populateWrite: Int32 = 23
 
-    private struct Wanted {
-        var address: Int?
-        var isStopping = false
-    }
+    private let pool: WorkerPool
+    private let jobCount = SleepingLock(0)
+    /// The addresses that jobs were started for.
+    private var mapped: Range<Int>?
 
-    private let wanted = SleepingLock(Wanted())
-    private let thread: WorkerThread
-    private var lastAddress = 0
-
-    init() {
-        thread = WorkerThread(named: "kvd-pages") { [wanted] in
-            var mapped = 0..<0
-            while let address = Self.next(wanted) {
-                let range = address..<address + Self.aheadBytes
-                Self.populate(
-                    (mapped.contains(address) ? mapped.upperBound : address)..<range.upperBound)
-                mapped = range
-            }
-        }
-    }
-
-    deinit {
-        wanted.withLockAndWake { $0.isStopping = true }
-        thread.join()
+    /// Returns nil if the input is too small to gain anything.
+    init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
+        guard inputBytes >= Self.inputBytesMin else { return nil }
+        self.pool = pool()
     }
 
     /// Must be called on the thread that allocates, at least once for each MB.
@@ -44,22 +33,22 @@ final class HeapPrefaulter {
         let address = Int(bitPattern: block) & ~(Int(getpagesize()) - 1)
         free(block)
         // malloc maps the first block of this size apart from its heap.
-        defer { lastAddress = address }
-        guard lastAddress != 0, address != lastAddress else { return }
-        wanted.withLockAndWake { $0.address = address }
+        guard let mapped else { return mapped = 0..<0 }
+        var next = mapped.contains(address) ? mapped.upperBound : address
+        while next + Self.stepBytes <= address + Self.aheadBytes, startJob(at: next) {
+            next += Self.stepBytes
+        }
+        self.mapped = address..<next
     }
 
-    private static func next(_ wanted: SleepingLock<Wanted>) -> Int? {
-        wanted.wait(upTo: nil, orElse: nil) { wanted -> Int?? in
-            wanted.isStopping ? .some(nil) : wanted.address.take().map { .some($0) }
+    private func startJob(at address: Int) -> Bool {
+        guard jobCount.withLock({ $0 }) < Self.jobsMax else { return false }
+        jobCount.withLock { $0 += 1 }
+        pool.startDetached { [jobCount] in
+            let start = UnsafeMutableRawPointer(bitPattern: address)
+            _ = madvise(start, Self.stepBytes, Self.populateWrite)
+            jobCount.withLock { $0 -= 1 }
         }
-    }
-
-    /// The heap cannot grow during a call, so the calls are short.
-    private static func populate(_ range: Range<Int>) {
-        for start in stride(from: range.lowerBound, to: range.upperBound, by: stepBytes) {
-            let count = min(stepBytes, range.upperBound - start)
-            _ = madvise(UnsafeMutableRawPointer(bitPattern: start), count, populateWrite)
-        }
+        return true
     }
 }

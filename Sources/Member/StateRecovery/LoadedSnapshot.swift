@@ -1,4 +1,5 @@
 import EtcdFiles
+import Platform
 package import StateMachine
 package import Storage
 package import StorageIO
@@ -90,6 +91,8 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
         self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)")
     }
 
+    init(_ error: StateError, in path: String) { self = .damaged("\(path): \(error).") }
+
     package var description: String {
         switch self {
         case .damaged(let text), .unreadable(let text): text
@@ -130,45 +133,14 @@ extension StateImage {
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
         progress: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> StateImage {
-        var decoder = StateDecoder(sharing: earlier)
-        let path = reader.path
-        try ReadAhead.run(inputBytes: reader.stateBytes, blank: [UInt8]()) {
-            deliver throws(SnapshotLoadError) in
-            var piece: [UInt8] = []
-            while let bytes = try next(of: reader) {
-                piece.removeAll(keepingCapacity: true)
-                piece.append(contentsOf: bytes)
-                guard deliver(&piece) else { return }
-            }
-        } consume: { piece throws(SnapshotLoadError) in
-            do throws(StateError) {
-                try piece.withUnsafeBufferPointer { bytes throws(StateError) in
-                    try decoder.append(UnsafeRawBufferPointer(bytes))
-                }
-            } catch {
-                throw .damaged("\(path): \(error).")
-            }
-            progress(piece.count)
+        let threadCount = StateLoad.threadCount(
+            stateBytes: reader.stateBytes, processorCount: Processors.usableCount)
+        let image = try MainHeap.run(named: "kvd-build") { () throws(SnapshotLoadError) in
+            try StateLoad.run(
+                reader, sharing: earlier, threadCount: threadCount, progress: progress)
         }
-        let header = reader.header
-        let image: StateImage
-        do throws(StateError) {
-            image = try decoder.finish(
-                index: header.index, term: header.term, confState: header.confState,
-                clusterTime: header.clusterTime)
-        } catch {
-            throw .damaged("\(reader.path): \(error).")
-        }
-        try check(image, header, reader.path)
+        try check(image, reader.header, reader.path)
         return image
-    }
-
-    private static func next(
-        of reader: SnapshotReader<some FileStorage>
-    ) throws(SnapshotLoadError) -> UnsafeRawBufferPointer? {
-        do throws(SnapshotError) { return try reader.next() } catch {
-            throw SnapshotLoadError(error)
-        }
     }
 
     private static func check(

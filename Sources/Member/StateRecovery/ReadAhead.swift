@@ -2,8 +2,8 @@ import Platform
 
 /// Reads on one thread while the caller's thread builds the state from what was read.
 ///
-///     kvd-read   produce: read, verify, decompress ── filled ──▶ consume   the caller's thread
-///                                                  ◀── empty ───
+///     kvd-read   produce: read and verify ── filled ──▶ consume   the caller's thread
+///                                         ◀── empty ───
 ///
 /// A few pieces go round, so the reader is never far ahead.
 final class ReadAhead<Piece: Sendable>: Sendable {
@@ -13,7 +13,6 @@ final class ReadAhead<Piece: Sendable>: Sendable {
 
     /// A smaller input is read before a thread would pay off.
     private static var threadBytesMin: Int { 4 << 20 }
-    private static var prefaultBytesMin: Int { 32 << 20 }
     private static var pieceCount: Int { 4 }
 
     private struct Queue {
@@ -25,21 +24,19 @@ final class ReadAhead<Piece: Sendable>: Sendable {
     private let empty = SleepingLock(Queue())
 
     /// Returns when `produce` has returned. If both fail, throws the error of `consume`, whose
-    /// input came first.
+    /// input came first. `consume` may keep a piece, and leave another one in its place.
     static func run<Failure: Error>(
         inputBytes: Int, blank: Piece,
         produce: @escaping (@escaping Deliver) throws(Failure) -> Void,
-        consume: (Piece) throws(Failure) -> Void
+        consume: (inout Piece) throws(Failure) -> Void
     ) throws(Failure) {
         var failure: Failure?
-        let prefaulter = inputBytes >= prefaultBytesMin ? HeapPrefaulter() : nil
         let produceFailure = withoutActuallyEscaping(consume) { consume in
             run(isThreaded: inputBytes >= threadBytesMin, blank: blank) { deliver -> Failure? in
                 do throws(Failure) { try produce(deliver) } catch { return error }
                 return nil
             } take: { piece in
-                prefaulter?.advance()
-                do throws(Failure) { try consume(piece) } catch { failure = error }
+                do throws(Failure) { try consume(&piece) } catch { failure = error }
                 return failure == nil
             }
         }
@@ -48,9 +45,9 @@ final class ReadAhead<Piece: Sendable>: Sendable {
 
     private static func run<Failure: Error>(
         isThreaded: Bool, blank: Piece, give: @escaping (@escaping Deliver) -> Failure?,
-        take: @escaping (Piece) -> Bool
+        take: @escaping (inout Piece) -> Bool
     ) -> Failure? {
-        guard isThreaded else { return give { take($0) } }
+        guard isThreaded else { return give(take) }
         // The caller does not use what `give` holds until the thread has ended.
         nonisolated(unsafe) let give = give
         let (queues, failure) = (ReadAhead(), SleepingLock<Failure?>(nil))
@@ -70,13 +67,11 @@ final class ReadAhead<Piece: Sendable>: Sendable {
         return true
     }
 
-    private func drain(blank: Piece, into take: (Piece) -> Bool) {
+    private func drain(blank: Piece, into take: (inout Piece) -> Bool) {
         empty.withLockAndWake { $0.pieces = Array(repeating: blank, count: Self.pieceCount) }
-        var piece = Self.next(filled)
-        while piece.map(take) == true {
+        while var piece = Self.next(filled), take(&piece) {
             // The reader could not reuse the memory of a piece that this thread still holds.
-            empty.withLockAndWake { if let used = piece.take() { $0.pieces.append(used) } }
-            piece = Self.next(filled)
+            empty.withLockAndWake { $0.pieces.append(exchange(&piece, with: blank)) }
         }
         empty.withLockAndWake { $0 = Queue(isClosed: true) }
     }

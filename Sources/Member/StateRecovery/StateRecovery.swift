@@ -5,6 +5,7 @@
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
 ///     etcd 3's database ─▶ EtcdImport           its v3 data, unless the cluster has left them
 ///     snapshot file ─▶ LoadedSnapshot           kvd's or etcd's, completely checked
+///     kvd's snapshot ─▶ StateLoad               its state, decoded on all processors
 ///     StateImage ─▶ SnapshotSave ─▶ file        a member's own snapshot, in the background
 ///     StateImage ─▶ SnapshotStream ─▶ bytes     for a socket, or a file of any name
 ///     applied index ◀─▶ AppliedIndexFile        reveals a log that has lost its end

@@ -1,4 +1,5 @@
 import Logging
+import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -44,6 +45,8 @@ final class StreamedReplay {
     ) throws(WALError) {
         guard let stored = log.storedEntries else { return }
         let (commit, lastIndex) = (log.hardState.commit, log.lastIndex)
+        let prefaulter = HeapPrefaulter(
+            inputBytes: stored.sizeBytes, on: WorkerPool(named: "kvd-load", threadCount: 1))
         try ReadAhead.run(inputBytes: stored.sizeBytes, blank: EntryPiece()) {
             deliver throws(WALError) in
             var piece = EntryPiece()
@@ -56,6 +59,7 @@ final class StreamedReplay {
                 piece.removeAll()
             }
         } consume: { piece throws(WALError) in
+            prefaulter?.advance()
             self.apply(piece)
             self.report(lastIndex: lastIndex)
         }

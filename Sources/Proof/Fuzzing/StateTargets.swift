@@ -1,5 +1,6 @@
 import EtcdFiles
 import V2Store
+import Platform
 import ProtoWire
 import RaftModel
 import StateMachine
@@ -20,6 +21,9 @@ extension FuzzTarget {
                 try decoder.append(piece)
             }
         }
+        try require(
+            (try? decodeInBatches(input).get().contentHash) == (try? whole.get().contentHash),
+            "another outcome in batches")
         switch (whole, cut) {
         case (.success(let whole), .success(let cut)):
             let written = StateEncoder.bytes(whole)
@@ -44,10 +48,23 @@ extension FuzzTarget {
         }
     }
 
-    private static func decode(
-        _ feed: (inout StateDecoder) throws(StateError) -> Void
+    /// A pool without threads has run each job when `append` returns, so any owner will do.
+    private static func decodeInBatches(
+        _ input: UnsafeRawBufferPointer
     ) -> Result<StateImage, StateError> {
-        var decoder = StateDecoder()
+        let pool = WorkerPool(named: "kvd-load", threadCount: 0)
+        return decode(on: pool) { decoder throws(StateError) in
+            var splitter = InputSplitter(of: input)
+            try splitter.forEach(of: input) { piece throws(StateError) in
+                try decoder.append(piece, keptBy: pool)
+            }
+        }
+    }
+
+    private static func decode(
+        on pool: WorkerPool? = nil, _ feed: (inout StateDecoder) throws(StateError) -> Void
+    ) -> Result<StateImage, StateError> {
+        var decoder = StateDecoder(pool: pool)
         do throws(StateError) {
             try feed(&decoder)
             return .success(

@@ -2,6 +2,8 @@
 /// caller reads it again when more bytes have come.
 struct PieceReader {
     private let bytes: UnsafeRawBufferPointer
+    /// Whether the bytes stay valid until the jobs of their piece have ended.
+    let isKept: Bool
     private(set) var offset: Int
     private var problem = Problem.none
 
@@ -9,8 +11,8 @@ struct PieceReader {
         case none, short, bad
     }
 
-    init(_ bytes: UnsafeRawBufferPointer, from offset: Int) {
-        (self.bytes, self.offset) = (bytes, offset)
+    init(_ bytes: UnsafeRawBufferPointer, from offset: Int, isKept: Bool = false) {
+        (self.bytes, self.offset, self.isKept) = (bytes, offset, isKept)
     }
 
     var isFine: Bool { problem == .none }

@@ -1,9 +1,14 @@
+package import Platform
 import V2Store
 package import RaftModel
 
 /// Decodes the output of `StateEncoder` from pieces of any size.
 ///
 /// Throws on invalid bytes and never traps. Takes memory for the state and one incomplete part.
+///
+/// With a pool, the caller's thread only parses, allocates and links. The pool copies and hashes
+/// the values of each piece meanwhile, and its results are taken in the order of the pieces. So the
+/// state does not depend on the threads. The decoder then also holds two pieces for each thread.
 package struct StateDecoder: ~Copyable {
     fileprivate enum Stage {
         case magic, start, v3, tree, events, end, done
@@ -25,8 +30,15 @@ package struct StateDecoder: ~Copyable {
     /// The offset of `leftover` in the stream.
     private var offset: UInt64 = 0
 
+    private var jobs: JobQueue<DecodingJob>?
+    /// Keeps the piece valid that is being decoded.
+    private var owner: AnyObject?
+    /// Where the open batch has begun in the stream; nil if there is none.
+    private var batchOffset: UInt64?
+
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
-    package init(sharing earlier: ReadView? = nil) {
+    package init(sharing earlier: ReadView? = nil, pool: WorkerPool? = nil) {
+        jobs = pool.map { JobQueue(on: $0) { $0.run() } }
         builder = StoreImageBuilder(sharing: earlier?.v2Tree)
         earlierV3 = earlier?.v3
     }
@@ -41,13 +53,22 @@ package struct StateDecoder: ~Copyable {
     }
 
     /// Decodes the next bytes of the stream.
-    package mutating func append(_ bytes: UnsafeRawBufferPointer) throws(StateError) {
+    ///
+    /// - Parameter owner: an object that keeps `bytes` valid. The decoder holds it for as long as
+    ///   the pool reads them. Without it, this thread copies the values.
+    package mutating func append(
+        _ bytes: UnsafeRawBufferPointer, keptBy owner: AnyObject? = nil
+    ) throws(StateError) {
+        self.owner = owner
+        defer { self.owner = nil }
         var start = 0
         while !leftover.isEmpty, start < bytes.count {
             start += try completeLeftover(with: UnsafeRawBufferPointer(rebasing: bytes[start...]))
         }
-        start += try decodeParts(UnsafeRawBufferPointer(rebasing: bytes[start...]))
+        start += try decodeParts(
+            UnsafeRawBufferPointer(rebasing: bytes[start...]), isKept: owner != nil)
         leftover.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[start...]))
+        try startJob()
     }
 
     /// Doubles the incomplete part and tries it again, so that most of `bytes` need no copy.
@@ -59,7 +80,7 @@ package struct StateDecoder: ~Copyable {
         let (known, added) = (joined.count, min(bytes.count, max(joined.count, 256)))
         joined.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[..<added]))
         let used = try joined.withUnsafeBufferPointer { buffer throws(StateError) in
-            try decodeParts(UnsafeRawBufferPointer(buffer))
+            try decodeParts(UnsafeRawBufferPointer(buffer), isKept: false)
         }
         guard used == 0 else { return used - known }
         leftover = joined
@@ -67,10 +88,12 @@ package struct StateDecoder: ~Copyable {
     }
 
     /// Decodes all complete parts, and returns their size.
-    private mutating func decodeParts(_ bytes: UnsafeRawBufferPointer) throws(StateError) -> Int {
+    private mutating func decodeParts(
+        _ bytes: UnsafeRawBufferPointer, isKept: Bool
+    ) throws(StateError) -> Int {
         var start = 0
         while start < bytes.count {
-            var reader = PieceReader(bytes, from: start)
+            var reader = PieceReader(bytes, from: start, isKept: isKept)
             try part(&reader)
             guard !reader.isBad else { throw error(.badNumber, start) }
             if reader.isShort { break }
@@ -96,6 +119,7 @@ package struct StateDecoder: ~Copyable {
         }
         if stage == .start, part.stage == .tree { stage = .tree }
         guard part.stage == stage else { throw error(.outOfOrder, place) }
+        if jobs != nil { try prepareBatch(for: part) }
         guard stage != .start, stage != .v3 else { return try readV3(part, &reader, place) }
         do throws(StoreImageError) {
             switch part {
@@ -158,7 +182,8 @@ package struct StateDecoder: ~Copyable {
         guard reader.isFine else { return }
         try builder?.addFile(
             name: name, value: value, createdIndex: numbers.created,
-            modifiedIndex: numbers.modified, expiration: numbers.expiration)
+            modifiedIndex: numbers.modified, expiration: numbers.expiration,
+            isValueKept: reader.isKept)
         counted.nodes += 1
     }
 
@@ -308,6 +333,44 @@ package struct StateDecoder: ~Copyable {
             preconditionFailure("only the consuming methods take the builder")
         }
         return builder
+    }
+}
+
+// MARK: - Jobs
+
+extension StateDecoder {
+    /// Begins a batch for the first key of a piece. The end of a store needs all its batches back.
+    @inline(__always)
+    private mutating func prepareBatch(for part: StateFormat.Part) throws(StateError) {
+        if part == .treeEnds || part == .v3Ends {
+            try startJob()
+            while let job = jobs?.next() { try settle(job) }
+        } else if batchOffset == nil, stage == .tree || stage == .v3 {
+            batchOffset = offset
+            if stage == .tree { builder?.beginBatch() } else { v3Reader?.beginBatch() }
+        }
+    }
+
+    private mutating func startJob() throws(StateError) {
+        guard let start = batchOffset.take(), let batch = endBatch() else { return }
+        let job = DecodingJob(batch, offsetBytes: start, keeping: owner)
+        if let oldest = jobs?.start(job) { try settle(oldest) }
+    }
+
+    private mutating func endBatch() -> DecodingJob.Batch? {
+        if let nodes = builder?.endBatch() { return .nodes(nodes) }
+        return v3Reader?.endBatch().map { .records($0) }
+    }
+
+    private mutating func settle(_ job: DecodingJob) throws(StateError) {
+        switch job.batch {
+        case .nodes(let nodes): builder?.settle(nodes)
+        case .records(let records):
+            do { try v3Reader?.settle(records) } catch {
+                throw StateError(code: .v3("\(error)"), offsetBytes: job.offsetBytes)
+            }
+        case nil: break
+        }
     }
 }
 

@@ -16,7 +16,8 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 
     package let code: Code
-    /// The offset in the uncompressed stream.
+    /// The offset in the uncompressed stream. A v3 record that a job has read may lie later in the
+    /// same piece.
     package let offsetBytes: UInt64
 
     package var description: String {

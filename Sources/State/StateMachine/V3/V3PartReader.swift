@@ -11,6 +11,7 @@ struct V3PartReader {
     private var users: [User] = []
     private var roles: [Role] = []
     private var lastRevision: Int64 = 0
+    private var batch: RecordBatch?
 
     init(compactRevision: Int64, sharing view: V3View?) {
         builder = RevisionBuilder(compactRevision: compactRevision)
@@ -33,6 +34,16 @@ struct V3PartReader {
         return nil
     }
 
+    /// Collects the next records in a batch, which `settle` must get back before the last part.
+    mutating func beginBatch() { batch = RecordBatch() }
+
+    mutating func endBatch() -> RecordBatch? { batch.take() }
+
+    mutating func settle(_ batch: RecordBatch) throws {
+        try builder.add(batch)
+        if let failure = batch.failure { throw failure }
+    }
+
     private func message<Message: WireMessage>(_ reader: inout PieceReader) throws -> Message? {
         let bytes = reader.sized()
         return reader.isFine ? try Message.decode(bytes) : nil
@@ -41,9 +52,15 @@ struct V3PartReader {
     private mutating func readRecord(isDeletion: Bool, _ reader: inout PieceReader) throws {
         let (main, sub, bytes) = (lastRevision &+ reader.zigzag(), reader.zigzag(), reader.sized())
         guard reader.isFine else { return }
-        let kv = try shared(main, sub, bytes) ?? KeyValue.decode(bytes)
-        try builder.add(Record(main: main, sub: sub, kv: kv, isDeletion: isDeletion))
         lastRevision = main
+        let known = shared(main, sub, bytes)
+        if known == nil, batch != nil, reader.isKept {
+            batch?.append(main: main, sub: sub, encoded: bytes, isDeletion: isDeletion)
+            return
+        }
+        let kv = try known ?? KeyValue.decode(bytes)
+        let record = Record(main: main, sub: sub, kv: kv, isDeletion: isDeletion)
+        if batch == nil { try builder.add(record) } else { batch?.append(record) }
     }
 
     private mutating func shared(
