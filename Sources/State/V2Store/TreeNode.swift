@@ -140,8 +140,7 @@ extension TreeNode {
         let count = count
         var (low, index) = (0, 7)
         while index < count {
-            // For `? 8 : 0` the compiler branches, which the processor cannot predict here.
-            low &+= 8 &* Int(unsafeBitCast(heads[index] < head, to: UInt8.self))
+            low &+= heads[index] < head ? 8 : 0
             index &+= 8
         }
         while low < count, heads[low] < head { low &+= 1 }
