@@ -1,5 +1,7 @@
+import BlockingHTTP
 import Foundation
 import ProcessSupport
+import Processes
 import Testing
 
 @testable import ServerSettings
@@ -32,6 +34,36 @@ import Testing
         let paths = (json as? [String: Any])?["paths"] as? [String: [String: Any]] ?? [:]
         let routes = paths.flatMap { path, methods in methods.keys.map { "\($0) \(path)" } }
         #expect(Set(try Self.promised("route")).subtracting(routes) == [])
+    }
+
+    /// gRPC and the gateway share their methods, and the gateway answers 501 if one is missing.
+    @Test func callsOfV3AreServed() throws {
+        let cluster = try KvdCluster(size: 1)
+        try cluster.startAll()
+        try cluster.waitReady()
+        for path in try Self.promised("call") {
+            let answer = try cluster.client(0).json("POST", path, "no JSON")
+            #expect(answer.status == 400, "\(path): \(answer.text)")
+        }
+    }
+
+    /// A line has the words of a command, and then its options.
+    @Test func commandsHaveTheirOptions() throws {
+        for line in try Self.promised("command") {
+            let words = line.split(separator: " ").map(String.init)
+            let command = words.prefix { !$0.hasPrefix("-") }
+            let program = ProcessSupport.executable(words[0]).path
+            let help = try Invocation([program] + command.dropFirst() + ["--help-hidden"]).output()
+            let known = Set(help.matches(of: /--[\w-]+/).map { String($0.0) })
+            #expect(help.contains("USAGE: \(command.joined(separator: " "))"), "\(line)")
+            #expect(Set(words.dropFirst(command.count)).subtracting(known) == [], "\(line)")
+        }
+    }
+
+    /// The variables of the server follow from its flags.
+    @Test func variablesOfKvctlAreInItsManual() throws {
+        let manual = try Invocation([ProcessSupport.executable("kvctl").path, "manual"]).output()
+        #expect(try Self.promised("variable").filter { !manual.contains($0) } == [])
     }
 
     @Test func membersHaveTheFigures() throws {

@@ -6,9 +6,11 @@ import Testing
 ///
 /// One test at a time, as the members have their old peer URLs.
 @Suite(.serialized) struct ReleasedDataDirTests {
-    static let commits = ["73b9b07", "467216b"]
+    static let commits = ["73b9b07", "467216b", "08357522"]
+    /// The beginnings of the names of all data dirs, also of those with v3 data.
+    static let series = commits + ["08357522-v3"]
 
-    @Test(arguments: commits, ["stopped", "killed", "log"])
+    @Test(arguments: series, ["stopped", "killed", "log"])
     func opens(commit: String, kind: String) throws {
         let dirs = try ReleasedDataDirs("\(commit)-\(kind)")
         // The second start reads what the first one wrote.
@@ -39,8 +41,8 @@ import Testing
         }
     }
 
-    @Test func aBackupIsRestored() throws {
-        let dirs = try ReleasedDataDirs("467216b-stopped")
+    @Test(arguments: series.dropFirst()) func aBackupIsRestored(commit: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-stopped")
         try dirs.restoreBackup()
         try dirs.start()
         try dirs.compareAnswers()
@@ -52,5 +54,19 @@ import Testing
         let (client, anna) = (try dirs.client(), String.basic("anna", "pass:wörd"))
         #expect(try client.request("GET", "/v2/keys/text", headers: anna).status == 200)
         #expect(try client.request("GET", "/v2/keys/empty", headers: anna).status == 401)
+    }
+
+    @Test func passwordsAndRightsOfV3Stay() throws {
+        let dirs = try ReleasedDataDirs("08357522-v3-stopped")
+        try dirs.start()
+        func status(_ key: String, _ password: String) throws -> Int {
+            try dirs.client().request(
+                "POST", "/v3/kv/range", form: #"{"key":"\#(key.base64)"}"#,
+                headers: .basic("anna", password)
+            ).status
+        }
+        #expect(try status("text", "pass:wörd") == 200)
+        #expect(try status("empty", "pass:wörd") == 403)
+        #expect(try status("text", "oldest") == 401)
     }
 }

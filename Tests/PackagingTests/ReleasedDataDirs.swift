@@ -82,6 +82,19 @@ final class ReleasedDataDirs {
                 #expect(shifts.allSatisfy { (0...300_000_000_000).contains($0) }, "\(shifts)")
                 if let now = new["x-etcd-index"] { #expect(Int(now) ?? 0 > index) }
             }
+            try compareCalls(client)
+        }
+    }
+
+    private var calls: [[String: Any]] { expected["calls"] as? [[String: Any]] ?? [] }
+
+    private func compareCalls(_ client: HTTPConnection) throws {
+        for call in calls {
+            let method = try #require(call["method"] as? String)
+            let request = try lasting(try #require(call["request"]))
+            let new = try client.request(
+                "POST", "/v3/\(method)", form: request, headers: .basic("root", "oldest"))
+            #expect(try lasting(new.json) == lasting(call["answer"] ?? []), "\(method) \(request)")
         }
     }
 
@@ -92,6 +105,10 @@ final class ReleasedDataDirs {
         for number in (0...count).dropFirst() {
             let key = try client.request("GET", "/v2/keys/_load/\(number)")
             #expect(key.node["value"] as? String == "\(number)")
+            guard !calls.isEmpty else { continue }
+            let range = try client.json(
+                "POST", "/v3/kv/range", #"{"key":"\#("_load/\(number)".base64)"}"#)
+            #expect(range.text.contains(#""value":"\#("\(number)".base64)""#))
         }
     }
 
@@ -118,13 +135,13 @@ final class ReleasedDataDirs {
         return [own].compactMap { $0 } + expirations(object["node"] ?? object["nodes"] ?? 0)
     }
 
-    /// The text of an answer without what changes by itself: times, and clients' ports.
+    /// The text of an answer without what changes by itself: times, clients' ports, and headers.
     private func lasting(_ answer: Any) throws -> String {
         func strip(_ value: Any) -> Any {
             if let list = value as? [Any] { return list.map(strip) }
             guard let object = value as? [String: Any] else { return value }
-            return object.filter { !["ttl", "expiration", "clientURLs"].contains($0.key) }
-                .mapValues(strip)
+            let changing = ["ttl", "TTL", "expiration", "clientURLs", "header"]
+            return object.filter { !changing.contains($0.key) }.mapValues(strip)
         }
         let data = try JSONSerialization.data(
             withJSONObject: strip(answer), options: [.sortedKeys, .prettyPrinted])
@@ -133,8 +150,10 @@ final class ReleasedDataDirs {
 }
 
 extension String {
+    var base64: Self { Data(utf8).base64EncodedString() }
+
     /// The header line that carries a name and a password.
     static func basic(_ user: String, _ password: String) -> Self {
-        "Authorization: Basic \(Data("\(user):\(password)".utf8).base64EncodedString())\r\n"
+        "Authorization: Basic \("\(user):\(password)".base64)\r\n"
     }
 }
