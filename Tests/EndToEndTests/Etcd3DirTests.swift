@@ -57,4 +57,18 @@ import Testing
             #expect(answer.text.contains(#""count":"1""#))
         }
     }
+
+    /// etcd's guides restore from `snap/db`. Earlier releases of kvd have left it under that name.
+    @Test func anImportedDatabaseLosesItsName() throws {
+        let path = try bench.unpack("v3.4.23-v3-auth")
+        let (files, snap) = (FileManager.default, "\(path)/member/snap")
+        let database = files.contents(atPath: "\(snap)/db")
+        for _ in 0..<2 {
+            try bench.expectStart(["--data-dir", path]) { _ in
+                try waitUntil("the new name") { !files.fileExists(atPath: "\(snap)/db") }
+            }
+            #expect(files.contents(atPath: "\(snap)/db.imported") == database)
+            try files.moveItem(atPath: "\(snap)/db.imported", toPath: "\(snap)/db")
+        }
+    }
 }

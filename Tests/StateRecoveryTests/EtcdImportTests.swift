@@ -157,4 +157,14 @@ import V3Store
         #expect(error?.description.contains("db is damaged") == true)
         #expect(try storage.list(Self.snapPath) == ["db"])
     }
+
+    @Test func theRenamedDatabaseReplacesADamagedSnapshot() throws {
+        try makeLog(commit: 9)
+        try writeDatabase(at: 4)
+        let name = SnapshotName(term: 1, index: try start().snapshot.index, format: .kvd)
+        storage.crash(keeping: .nothing)
+        try storage.rename(Self.databasePath, to: "\(Self.databasePath).imported")
+        try write([1, 2, 3], to: "\(Self.snapPath)/\(name)")
+        #expect(lastRevision(try start()) == 9)
+    }
 }

@@ -40,8 +40,8 @@ package final class MemberDriver<IO: MemberIO> {
     /// The last index written to `AppliedIndexFile`, or being written.
     private var notedIndex: UInt64 = 0
     private var isNotingIndex = false
-    /// The data dir has etcd 3's database, and v3 is off.
-    private var hasUnusedDatabase: Bool
+    /// Set while etcd 3's database has its name.
+    var takeover: EtcdTakeover?
 
     // MARK: Snapshots
 
@@ -77,7 +77,7 @@ package final class MemberDriver<IO: MemberIO> {
     ) {
         (self.engine, self.files, self.io) = (engine, files, io)
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
-        hasUnusedDatabase = !engine.state.v3.isOn && files.directory.hasEtcdDatabase
+        takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.v3.isOn)
     }
 
     /// Continues from a start that made `engine`.
@@ -94,6 +94,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// Starts the member. The first turn applies the entries that are known to be committed.
     package func begin() {
         restoreKnownKvds()
+        if takeover != nil { continueTakeover(before: []) }
         // Further members may follow as the end of the log is applied.
         peersChanged()
         recoverPartialSnapshot()
@@ -171,6 +172,7 @@ package final class MemberDriver<IO: MemberIO> {
         advance()
         paceSnapshot()
         engine.pump(into: &effects)
+        if takeover != nil { continueTakeover(before: effects.persist) }
         // The log is first, because a sync takes longest.
         for batch in effects.persist { persist(batch) }
         io.note(.logHandedOver)
@@ -218,9 +220,6 @@ package final class MemberDriver<IO: MemberIO> {
     }
 
     private func persist(_ batch: Raft.PersistBatch) {
-        if hasUnusedDatabase, batch.entries.contains(where: { V3Switch.id(in: $0.data) != nil }) {
-            setDatabaseAside()
-        }
         if let metadata = batch.snapshot?.metadata {
             io.note(.snapshotInstalled(metadata, sequence: batch.sequence))
             // Before the entries that follow the snapshot. Reports as the previous batch, because
@@ -234,19 +233,6 @@ package final class MemberDriver<IO: MemberIO> {
                 needsSync: batch.needsSync))
         submittedSequence = batch.sequence
         countAgainstHolds(batch.entries)
-    }
-
-    /// Blocks for one sync, once in the life of a data dir, because the entry must not come first.
-    private func setDatabaseAside() {
-        hasUnusedDatabase = false
-        let path = DataDirectory<IO.Disk>.unusedEtcdDatabasePath(in: files.directory.path)
-        do throws(StorageError) {
-            try files.directory.setEtcdDatabaseAside()
-            log.notice("v3 is switched on: etcd's database, which is not served, is now \(path)")
-        } catch {
-            log.warning(
-                "\(error). Rename etcd's database to \(path), or an older kvd may skip writes")
-        }
     }
 
     /// Names a snapshot in the log, where a start looks for it, as etcd does.

@@ -106,10 +106,11 @@ package struct EtcdImport {
             )
         }
         let names = try RecoveryError.disk { () throws(StorageError) in
-            try storage.kind(of: "\(snapPath)/db") == .file ? try storage.list(snapPath) : []
+            try storage.kind(of: snapPath) == .directory ? try storage.list(snapPath) : []
         }
-        guard !names.isEmpty else { return nil }
-        let own = read("db")
+        // The imported one is needed again if kvd's first snapshot is damaged.
+        let sources = [EtcdDatabaseName.current, .imported].map(\.rawValue)
+        guard let own = sources.first(where: names.contains).map(read) else { return nil }
         let ownIndex = (try? own.1.get().consistentIndex) ?? 0
         let received = names.last { name in
             guard name.hasSuffix(".snap.db"), let index = UInt64(name.dropLast(8), radix: 16) else {

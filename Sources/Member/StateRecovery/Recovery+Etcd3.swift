@@ -26,7 +26,7 @@ extension Recovery {
                 storage: directory.storage),
             source.fate == .imported
         else { return false }
-        logger.notice("importing the v3 data of \(source.databasePath), which stays as it is")
+        logger.notice("importing the v3 data of \(source.databasePath)")
         var pace = ProgressPace()
         try source.load(into: state, storage: directory.storage) { read, total in
             if pace.isDue() { logger.info("importing: \(read >> 20) of up to \(total >> 20) MB") }

@@ -82,7 +82,7 @@ package enum Daemon {
         }
         // The reservation has waited for an etcd that is ending.
         if let etcd3 { findings.add(etcd3.findings) }
-        if etcd3?.isV2Closed == true {
+        if reason == nil, Etcd3DataDirectory.isV2Closed(configuration) {
             configuration.servesV2 = false
             log.notice("the v2 API is off, as etcd had v3 auth here; --enable-v2 switches it on")
         }

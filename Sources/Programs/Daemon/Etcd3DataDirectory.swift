@@ -7,7 +7,7 @@ import Storage
 import StorageIO
 import TextFormats
 
-/// A data dir that an etcd 3 has used. Its database stays there, so each start sees the same.
+/// A data dir that an etcd 3 has used. Its database has etcd's name until v3 takes writes.
 ///
 /// The start imports its v3 data, unless an earlier kvd has continued without them. Then their
 /// users protect nothing. From 3.4 on, etcd serves the v2 API only with `--enable-v2`, so such a
@@ -26,16 +26,19 @@ struct Etcd3DataDirectory {
 
     /// Returns the file that shows that an etcd 3 has used the data dir, or nil.
     static func sign(in path: String) -> String? {
-        let unused = DataDirectory<PosixStorage>.unusedEtcdDatabasePath(in: path)
-        return [EtcdDatabase.path(in: path), unused].first {
-            (try? PosixStorage().kind(of: $0)) == .file
-        }
+        let snapPath = "\(path)/member/snap"
+        return EtcdDatabaseName.all(in: snapPath, PosixStorage()).first?.path(in: snapPath)
     }
 
     /// Whether etcd let no caller in without a password: it had v3 auth, and no `--enable-v2`.
-    var isV2Closed: Bool {
-        !configuration.setFlags.contains("enable-v2")
-            && (try? EtcdDatabase(databasePath, storage: storage))?.isAuthEnabled == true
+    static func isV2Closed(_ configuration: ServerConfiguration) -> Bool {
+        guard !configuration.setFlags.contains("enable-v2") else { return false }
+        let (snapPath, storage) = ("\(configuration.dataDirectory)/member/snap", PosixStorage())
+        return EtcdDatabaseName.all(in: snapPath, storage).contains { name in
+            name == .emptiedWithAuth
+                || (try? EtcdDatabase(name.path(in: snapPath), storage: storage))?.isAuthEnabled
+                    == true
+        }
     }
 
     /// Whether kvd has never run here. Only kvd writes the vote record.

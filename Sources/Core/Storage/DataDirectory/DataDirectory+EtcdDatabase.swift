@@ -1,20 +1,12 @@
 package import StorageIO
 
-/// etcd 3's database in a data dir whose cluster does not continue its data.
-///
-/// While `snap/db` exists, the first releases of kvd skip entries that they do not know. So the
-/// file gets another name before the log gets an entry that they must stop at.
 extension DataDirectory {
-    package static func unusedEtcdDatabasePath(in path: String) -> String {
-        "\(path)/member/snap/db.unused"
-    }
+    package var etcdDatabases: [EtcdDatabaseName] { EtcdDatabaseName.all(in: snapPath, storage) }
 
-    private var etcdDatabasePath: String { "\(snapPath)/db" }
-
-    package var hasEtcdDatabase: Bool { (try? storage.kind(of: etcdDatabasePath)) == .file }
-
-    package func setEtcdDatabaseAside() throws(StorageError) {
-        try storage.rename(etcdDatabasePath, to: Self.unusedEtcdDatabasePath(in: path))
+    package func renameEtcdDatabase(
+        _ old: EtcdDatabaseName, to new: EtcdDatabaseName
+    ) throws(StorageError) {
+        try storage.rename(old.path(in: snapPath), to: new.path(in: snapPath))
         try storage.syncDirectory(snapPath)
     }
 }
