@@ -138,4 +138,19 @@ struct MigrationTests {
         #expect(try keys(on: 0)[0].first?.version == 2)
         killNine([kvd, second])
     }
+
+    @Test func aDirGoesBackToEtcdIfSilentMembersTurnOutToRunIt() throws {
+        var etcds = try startAll(0..<3, asEtcd: true)
+        for _ in 0..<2 { try put("old", on: 2) }
+        killNine(etcds)
+        let kvd = try start(2, of: 0..<3, asEtcd: false)
+        try waitUntil("kvd's campaign") { kvd.log.contains("candidate") }
+        etcds = try (0..<2).map { try start($0, of: 0..<3, asEtcd: true) }
+        try put("new", on: 0)
+        try waitUntil("kvd's end: \(kvd.log)") { kvd.log.contains("etcd can go on with it") }
+        kvd.wait()
+        etcds.append(try start(2, of: 0..<3, asEtcd: true))
+        #expect(try keys(on: 2) == keys(on: 0))
+        killNine(etcds)
+    }
 }

@@ -1,3 +1,4 @@
+import Cluster
 import Logging
 import MemberEngine
 import Raft
@@ -10,6 +11,8 @@ import StorageIO
 struct EtcdTakeover {
     /// The name that the database gets at the end.
     let newName: EtcdDatabaseName
+    /// When to ask the members for their versions, on the monotonic clock.
+    var nextInquiryAt: Int64 = 0
 
     /// Returns nil unless the database has etcd's name.
     init?(_ names: [EtcdDatabaseName], isV3On: Bool) {
@@ -39,6 +42,23 @@ extension MemberDriver {
                 \(error). Rename etcd's database to \(path): a restore from it would lack all \
                 later writes
                 """)
+        }
+    }
+
+    /// Members that were silent at the start can turn out to be etcds. This member would never hear
+    /// of their writes, so it stops.
+    func lookForEtcd3() {
+        let now = io.clocks.monotonic
+        guard engine.leader == .none, let due = takeover?.nextInquiryAt, now >= due else { return }
+        takeover?.nextInquiryAt = now + 1_000_000_000
+        let voters = engine.membership.members
+        io.askVersions(of: voters.filter { $0.id != ownID }) { [weak self] versions in
+            let etcdCount = versions.values.count {
+                ($0?.server).map(ClusterVersion.isOfEtcd3) == true
+            }
+            guard let self, etcdCount > voters.count / 2, engine.leader == .none else { return }
+            log.critical("\(StopReason.majorityRunsEtcd3)")
+            stopSoon(for: .majorityRunsEtcd3)
         }
     }
 }

@@ -110,6 +110,7 @@ package final class MemberDriver<IO: MemberIO> {
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         releaseLog()
         engine.tick()
+        lookForEtcd3()
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
         needsTurn()

@@ -1,3 +1,4 @@
+import Cluster
 package import Raft
 package import RaftModel
 package import StateMachine
@@ -69,6 +70,8 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case unknownCommand(index: UInt64, problem: String)
     /// See `EtcdAdoption`.
     case etcdDataAbandoned(index: UInt64)
+    /// A majority runs etcd 3, and takes writes without this member.
+    case majorityRunsEtcd3
 
     package var description: String {
         switch self {
@@ -76,6 +79,9 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
             "the member has been permanently removed from the cluster"
         case .clusterVersionTooHigh(let version):
             "the cluster runs version \(version), which this kvd does not speak. Start a newer kvd"
+        case .majorityRunsEtcd3:
+            "a majority of the members runs etcd 3, and goes on without this member. "
+                + ClusterVersion.etcd3Refusal
         case .etcdDataAbandoned(let index):
             """
             this member has the v3 data of an etcd 3, but at entry \(index) its cluster went on \

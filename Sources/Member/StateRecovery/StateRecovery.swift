@@ -4,6 +4,7 @@
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
 ///     etcd 3's database ─▶ EtcdImport           its v3 data, unless the cluster has left them
+///     etcd 3's dir ◀─ EtcdHandBack              if its cluster still runs etcd
 ///     snapshot file ─▶ LoadedSnapshot           kvd's or etcd's, completely checked
 ///     kvd's snapshot ─▶ StateLoad               its state, decoded on all processors
 ///     StateImage ─▶ SnapshotSave ─▶ file        a member's own snapshot, in the background

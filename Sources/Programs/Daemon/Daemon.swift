@@ -115,7 +115,7 @@ package enum Daemon {
         switch end {
         case .signal(let signal): StopSignals.die(by: signal)
         case .removed: exit(0)
-        case .failed: exit(1)
+        case .failed, .leftToEtcd: exit(1)
         }
     }
 

@@ -1,6 +1,7 @@
 import Cluster
 import DataDirTools
 import EtcdFiles
+import Logging
 import ServerSettings
 import StateRecovery
 import Storage
@@ -39,6 +40,29 @@ struct Etcd3DataDirectory {
                 || (try? EtcdDatabase(name.path(in: snapPath), storage: storage))?.isAuthEnabled
                     == true
         }
+    }
+
+    /// Undoes kvd's changes after its stop, and logs how to go on. Blocks.
+    static func handBack(_ directory: DataDirectory<PosixStorage>) {
+        let log = Logger(label: "etcdmain")
+        var problem = "kvd has continued its log"
+        do {
+            if let handBack = try EtcdHandBack(directory) {
+                try handBack.run()
+                return log.critical(
+                    """
+                    the other members run etcd 3. \(directory.path) is again as etcd left it, so \
+                    etcd can go on with it
+                    """)
+            }
+        } catch {
+            problem = "\(error)"
+        }
+        log.critical(
+            """
+            the other members run etcd 3, which cannot go on with \(directory.path): \(problem). \
+            Switch them to kvd, or remove this member and add it again with an empty data dir
+            """)
     }
 
     /// Whether kvd has never run here. Only kvd writes the vote record.

@@ -36,6 +36,8 @@ final class Server: Sendable {
         case signal(Int32)
         /// The member was removed from the cluster.
         case removed
+        /// The other members run etcd 3, which gets the data dir back.
+        case leftToEtcd
         case failed
     }
 
@@ -140,7 +142,11 @@ final class Server: Sendable {
             start, engine, snapshotFilesMax: configuration.snapshotFilesMax, workers: seed.workers,
             eventLoop: loop, report: seed.manager.map { ServiceReport($0, engine, loop) }
         ) { reason in
-            ended.set(reason == .removedFromCluster ? .removed : .failed)
+            switch reason {
+            case .removedFromCluster: ended.set(.removed)
+            case .majorityRunsEtcd3: ended.set(.leftToEtcd)
+            default: ended.set(.failed)
+            }
         }
         let writer = makeWriter(node, start, ended)
         let peers = PeerTransport(
@@ -331,6 +337,7 @@ final class Server: Sendable {
         if end == .removed { Self.sayRemoved() }
         let running = self.running
         if case .signal = end { retire() }
+        let directory = try? running.eventLoop.submit { running.value.node.files.directory }.wait()
         let writer = try? running.eventLoop.flatSubmit {
             Self.stopServing(running.value, end)
         }.wait()
@@ -339,6 +346,7 @@ final class Server: Sendable {
         memory.stop()
         writer?.stop()
         workers.stop()
+        if end == .leftToEtcd, let directory { Etcd3DataDirectory.handBack(directory) }
         try? clientGroup?.syncShutdownGracefully()
         try? group.syncShutdownGracefully()
         return end
