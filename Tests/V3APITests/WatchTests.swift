@@ -169,8 +169,41 @@ import V3Model
         #expect(
             whole.map { $0.events.map(\.kv.name) } == [(0..<1500).map { KeysClient.name("k", $0) }])
         #expect(fragments.map(\.fragment) == [true, true, false])
+        #expect(fragments.map(\.header.revision) == [revision - 1, revision - 1, revision])
         #expect(fragments.flatMap(\.events) == whole.first?.events)
         #expect(fragments.allSatisfy { $0.encodedSize < 200_000 + (512 << 10) })
+    }
+
+    @Test func theHeadersOfABacklogDoNotOvertakeItsEvents() throws {
+        let keys = try KeysCluster().keys
+        try keys.fill("k", count: 1000)
+        let newest = try keys.put("other")
+        let watches = try keys.watches()
+        try watches.create(WatchCreateRequest(prefix: "k", from: 1))
+        var (position, count) = (Int64(0), 0)
+        while count < 1000 {
+            let response = try watches.next()
+            try #require(!response.events.isEmpty)
+            let revisions = response.events.map(\.kv.modRevision)
+            #expect(revisions.allSatisfy { $0 > position && $0 <= response.header.revision })
+            (position, count) = (response.header.revision, count + revisions.count)
+        }
+        #expect(position == newest)
+    }
+
+    /// The backlog is larger than the stream's window, so the cancellation finds it unfinished.
+    @Test func theHeaderOfACancellationDoesNotOvertakeEvents() throws {
+        let keys = try KeysCluster().keys
+        for _ in 0..<20 { try keys.put("k", [UInt8](repeating: 1, count: 300_000)) }
+        let watches = try keys.watches()
+        try watches.stream.send(WatchRequest.create(WatchCreateRequest(prefix: "k", from: 2)))
+        try watches.cancel(0)
+        var (response, last) = (try watches.next(), Int64(1))
+        while !response.canceled {
+            last = response.events.last?.kv.modRevision ?? last
+            response = try watches.next()
+        }
+        #expect(response.header.revision == last)
     }
 
     /// The reader pauses, so its watchers fall behind and catch up again and again.

@@ -30,8 +30,6 @@ final class ChangeFeed {
     private(set) var position: Int64
     /// Every watcher was handed all its events up to this revision.
     private(set) var completed: Int64
-    /// The revision of the version that the last round read.
-    private(set) var storeRevision: Int64 = 0
     private let index = RangeIndex<Watcher>()
     private var scan: Scan?
     /// The watchers that have a batch. Some may have left.
@@ -88,7 +86,6 @@ final class ChangeFeed {
     func beginRound(in view: RevisionView) {
         guard view.revision >= position else { return }
         scan = Scan(view: view, cursor: view.changes(from: position), revision: position - 1)
-        storeRevision = view.revision
     }
 
     /// Collects until the round has all its events or the turn is over.

@@ -20,8 +20,9 @@ struct EventBatch {
     private(set) var events: [WatchEvent]? = []
     /// Stands at the first revision, if the events are not kept.
     private var history: ChangeCursor?
-    /// The encoded size of the events in each fragment but the last.
-    private var fullFragments: [Int] = []
+    /// Each fragment but the last: the encoded size of its events, and the last revision that is
+    /// complete with it.
+    private var fullFragments: [(bytes: Int, completed: Int64)] = []
     /// The encoded size of the events in the last fragment.
     private var lastBytes = 0
 
@@ -41,7 +42,7 @@ struct EventBatch {
         lastRevision = revision
         let size = WireSize.bytesField(Self.field, count: event.encodedSize)
         if lastBytes > 0, size > fragmentBytesMax - lastBytes {
-            fullFragments.append(lastBytes)
+            fullFragments.append((lastBytes, revision - 1))
             lastBytes = 0
         }
         lastBytes += size
@@ -61,8 +62,10 @@ struct EventBatch {
             return call.send(response)
         }
         let next = makeReader(filter)
-        for (number, eventBytes) in (fullFragments + [lastBytes]).enumerated() {
+        let fragments = fullFragments + [(lastBytes, response.header.revision)]
+        for (number, (eventBytes, completed)) in fragments.enumerated() {
             response.fragment = number < fullFragments.count
+            response.header.revision = completed
             var (head, left) = (response.encoded(), eventBytes)
             call.send(size: head.count + eventBytes) { (buffer: inout ByteBuffer) in
                 buffer.writeBytes(head)

@@ -202,7 +202,10 @@ final class WatchHub {
         if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp) }
         feed.collect(during: &turn)
         while !turn.isOver, !feed.isBetweenRounds, receiver.isWritable {
-            feed.handOut { receiver.receive($1, for: $0, revision: feed.storeRevision) }
+            feed.handOut { watcher, batch in
+                watcher.next = feed.position
+                receiver.receive(batch, for: watcher, revision: feed.position - 1)
+            }
             turn.countResponse()
         }
         guard !feed.isEmpty else { return false }

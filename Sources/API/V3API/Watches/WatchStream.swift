@@ -147,10 +147,11 @@ final class WatchStream: CallHandler, WatchReceiver {
     private func cancel(_ id: Int64) {
         guard let watcher = watchers.removeValue(forKey: id) else { return }
         if watcher.feed == nil { lostCount -= 1 }
+        // A client may go on with a new watcher after this revision.
+        let revision = min(watcher.completed ?? .max, v3.view.keys.revision)
         release(watcher)
         progress.remove(id)
-        let header = v3.header(revision: v3.view.keys.revision)
-        call.send(WatchResponse(header: header, watchID: id, canceled: true))
+        call.send(WatchResponse(header: v3.header(revision: revision), watchID: id, canceled: true))
     }
 
     private func release(_ watcher: Watcher) {

@@ -20,7 +20,8 @@ protocol WatchReceiver: AnyObject {
     /// While this is false, its watchers get nothing. `WatchHub.resume` must follow.
     var isWritable: Bool { get }
 
-    /// - Parameter revision: for the response's header.
+    /// - Parameter revision: for the response's header. Clients resume after it, so the watcher has
+    ///   all events up to it with this batch.
     func receive(_ batch: EventBatch, for watcher: Watcher, revision: Int64)
     /// The history no longer has the watcher's next revision. The watcher gets no more events.
     func lose(_ watcher: Watcher, compactRevision: Int64)
@@ -42,6 +43,9 @@ final class Watcher {
     var feed: ChangeFeed?
     /// The events of its feed's current round.
     var batch: EventBatch?
+
+    /// The watcher was handed all its events up to this revision; nil if it has no feed.
+    var completed: Int64? { feed.map { max(next - 1, $0.completed) } }
 
     init(
         id: Int64 = 0, _ filter: EventFilter, from revision: Int64, for receiver: any WatchReceiver,
