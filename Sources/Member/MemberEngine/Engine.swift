@@ -119,6 +119,7 @@ extension Engine {
         if monotonic - now > timeouts.election {
             followerClock.forget(now: monotonic)
             catchingUp.paused(until: monotonic)
+            proposals.paused(until: monotonic)
             leaders.checkLeadership(&raft, now: monotonic)
         }
         (now, wallNow) = (max(now, monotonic), wall)
@@ -152,6 +153,7 @@ extension Engine {
         if stopReason == nil {
             performDuties()
             proposeQueued()
+            proposals.endLastChance()
             askForTime()
             requestReadIndices(.new)
             v3.serve(&raft, state, now: now, into: &effects)
@@ -370,6 +372,12 @@ extension Engine {
         confChanges.add(change, id: proposals.nextID(for: owner, now: now))
     }
 
+    /// Withdraws a command or conf change: it is not proposed, or not proposed again. Its ticket
+    /// gets an answer in any case.
+    package func abandon(_ ticket: Ticket, _ departure: Departure) {
+        if pendingCount > 0 { proposals.abandon(ticket, departure) }
+    }
+
     /// Answers `.readable` once `isReadable(at: storeIndex)` holds, in the next pump at the
     /// earliest.
     package func whenReadable(at storeIndex: UInt64 = 0, ticket: Ticket) {
@@ -410,9 +418,13 @@ extension Engine {
     }
 
     private func proposeQueued() {
-        guard !leaders.mayBeDeposed(now: now), !isDiskStalled else { return }
-        confChanges.propose(to: &raft, applied: appliedIndex, now: now)
         proposals.requeueLost(appliedTerm: state.appliedTerm, now: now)
+        giveUp(proposals.removeAbandoned(), .abandoned)
+        confChanges.removeAll { proposals.isAbandoned($0) }
+        guard !leaders.mayBeDeposed(now: now), !isDiskStalled, now >= proposals.heldUntil else {
+            return
+        }
+        confChanges.propose(to: &raft, applied: appliedIndex, now: now)
         guard queuedCount > 0, leaders.isReachable(leader), !snapshots.holdsWrites else { return }
         let isOrdered = isLeader || leaders.ordersProposals(leader)
         proposals.propose(to: &raft, isOrdered: isOrdered, clusterTime: knownTime, now: now)

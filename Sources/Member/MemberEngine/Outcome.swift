@@ -39,6 +39,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case memoryFull(MemberID)
     /// The v3 key space is at its quota. Nothing was written.
     case quotaExceeded
+    /// The client has left while its write was in no log. Nothing was written.
+    case abandoned
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
     /// A read requested a later index than this member reached in time.
@@ -72,6 +74,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
         case .memoryFull(let member):
             "etcdserver: member \(member) is at its memory limit; delete keys, or raise the limit"
         case .quotaExceeded: "etcdserver: mvcc: database space exceeded"
+        case .abandoned:
+            """
+            etcdserver: the write had to wait, and was dropped because the client had closed its \
+            side of the connection; keep it open until the answer
+            """
         case .stateIsVoid:
             """
             etcdserver: this member's store is damaged and being fetched from the leader; \

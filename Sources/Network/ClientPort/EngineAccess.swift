@@ -115,6 +115,13 @@ package final class EngineAccess {
         }
     }
 
+    var leaderChanges: UInt64 {
+        switch location {
+        case .local(let engine): engine.counters.leaderChanges
+        case .remote(let remote): remote.state.leaderChanges
+        }
+    }
+
     // MARK: - Requests
 
     package func propose(_ proposal: Proposal, ticket: Ticket) {
@@ -134,6 +141,14 @@ package final class EngineAccess {
             engine.propose(change, isForced: isForced, ticket: ticket)
             hasWork = true
         case .remote(let remote): remote.enqueue(.changeMembers(change, isForced: isForced), ticket)
+        }
+    }
+
+    /// See `Engine.abandon`. The engine needs no turn for it.
+    package func abandon(_ ticket: Ticket, _ departure: Departure) {
+        switch location {
+        case .local(let engine): engine.abandon(ticket, departure)
+        case .remote(let remote): remote.enqueue(.abandon(departure), ticket)
         }
     }
 

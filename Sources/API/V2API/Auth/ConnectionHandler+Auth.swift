@@ -14,7 +14,7 @@ extension ConnectionHandler {
         guard let number = authChange?.number, var change = authChange?.change else { return }
         let answer = step(&change, Ticket(connection: slot, request: number))
         authChange = (number, change)
-        guard let answer else { return }
+        guard let answer else { return didPropose(number) }
         authChange = nil
         order.release()
         send(answer, number)

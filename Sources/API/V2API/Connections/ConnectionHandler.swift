@@ -22,6 +22,8 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     var slot: UInt32 = 0
     var intake = RequestIntake.idle
     var order: RequestOrder
+    /// Set when the client has closed its sending side.
+    private(set) var inputEnd: InputEnd?
     /// Answers for the router's writes, by the request's number.
     private var pagesAfterWrite: [UInt32: PageAfterWrite] = [:]
     /// The request that waits to be handled again. No other request starts before it.
@@ -100,6 +102,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     private func leave() {
         guard context != nil else { return }
         context = nil
+        abandonWrites(.gone)
         cancelWatch()
         transfer?.cancel()
         transfer = nil
@@ -155,6 +158,9 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .inputClosed? = event as? ChannelEvent {
             order.inputEnded()
+            loop.refresh()
+            inputEnd = InputEnd(loop.engine)
+            abandonWrites(.inputEnded)
             // A watcher that closes its sending side has hung up.
             if watch != nil { return cutWatch() }
             endForeignWithInput()
@@ -283,7 +289,7 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
     private func carryOut(_ handling: Handling, _ number: UInt32) {
         switch handling {
         case .answer(let answer): send(answer, number)
-        case .proposed: break
+        case .proposed: didPropose(number)
         case .changesAuth(let change):
             authChange = (number, change)
             order.hold()
@@ -292,7 +298,9 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
             if let reply = server.report(endpoint, ticket: ticket) {
                 _ = send(reply, number: number)
             }
-        case .pageAfterWrite(let pages): pagesAfterWrite[number] = pages
+        case .pageAfterWrite(let pages):
+            pagesAfterWrite[number] = pages
+            didPropose(number)
         case .waitsToRead, .waitsForStore, .waitsForCheck, .watch, .stream, .foreign:
             preconditionFailure("these steps need the request")
         }
@@ -329,6 +337,8 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
 
     func receive(_ outcome: Outcome, request number: UInt32) {
         guard order.placement(of: number) != .gone else { return }
+        var outcome = outcome
+        if let inputEnd { outcome = self.outcome(after: inputEnd, outcome, of: number) }
         if authChange?.number == number {
             proceed { server.proceed(&$0, outcome, ticket: $1) }
         } else if !pagesAfterWrite.isEmpty,

@@ -207,6 +207,18 @@ struct RequestOrder {
         return position < started.count ? started[offset: position].start : RequestStart()
     }
 
+    func isWrite(_ number: UInt32) -> Bool {
+        let position = Int(number &- firstNumber)
+        return position < started.count && started[offset: position].isWrite
+    }
+
+    /// The numbers of the started writes that have no answer yet.
+    var unansweredWrites: [UInt32] {
+        started.enumerated().compactMap { position, slot in
+            slot.isWrite && slot.held == nil ? firstNumber &+ UInt32(position) : nil
+        }
+    }
+
     func placement(of number: UInt32) -> Placement {
         let position = Int(number &- firstNumber)
         guard position < started.count else { return .gone }

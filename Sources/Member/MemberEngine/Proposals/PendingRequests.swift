@@ -16,6 +16,7 @@ struct PendingRequests {
         var owner: Owner?
         /// Monotonic nanoseconds.
         var deadline: Int64
+        var isAbandoned = false
     }
 
     /// The receiver of an answer.
@@ -55,6 +56,21 @@ struct PendingRequests {
     func isWaiting(_ id: UInt64) -> Bool {
         guard let position = position(of: id) else { return false }
         return slots[position].owner != nil
+    }
+
+    func isAbandoned(_ id: UInt64) -> Bool {
+        position(of: id).map { slots[$0].isAbandoned } ?? false
+    }
+
+    /// Marks the requests with these tickets. Visits all requests.
+    mutating func abandon(_ tickets: Set<Ticket>) {
+        for position in slots.indices {
+            switch slots[position].owner {
+            case .client(let ticket)?, .memberChange(let ticket, _)?:
+                if tickets.contains(ticket) { slots[position].isAbandoned = true }
+            default: break
+            }
+        }
     }
 
     /// Removes and returns the owner of `id`, or nil if the id is another member's or has timed

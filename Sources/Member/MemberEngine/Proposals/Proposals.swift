@@ -9,6 +9,9 @@ import StateMachine
 ///               ▲                    │
 ///               └────── lost ────────┘       see `SentCommands`
 ///
+/// An abandoned command leaves the queue. Its client may have written a newer value through another
+/// member, which it would undo. One that was sent still waits, because it may be in a leader's log.
+///
 /// Every owner is returned exactly once: by `applied`, or by one of the `remove` methods. Times
 /// are monotonic nanoseconds.
 struct Proposals {
@@ -27,6 +30,12 @@ struct Proposals {
     private var grace: QueueGrace
     /// Whether a queued command has a `timeToLive`.
     private var awaitsTime = false
+    /// The tickets that `pending` has not marked yet, by their `Departure`.
+    private var gone: Set<Ticket> = []
+    private var leaving: [Ticket] = []
+    private var mayQueueAbandoned = false
+    /// No command is proposed before this time.
+    private(set) var heldUntil = Int64.min
 
     init(_ configuration: EngineConfiguration, wall: Int64) {
         timeouts = Timeouts(configuration)
@@ -85,6 +94,38 @@ struct Proposals {
     private mutating func enqueue(_ command: QueuedCommand) {
         queuedBytes += command.bytes
         queue.append(command)
+    }
+
+    // MARK: Clients that leave
+
+    mutating func abandon(_ ticket: Ticket, _ departure: Departure) {
+        if departure == .gone { gone.insert(ticket) } else { leaving.append(ticket) }
+    }
+
+    /// The commands of `Departure.inputEnded` have had their chance.
+    mutating func endLastChance() {
+        if !leaving.isEmpty { gone.formUnion(exchange(&leaving, with: [])) }
+    }
+
+    /// This member was paused until `now`. Its sockets may hold cancellations, which have to be
+    /// read before a command is proposed.
+    mutating func paused(until now: Int64) { heldUntil = now + timeouts.heartbeat / 2 }
+
+    func isAbandoned(_ id: UInt64) -> Bool { pending.isAbandoned(id) }
+
+    /// Drops the abandoned commands that are in no log, and returns their owners.
+    mutating func removeAbandoned() -> [Owner] {
+        guard exchange(&mayQueueAbandoned, with: false) || !gone.isEmpty else { return [] }
+        if !gone.isEmpty { pending.abandon(exchange(&gone, with: [])) }
+        let owners = queue.compactMap { pending.isAbandoned($0.id) ? pending.remove($0.id) : nil }
+        if !owners.isEmpty { removeQueued { $0.isAwaited && !$1.isWaiting($0.id) } }
+        return owners
+    }
+
+    private mutating func removeQueued(where isDropped: (QueuedCommand, PendingRequests) -> Bool) {
+        queue.removeAll { [pending] in isDropped($0, pending) }
+        queuedBytes = queue.bytes
+        if awaitsTime { awaitsTime = queue.contains { $0.timeToLive != nil } }
     }
 
     // MARK: To Raft
@@ -153,6 +194,7 @@ struct Proposals {
         guard !commands.isEmpty else { return }
         queue.insert(contentsOf: commands, at: 0)
         queuedBytes += commands.bytes
+        mayQueueAbandoned = true
     }
 
     // MARK: Ends
@@ -176,10 +218,8 @@ struct Proposals {
         let limit = grace.expiryTime(now: now)
         while let owner = pending.removeExpired(now: limit) { owners.append(owner) }
         guard !owners.isEmpty else { return [] }
-        queue.removeAll { [pending] in !pending.isWaiting($0.id) }
-        queuedBytes = queue.bytes
+        removeQueued { !$1.isWaiting($0.id) }
         sent.removeAll { [pending] in !pending.isWaiting($0) }
-        if awaitsTime { awaitsTime = queue.contains { $0.timeToLive != nil } }
         return owners
     }
 

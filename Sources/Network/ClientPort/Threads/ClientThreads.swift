@@ -114,6 +114,7 @@ final class ClientThreads {
         case .write(let proposal): proposal.withProposal { engine.propose($0, ticket: ticket) }
         case .changeMembers(let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
+        case .abandon(let departure): engine.abandon(ticket, departure)
         case .readLinearizably: engine.readLinearizably(ticket: ticket)
         case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
         case .ask(let question): engine.ask(question, ticket: ticket)

@@ -14,6 +14,7 @@ struct EngineRequest: Sendable {
     enum Kind {
         case write(DetachedProposal)
         case changeMembers(ConfChange, isForced: Bool)
+        case abandon(Departure)
         case readLinearizably
         case waitUntilReadable(storeIndex: UInt64)
         case ask(LeaderQuestion)

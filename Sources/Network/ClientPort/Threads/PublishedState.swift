@@ -15,6 +15,7 @@ struct PublishedState: Sendable {
     var clockOffset: Int64
     var wallOffset: Int64
     var leader: MemberID
+    var leaderChanges: UInt64
     var membership: Membership
     var clusterVersion: SemanticVersion?
 
@@ -28,6 +29,7 @@ struct PublishedState: Sendable {
         clockOffset = engine.clusterTime &- now
         wallOffset = engine.wallOffset
         leader = engine.leader
+        leaderChanges = engine.counters.leaderChanges
         membership = engine.membership
         clusterVersion = engine.clusterVersion
     }
