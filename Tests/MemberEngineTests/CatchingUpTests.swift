@@ -73,7 +73,7 @@ import Testing
     /// After a power loss of all members, only one returns.
     @Test func aLoneMemberAnswersAfterTwoElectionTimeouts() throws {
         let (cluster, leader) = try EngineCluster.started()
-        write("v", on: leader, of: cluster)
+        write("v", on: leader == 0 ? 1 : leader, of: cluster)
         for i in 0..<3 { cluster.crash(i) }
         cluster.setCommit(of: 0, to: cluster[0].appliedIndex - 1)
         cluster.restart(0)
@@ -89,6 +89,27 @@ import Testing
         try #require(cluster.tick(until: { cluster[0].leader != .none }))
         try #require(cluster.tick(until: { cluster[0].isReadable }))
         #expect(cluster.value(of: "/k", on: 0) == "v")
+    }
+
+    @Test(arguments: [false, true])
+    func aLoneMemberDoesNotAnswerWithoutItsLastWrite(isV3: Bool) throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        let before = cluster[leader].appliedIndex
+        if isV3 {
+            cluster.grant(1, ttl: 60, on: leader)
+        } else {
+            write("v", on: leader, of: cluster)
+        }
+        for i in 0..<3 { cluster.crash(i) }
+        cluster.setCommit(of: leader, to: before)
+        cluster.restart(leader)
+        let read = cluster.nextTicket()
+        cluster[leader].whenReadable(ticket: read)
+        try #require(cluster.tick(until: { cluster.answer(read, on: leader) != nil }))
+        #expect(cluster.answer(read, on: leader)?.refusal == .mayLackWrites)
+        cluster.restart((leader + 1) % 3)
+        try #require(cluster.tick(until: { cluster[leader].isReadable }))
+        #expect(isV3 ? cluster.hasLease(1, on: leader) : cluster.value(of: "/k", on: leader) == "v")
     }
 
     /// A machine that was suspended right after the start could not hear a leader meanwhile.

@@ -107,16 +107,23 @@ extension Engine {
     ///
     /// After a start, the store must first have everything that was committed by then. Otherwise a
     /// client could see an older state than before (see `CatchingUp`). A member that hears no
-    /// leader for two election timeouts answers from what it has, as etcd does.
+    /// leader for two election timeouts answers from what it has, unless `mayLackWrites`.
     ///
     /// A member whose log lost entries answers nothing until it has them again, and one whose disk
     /// is stalled until the disk is back.
-    package var isReadable: Bool {
-        guard !raft.needsStateTransfer, !raft.isRejoining, isMember, !isDiskStalled else {
-            return false
-        }
-        return (catchingUp.isDone(applied: appliedIndex) && isListed)
-            || catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
+    package var isReadable: Bool { !isDiskStalled && standing != .behind }
+
+    package var standing: Standing {
+        guard !raft.needsStateTransfer, !raft.isRejoining, isMember else { return .behind }
+        if catchingUp.isDone(applied: appliedIndex), isListed { return .caughtUp }
+        let hasWaited = catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
+        return hasWaited && !mayLackWrites ? .alone : .behind
+    }
+
+    /// Whether the log ends with writes that this member may have acknowledged before its start.
+    /// Only a leader can tell whether they are committed.
+    var mayLackWrites: Bool {
+        appliedIndex < catchingUp.promisedIndex && !catchingUp.isDone(applied: appliedIndex)
     }
 
     /// Whether the list of members has this member's name and client URLs. Clients that take their

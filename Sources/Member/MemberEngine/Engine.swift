@@ -80,7 +80,12 @@ package final class Engine {
         proposals = Proposals(configuration, wall: wall)
         writeRun = WriteRun(configuration.hold)
         reads = Reads(configuration, wall: wall)
-        catchingUp = CatchingUp(startedAt: monotonic)
+        // An imported v3 state has the entries up to `skipsThrough`.
+        let known = max(restored.hardState.commit, self.state.v3.skipsThrough)
+        let promised = restored.entries.last {
+            $0.index > known && $0.isPromised(by: configuration.member)
+        }
+        catchingUp = CatchingUp(startedAt: monotonic, promisedIndex: promised?.index ?? 0)
         leaderClock = LeaderClock(timeouts, now: monotonic)
         followerClock = FollowerClock(timeouts, now: monotonic)
         expirySteps = ExpirySteps(configuration)
@@ -102,6 +107,9 @@ package final class Engine {
         case nil: break
         }
     }
+
+    /// Records that the last run has applied no entry after `index`.
+    package func lastRunEnded(at index: UInt64) { catchingUp.limitPromises(to: index) }
 
     /// Whether the cluster has no other member, not even a learner.
     package var isAlone: Bool { membership.members.count + membership.learners.count < 2 }
@@ -449,7 +457,8 @@ extension Engine {
         giveUp(owners, cause)
         if !owners.isEmpty { confChanges.removeAll { !proposals.isWaiting($0) } }
         let expired = reads.removeExpired(now: now, cause: cause, storeIndex: indexForDelayedReads)
-        for (ticket, refusal) in expired { refuse(ticket, refusal) }
+        let isInDoubt = mayLackWrites && leader == .none
+        for (ticket, refusal) in expired { refuse(ticket, isInDoubt ? .mayLackWrites : refusal) }
         for ticket in v3.removeQuestions(dueBy: now) { refuse(ticket, cause) }
     }
 
@@ -624,7 +633,8 @@ extension Engine {
             counters.diskStalls += 1
             refuseReads(.diskStalled)
         case .recovered?:
-            catchingUp = CatchingUp(startedAt: now)
+            let promised = mayLackWrites ? catchingUp.promisedIndex : 0
+            catchingUp = CatchingUp(startedAt: now, promisedIndex: promised)
             catchingUp.leaderChanged(hasLeader: leader != .none, now: now)
             followerClock.forget(now: now)
         case nil: break

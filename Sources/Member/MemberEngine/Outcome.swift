@@ -43,6 +43,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case abandoned
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
+    /// See `Engine.mayLackWrites`.
+    case mayLackWrites
     /// A read requested a later index than this member reached in time.
     case behind(wanted: UInt64, at: UInt64)
     /// v3 cannot be switched on, because that member is an older kvd or an etcd.
@@ -83,6 +85,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
             etcdserver: this member's store is damaged and being fetched from the leader; \
             ask another member
+            """
+        case .mayLackWrites:
+            """
+            etcdserver: request timed out: this member has no leader, and cannot tell whether its \
+            last writes were committed; start the other members, or see --force-new-cluster
             """
         case .behind(let wanted, let index):
             """

@@ -20,6 +20,9 @@ package struct RequestIDGenerator: Sendable {
         count = (unixMilliseconds << 8) & Self.countMask
     }
 
+    /// Whether the id has this member's prefix, which another member shares only by chance.
+    package func mayHaveMade(_ id: UInt64) -> Bool { id & ~Self.countMask == prefix }
+
     /// Returns the next id, which is never 0: that marks an entry without a waiting client.
     package mutating func next() -> UInt64 {
         count = (count + 1) & Self.countMask

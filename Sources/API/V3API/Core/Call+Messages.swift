@@ -36,7 +36,8 @@ extension V3Error {
         case .quotaExceeded: self = .noSpace
         case .diskFull, .memoryFull: self.init(code: 8, message: refusal.description)
         case .memberLacksV3: self.init(code: 9, message: refusal.description)
-        case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .memberUnheard, .abandoned:
+        case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .memberUnheard, .abandoned,
+            .mayLackWrites:
             self.init(code: 14, message: refusal.description)
         }
     }

@@ -10,14 +10,22 @@
 /// - on a leader, the first applied entry of its own term.
 ///
 /// Without a leader there is no such index. Then old answers are better than none, as after the
-/// loss of a quorum.
+/// loss of a quorum. But they must not lack a write that the last run has acknowledged.
 struct CatchingUp {
     /// Covers everything that was committed at the start. nil if unknown.
     private(set) var goal: UInt64?
     /// nil while there is a leader.
     private var leaderlessSince: Int64?
+    /// The last entry that the last run may have acknowledged, although the log does not say that
+    /// it is committed; 0 if there is none.
+    private(set) var promisedIndex: UInt64
 
-    init(startedAt: Int64) { leaderlessSince = startedAt }
+    init(startedAt: Int64, promisedIndex: UInt64) {
+        (leaderlessSince, self.promisedIndex) = (startedAt, promisedIndex)
+    }
+
+    /// The last run has applied no entry after `index`.
+    mutating func limitPromises(to index: UInt64) { promisedIndex = min(promisedIndex, index) }
 
     mutating func learnt(_ index: UInt64) { goal = min(goal ?? index, index) }
 
