@@ -142,6 +142,14 @@ import Testing
         try checkWords(etcds)
     }
 
+    @Test func joinsAlthoughTheMembersAreSlowToTellTheirVersion() throws {
+        let etcds = try ReplayedMembers()
+        defer { etcds.stop() }
+        etcds.ignoreVersionRequests(2)
+        let folder = try TemporaryFolder()
+        #expect(try start(etcds, folder).log.contains("did not tell their version"))
+    }
+
     /// While kvd installs a large snapshot, it must answer its leader's heartbeats, or it would
     /// start an election. It must not reject them either, or the leader would send the snapshot
     /// again.

@@ -31,6 +31,8 @@ final class ReplayedMembers: Sendable {
         var isOver = false
         /// Whether the members are down: connections are closed at once.
         var areDown = false
+        /// So many requests for the version get no answer.
+        var ignoredVersionCount = 0
     }
 
     private let state = Mutex(State())
@@ -63,6 +65,7 @@ final class ReplayedMembers: Sendable {
     var posted: [Message] { state.withLock { $0.posted } }
     var bodies: [[UInt8]] { state.withLock { $0.bodies } }
     func areDown(_ areDown: Bool) { state.withLock { $0.areDown = areDown } }
+    func ignoreVersionRequests(_ count: Int) { state.withLock { $0.ignoredVersionCount = count } }
     func forget() { state.withLock { ($0.posted, $0.bodies) = ([], []) } }
 
     // MARK: Captured bytes
@@ -181,6 +184,11 @@ final class ReplayedMembers: Sendable {
             switch (words[0], words[1]) {
             case ("GET", "/members"): answer(socket, "application/json", listing)
             case ("GET", "/version"):
+                let isIgnored = state.withLock { state in
+                    state.ignoredVersionCount -= 1
+                    return state.ignoredVersionCount >= 0
+                }
+                if isIgnored { continue }
                 answer(
                     socket, "application/json",
                     #"{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}"#)

@@ -101,14 +101,33 @@ struct ClusterProbe {
             ])
     }
 
-    private func checkVersions(of hosts: [Member]) throws(StartError) {
-        let versions: [MemberID: MemberVersions?]
-        do {
-            versions = try client.fetchVersions(of: hosts.compactMap(Peer.init)).wait()
-        } catch {
-            throw StartError("etcdmain", "\(error)")
+    /// Asks until a member tells the cluster's version, or all have answered. The first attempt is
+    /// short, because it also waits for members that are down.
+    private func versions(of hosts: [Member]) -> [MemberID: MemberVersions?] {
+        var versions: [MemberID: MemberVersions?] = [:]
+        for seconds: Int64 in [1, 3, 10] {
+            let peers = hosts.compactMap(Peer.init)
+            versions =
+                (try? client.fetchVersions(of: peers, timeout: .seconds(seconds)).wait()) ?? [:]
+            let answers = versions.values.compactMap { $0 }
+            if answers.count == peers.count || answers.contains(where: { $0.cluster != nil }) {
+                break
+            }
+            log.warning("some members did not tell their version within \(seconds) s")
         }
+        return versions
+    }
+
+    private func checkVersions(of hosts: [Member]) throws(StartError) {
+        let versions = versions(of: hosts)
         guard !ClusterVersion.canJoin(Array(versions.values)) else { return }
+        guard versions.values.contains(where: { $0 != nil }) else {
+            throw StartError(
+                "etcdmain",
+                "no member told its version: \(hosts.flatMap(\.peerURLs).joined(separator: ", ")) "
+                    + "did not answer. See that they run and can be reached from here, and start "
+                    + "this member again")
+        }
         if let etcd = versions.values.compactMap({ $0?.server }).first(
             where: ClusterVersion.isOfEtcd3)
         {
