@@ -15,6 +15,44 @@ import V3Model
         return (try client.call("Cluster/MemberAdd", request) as MemberAddResponse).member
     }
 
+    /// Starts the member that has no name yet.
+    ///
+    /// - Parameter ports: for peers, and for clients.
+    private func start(
+        among members: [MemberInfo], of cluster: KvdCluster, ports: [Int]
+    ) throws -> KvdProcess {
+        let (peer, url) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
+        let all = members.map { "\($0.name.isEmpty ? "new" : $0.name)=\($0.peerURLs[0])" }
+        return try KvdProcess(
+            arguments: [
+                "--name=new", "--data-dir=\(cluster.folder.path("new.etcd"))",
+                "--listen-client-urls=\(url)", "--advertise-client-urls=\(url)",
+                "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
+                "--initial-cluster=\(all.joined(separator: ","))",
+                "--initial-cluster-state=existing",
+            ], clientPort: ports[1], logPath: cluster.folder.path("new.log"))
+    }
+
+    /// The leader promotes at a heartbeat, so the new member is a learner for up to 300 ms.
+    @Test func aMemberThatIsAddedAsAVoterRefusesNothingAsALearner() throws {
+        let (cluster, clients) = try KvdCluster.operated([
+            "--heartbeat-interval", "300", "--election-timeout", "1500",
+        ])
+        try clients[0].grant(ttl: 60)
+        let ports = try FreePorts.take(2)
+        let request = MemberAddRequest(peerURLs: ["http://127.0.0.1:\(ports[0])"])
+        let added: MemberAddResponse = try clients[0].call("Cluster/MemberAdd", request)
+        let process = try start(among: added.members, of: cluster, ports: ports)
+        defer { withExtendedLifetime(process) {} }
+        try waitUntil("its port is open") { (try? OperatorClient(cluster, port: ports[1])) != nil }
+        let client = try OperatorClient(cluster, port: ports[1])
+        try waitUntil("a read as a voter") {
+            let failure = try client.failure("KV/Range", RangeRequest(key: [1]))
+            #expect(failure != .notForLearner)
+            return failure == nil && cluster.members[0]?.log.contains("is to vote") == true
+        }
+    }
+
     /// The steps of `kubeadm join` and `kubeadm reset`.
     @Test func aLearnerWaitsForItsPromotion() throws {
         let (cluster, clients) = try KvdCluster.operated(size: 2)
@@ -28,18 +66,7 @@ import V3Model
         let promotion = MemberPromoteRequest(id: added.id)
         #expect(try follower.failure("Cluster/MemberPromote", promotion) == .learnerNotReady)
 
-        let (peer, url) = (added.peerURLs[0], "http://127.0.0.1:\(ports[1])")
-        let all = try members(follower).map {
-            "\($0.name.isEmpty ? "new" : $0.name)=\($0.peerURLs[0])"
-        }
-        let process = try KvdProcess(
-            arguments: [
-                "--name=new", "--data-dir=\(cluster.folder.path("new.etcd"))",
-                "--listen-client-urls=\(url)", "--advertise-client-urls=\(url)",
-                "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
-                "--initial-cluster=\(all.joined(separator: ","))",
-                "--initial-cluster-state=existing",
-            ], clientPort: ports[1], logPath: cluster.folder.path("new.log"))
+        let process = try start(among: members(follower), of: cluster, ports: ports)
         defer { withExtendedLifetime(process) {} }
         try waitUntil("it has a name") { try members(follower).contains { $0.name == "new" } }
         let learner = try OperatorClient(cluster, port: ports[1])

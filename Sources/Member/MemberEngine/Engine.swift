@@ -148,7 +148,8 @@ extension Engine {
         askForTime()
         performDuties()
         promoteLearner()
-        for command in v3.tick(&raft, state, now: now, into: &effects) {
+        let standing = standing
+        for command in v3.tick(&raft, state, standing: standing, now: now, into: &effects) {
             proposals.add(.v3(command), now: now)
         }
     }

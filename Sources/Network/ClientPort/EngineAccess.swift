@@ -68,6 +68,13 @@ package final class EngineAccess {
         }
     }
 
+    package var standing: Standing {
+        switch location {
+        case .local(let engine): engine.standing
+        case .remote(let remote): remote.state.standing
+        }
+    }
+
     /// See `ReadView.authRevision`.
     package var authRevision: UInt64 {
         switch location {

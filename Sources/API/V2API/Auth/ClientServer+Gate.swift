@@ -65,10 +65,16 @@ extension ClientServer {
         gate.watchAccess = nil
         // After a restart, the entry that enabled auth may not be applied yet.
         guard engine.isReadable() else { return waitForStore(ticket) }
+        // A write would wait for the next leader, whose log may have other users.
+        let isAlone = engine.standing == .alone
+        if isAlone, request.isWrite {
+            engine.readLinearizably(ticket: ticket)
+            return .waitsForStore
+        }
         refreshGate()
         switch gate.mode {
         case .off:
-            gate.openRevision = gate.revision
+            if !isAlone { gate.openRevision = gate.revision }
             return nil
         case .unreadable(let fault): throw .unreadable(fault)
         case .on: break

@@ -40,6 +40,7 @@ package final class V3Loop {
     private let waiters: Waiters
     private(set) lazy var callers = Callers(self)
     private lazy var firstWrite = FirstWrite(self)
+    private lazy var writeCheck = WriteCheck(self)
     private var ticker: RepeatedTask?
 
     init(_ loop: ClientLoop, _ member: V3Member) {
@@ -48,6 +49,7 @@ package final class V3Loop {
         services = Self.serviceTypes.map { $0.init(self) }
         for service in services { methods.merge(service.methods) { first, _ in first } }
         methods = V2RootGuard(v3: self).guarding(methods)
+        methods = CallGate(v3: self).guarding(methods)
         let (bound, interval) = (NIOLoopBound(self, eventLoop: loop.eventLoop), Self.tickInterval)
         ticker = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             bound.value.tick()
@@ -63,11 +65,8 @@ package final class V3Loop {
 
     var view: V3View { engine.view.v3 }
 
-    var isLearner: Bool {
-        let membership = engine.membership
-        return membership[member.memberID]?.isEtcdLearner
-            ?? (membership.learner(member.memberID) != nil)
-    }
+    /// A member that was added as a voter is none. `CallGate` holds its calls until it votes.
+    var isLearner: Bool { engine.membership.enrolled(member.memberID)?.isEtcdLearner ?? false }
 
     func header(revision: Int64) -> ResponseHeader {
         ResponseHeader(
@@ -142,6 +141,16 @@ package final class V3Loop {
         guard proposal.v3BytesCount <= member.settings.requestBytesMax else {
             return waiter.receive(.failure(.requestTooLarge))
         }
+        guard writeCheck.isNeeded(for: entry, bytes: proposal.v3BytesCount) else {
+            return proposeWhenOn(proposal, for: waiter)
+        }
+        writeCheck.catchUp(for: entry) { [self] error in
+            if let error { return waiter.receive(.failure(error)) }
+            proposeWhenOn(proposal, for: waiter)
+        }
+    }
+
+    private func proposeWhenOn(_ proposal: Proposal, for waiter: Waiter) {
         guard !view.takesWrites else {
             return engine.propose(proposal, ticket: waiters.add(waiter))
         }

@@ -81,10 +81,11 @@ package struct V3Duties {
 
     /// Returns commands that can be proposed under any leader.
     mutating func tick(
-        _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
+        _ raft: inout Raft, _ state: MemberState, standing: Standing, now: Int64,
+        into effects: inout Effects
     ) -> [V3Command] {
         guard !raft.needsStateTransfer, !state.v3.awaitsAdoption else { return [] }
-        let commands = quota.tick(state, raft, now: now)
+        let commands = quota.tick(state, raft, standing: standing, now: now)
         guard state.v3.isOn else { return commands }
         followRole(raft)
         send(repeatsOverdue: true, raft, now: now, into: &effects)

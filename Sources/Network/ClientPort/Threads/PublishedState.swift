@@ -11,6 +11,7 @@ struct PublishedState: Sendable {
     var history: HistoryBounds
     var appliedAt: AppliedAt
     var isReadable: Bool
+    var standing: Standing
     /// The cluster's time minus the time since this machine's start, in nanoseconds.
     var clockOffset: Int64
     var wallOffset: Int64
@@ -25,7 +26,7 @@ struct PublishedState: Sendable {
         view = engine.state.readView
         history = engine.state.historyBounds
         appliedAt = engine.appliedAt
-        isReadable = engine.isReadable
+        (isReadable, standing) = (engine.isReadable, engine.standing)
         clockOffset = engine.clusterTime &- now
         wallOffset = engine.wallOffset
         leader = engine.leader

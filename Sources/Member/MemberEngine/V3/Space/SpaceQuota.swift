@@ -57,9 +57,12 @@ struct SpaceQuota {
     }
 
     /// Returns the commands that end alarms. A member ends its own, and the leader those of all.
-    mutating func tick(_ state: MemberState, _ raft: Raft, now: Int64) -> [V3Command] {
+    mutating func tick(
+        _ state: MemberState, _ raft: Raft, standing: Standing, now: Int64
+    ) -> [V3Command] {
         let space = state.v3Space
-        let isCurrent = raft.leader != .none && state.appliedTerm == raft.term
+        let isCurrent =
+            raft.leader != .none && state.appliedTerm == raft.term && standing == .caughtUp
         guard !space.fullMembers.isEmpty else {
             // After a start, the end of the log can still hold an older alarm.
             let hasAll = isCurrent || state.appliedIndex >= raft.lastIndex
