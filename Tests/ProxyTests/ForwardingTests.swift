@@ -71,6 +71,17 @@ import Testing
         try await proxy.stop()
     }
 
+    @Test func theMemberLearnsThatTheClientOfAWriteHasLeft() async throws {
+        let member = try await FakeMember.start { _ in .nothing }
+        let proxy = try await TestProxy.start([member.url])
+        let client = try await proxy.client()
+        try await client.send("DELETE /v2/keys/a HTTP/1.1\r\nHost: h\r\n\r\n")
+        try await Poll.until("the request arrived") { member.requests.count == 1 }
+        try await client.endOutput()
+        try await Poll.until("the end of the member's input") { member.openCount == 0 }
+        try await proxy.stop()
+    }
+
     @Test func ignoresBlanksAfterHeaderValues() async throws {
         let member = try await FakeMember.start { request in
             request.hasSuffix("0\r\n\r\n") ? .text("HTTP/1.1 204 No Content\r\n\r\n") : nil

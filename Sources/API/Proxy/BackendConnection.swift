@@ -21,6 +21,7 @@ final class BackendConnection: ChannelDuplexHandler {
     /// Whether the whole request was sent.
     private var isRequestOver = false
     private var mayBeKept = false
+    private var hasOutputEnded = false
     private(set) var isReused = false
     private(set) var idleSince: Int64 = 0
     private var lastRead = NIODeadline.now()
@@ -70,6 +71,13 @@ final class BackendConnection: ChannelDuplexHandler {
     }
 
     func flush() { context?.flush() }
+
+    /// Closes the sending side after a whole request.
+    func endOutput() {
+        guard isRequestOver, !exchange(&hasOutputEnded, with: true) else { return }
+        flush()
+        context?.close(mode: .output, promise: nil)
+    }
 
     /// Resumes reading if the client connection accepts more data.
     func resumeReading() {
@@ -141,7 +149,7 @@ final class BackendConnection: ChannelDuplexHandler {
         case .body(let bytes): user.answerWentOn(bytes)
         case .end:
             self.user = nil
-            let isKept = mayBeKept && isRequestOver && context.channel.isActive
+            let isKept = mayBeKept && isRequestOver && !hasOutputEnded && context.channel.isActive
             if isKept { pool.giveBack(self) } else { close() }
             user.answerEnded()
         }

@@ -118,16 +118,24 @@ final class FrontHandler: ChannelDuplexHandler {
             if current?.exchange.ended() == true {
                 current?.backend?.endRequest()
                 current?.backend?.flush()
+                passOnEndOfInput()
             }
             if let local = current?.local { answer(local) }
         }
+    }
+
+    /// The client may have given up. The member has to know, so that it drops a write that waits
+    /// for a leader.
+    private func passOnEndOfInput() {
+        guard hasInputEnded, current?.exchange.isRepeatable == false else { return }
+        current?.backend?.endOutput()
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .inputClosed? = event as? ChannelEvent {
             hasInputEnded = true
             // Without a pending answer, or on a watch, a half-closed connection counts as closed.
-            if current?.isWatch ?? true { stop() }
+            if current?.isWatch ?? true { stop() } else { passOnEndOfInput() }
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -279,6 +287,7 @@ final class FrontHandler: ChannelDuplexHandler {
         for bytes in body { connection.send(bytes) }
         if current?.exchange.hasEnded == true { connection.endRequest() }
         connection.flush()
+        passOnEndOfInput()
         resumeReading()
     }
 }
