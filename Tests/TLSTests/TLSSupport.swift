@@ -63,14 +63,19 @@ final class SecureServer {
         typealias InboundIn = HTTPServerRequestPart
         typealias OutboundOut = HTTPServerResponsePart
 
+        private var closes = false
+
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-            guard case .end = unwrapInboundIn(data) else { return }
+            let part = unwrapInboundIn(data)
+            if case .head(let head) = part { closes = !head.isKeepAlive }
+            guard case .end = part else { return }
             let head = HTTPResponseHead(
                 version: .http1_1, status: .ok, headers: ["Content-Length": "2"])
             context.write(wrapOutboundOut(.head(head)), promise: nil)
             let body = HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(string: "ok")))
             context.write(wrapOutboundOut(body), promise: nil)
             context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+            if closes { context.close(promise: nil) }
         }
 
         func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -12,7 +12,10 @@ struct Credentials: Sendable {
     /// nil if BoringSSL verifies chains.
     let verifier: ChainVerifier?
     /// For accepted connections, or nil without a certificate.
-    let server: NIOSSLContext?
+    private(set) var server: NIOSSLContext?
+    private let serverConfiguration: TLSConfiguration?
+    /// When `server` was made, in Unix seconds.
+    private var sessionsSince = PortSecurity.unixSeconds()
     /// For outgoing connections, or nil if the files are not used for any.
     let client: NIOSSLContext?
     /// Like `client`, but leaves the host name check to the caller. nil if nothing is verified.
@@ -37,9 +40,10 @@ struct Credentials: Sendable {
         self.files = files
         own = serving.facts
         verifier = ChainVerifier(trusted, revoked: revoked, files, now: PortSecurity.unixSeconds())
+        serverConfiguration = serving.pair.map { Self.serverConfiguration(files, $0, trust) }
         do throws(TLSError) {
-            server = try serving.pair.map { pair throws(TLSError) in
-                try Self.context(Self.serverConfiguration(files, pair, trust), files, serving)
+            server = try serverConfiguration.map { configuration throws(TLSError) in
+                try Self.context(configuration, files, serving)
             }
             guard files.makesCalls else {
                 (client, clientWithoutNames) = (nil, nil)
@@ -52,6 +56,22 @@ struct Credentials: Sendable {
         } catch {
             throw TLSErrors(list: [error])
         }
+    }
+
+    /// Bounds the time for which a session outlives an intermediate CA that only its caller has.
+    private static let sessionSecondsMax: Int64 = 600
+
+    /// Returns these credentials with a context that resumes no earlier session, or nil if that is
+    /// not due. A resumed session is not verified again, so it must end with its CA.
+    func endingSessions(now: Int64) -> Credentials? {
+        guard files.requiresClientCertificate, let serverConfiguration,
+            now - sessionsSince >= Self.sessionSecondsMax
+                || trusted.contains(where: { sessionsSince <= $0.notAfter && $0.notAfter < now }),
+            let context = try? NIOSSLContext(configuration: serverConfiguration)
+        else { return nil }
+        var new = self
+        (new.server, new.sessionsSince) = (context, now)
+        return new
     }
 
     private static func serverConfiguration(

@@ -112,15 +112,17 @@ extension HandshakeError {
         ("ALERT_DECRYPT_ERROR", "it cannot verify its signature"),
     ]
 
+    static func expiry(at time: Int64) -> String {
+        "has expired: it was valid until \(TLSError.date(time))"
+    }
+
     /// Returns every reason to refuse the certificate.
     private static func problems(
         of peer: CertificateFacts?, _ host: String?, _ credentials: Credentials, now: Int64
     ) -> [String] {
         guard let peer else { return ["cannot be verified"] }
         var problems: [String] = []
-        if peer.notAfter < now {
-            problems.append("has expired: it was valid until \(TLSError.date(peer.notAfter))")
-        }
+        if peer.notAfter < now { problems.append(expiry(at: peer.notAfter)) }
         if peer.notBefore > now {
             problems.append("is not valid before \(TLSError.date(peer.notBefore))")
         }

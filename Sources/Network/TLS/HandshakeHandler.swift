@@ -17,6 +17,8 @@ final class HandshakeHandler: ChannelInboundHandler {
     private var promise: EventLoopPromise<Void>?
     private var timer: Scheduled<Void>?
     private var isOver = false
+    /// The handshake has succeeded, but the other side is refused.
+    private var isRefused = false
     /// The reason of `ChainVerifier`. BoringSSL's error only says that the chain was refused.
     private var chainObjection: String?
 
@@ -66,7 +68,8 @@ final class HandshakeHandler: ChannelInboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent {
-            if let refusal = refusalOfServer(context) {
+            if let refusal = refusalOfServer(context) ?? refusalOfCaller(context) {
+                isRefused = true
                 fail(refusal, context.channel)
                 return context.close(promise: nil)
             }
@@ -75,6 +78,11 @@ final class HandshakeHandler: ChannelInboundHandler {
             promise = nil
         }
         context.fireUserInboundEventTriggered(event)
+    }
+
+    /// A request may arrive together with the end of the handshake.
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if !isRefused { context.fireChannelRead(data) }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -105,6 +113,17 @@ final class HandshakeHandler: ChannelInboundHandler {
         else { return fault(NIOSSLExtraError.failedToValidateHostname, context) }
         guard isRestricted, let objection = files.objection(toNamesOf: peer) else { return nil }
         return HandshakeError(.badCertificate(peer.description, [objection]), host: host, files)
+    }
+
+    /// BoringSSL verifies no certificate when a session is resumed, so it may have expired since.
+    private func refusalOfCaller(_ context: ChannelHandlerContext) -> HandshakeError? {
+        guard host == nil, credentials.files.requiresClientCertificate,
+            let leaf = try? context.pipeline.syncOperations.nioSSL_peerCertificate(),
+            Int64(leaf.notValidAfter) < PortSecurity.unixSeconds()
+        else { return nil }
+        let who = (try? CertificateFacts(leaf))?.description ?? "not legible"
+        let problem = HandshakeError.expiry(at: Int64(leaf.notValidAfter))
+        return HandshakeError(.badCertificate(who, [problem]), host: nil, credentials.files)
     }
 
     private func fault(_ error: any Error, _ context: ChannelHandlerContext) -> HandshakeError {

@@ -80,14 +80,22 @@ package final class PortSecurity: Sendable {
         }
     }
 
-    /// Reloads if a file has changed, and logs once a day which certificates expire soon. Call it
-    /// every few seconds. Blocks.
-    package func reloadIfChanged() {
+    /// Reloads if a file has changed, ends old sessions, and logs once a day which certificates
+    /// expire soon. Call it every few seconds. Blocks.
+    ///
+    /// - Parameter now: Unix seconds; nil for the present.
+    package func reloadIfChanged(now: Int64? = nil) {
         let (credentials, stamps, checkedAt) = state.withLock {
             ($0.credentials, $0.stamps, $0.checkedAt)
         }
         guard credentials.files.all.map(FileStamp.init) == stamps else { return reload() }
-        let now = Self.unixSeconds()
+        let now = now ?? Self.unixSeconds()
+        if let new = credentials.endingSessions(now: now) {
+            // A reload may have come between.
+            state.withLock {
+                if $0.credentials.server === credentials.server { $0.credentials = new }
+            }
+        }
         guard now - checkedAt >= 24 * 3600 else { return }
         state.withLock { $0.checkedAt = now }
         logDates(of: credentials)
