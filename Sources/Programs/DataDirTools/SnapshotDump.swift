@@ -63,8 +63,11 @@ package enum SnapshotDump {
             throw DumpError("\(path) is a log's dir, without snapshots. Name the data dir.")
         }
         let (directory, names) = try files.snapshots(storage)
-        guard !names.isEmpty else { throw DumpError("\(snapPath) has no snapshot yet.") }
-        return names.map { directory.path(of: $0) }
+        // The snapshots of an etcd 3 have only its v2 keys.
+        let database = names.contains { $0.format == .kvd } ? nil : files.databasePath(storage)
+        let paths = names.map { directory.path(of: $0) } + [database].compactMap { $0 }
+        guard !paths.isEmpty else { throw DumpError("\(snapPath) has no snapshot yet.") }
+        return paths
     }
 
     private static func damaged(_ file: String, _ error: DumpError) -> JSONObject {

@@ -64,6 +64,9 @@ struct ConnectionOptions: ParsableArguments {
 
     var isV3: Bool { (api?.rawValue ?? Environment.value(of: "KVCTL_API")) == "3" }
 
+    /// Whether the user has chosen an API, and so knows that there are two.
+    var isAPIGiven: Bool { api != nil || Environment.value(of: "KVCTL_API") != nil }
+
     func validate() throws {
         guard api == nil, let text = Environment.value(of: "KVCTL_API"),
             APIVersion(rawValue: text) == nil
@@ -75,13 +78,8 @@ struct ConnectionOptions: ParsableArguments {
 
     func v3() throws -> V3KeySpace { V3KeySpace(try client().v3) }
 
-    /// A client for a question that the user has not asked. It is quick, and sends no password
-    /// that may belong to the other API.
-    func quietClient() throws -> KVClient {
-        var configuration = KVClient.Configuration(endpoints: endpointList, tls: tls)
-        configuration.learnsMembers = false
-        (configuration.connectTimeout, configuration.answerTimeout) = (.seconds(1), .seconds(1))
-        return try KVClient(configuration)
+    var otherKeySpace: OtherKeySpace? {
+        OtherKeySpace(like: KVClient.Configuration(endpoints: endpointList, tls: tls), usesV3: isV3)
     }
 
     /// - Parameters:

@@ -61,7 +61,7 @@ struct Kvctl: AsyncParsableCommand {
         return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
     }
 
-    /// After a key that is not found, says whether the other API has it.
+    /// After a listing, or a key that is not found, says whether the other API has it.
     private static func runWithHint(_ command: some KeyCommand) async throws {
         var command = command
         do { try await command.run() } catch {
@@ -72,6 +72,7 @@ struct Kvctl: AsyncParsableCommand {
             await command.connection.hintAtOtherAPI(command.key)
             throw Exit(1)
         }
+        if command is any DirectoryCommand { await command.connection.hintAtOtherAPI(command.key) }
     }
 
     /// Runs one command line, and returns the exit code.

@@ -8,6 +8,9 @@ protocol KeyCommand: AsyncParsableCommand {
     var key: String { get }
 }
 
+/// A command that shows a directory. It is followed by a hint if the other API has keys there.
+protocol DirectoryCommand: KeyCommand {}
+
 /// A command whose key and connection are in a group of arguments.
 protocol GroupedKeyCommand: KeyCommand {
     associatedtype Arguments: KeyAndConnection

@@ -7,6 +7,6 @@ extension KVClient {
     /// Its keys, users and roles are apart from those of the v2 API. It speaks JSON over HTTP/1.1,
     /// so the server must not have `--enable-grpc-gateway=false`.
     public struct V3: Sendable {
-        let client: KVClient
+        package let client: KVClient
     }
 }

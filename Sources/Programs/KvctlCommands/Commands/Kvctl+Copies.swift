@@ -17,15 +17,13 @@ extension Kvctl {
         var key: String { directory }
 
         func run() async throws {
-            var isEmpty = true
             try await connection.keySpace().walk(ByteString(directory), needsValues: true) { part in
-                isEmpty = isEmpty && part.isEmpty
                 // Writing a key creates the directories above it.
                 let needed = part.filter { !$0.hasChildren || $0.secondsToLive != nil }
                 Console.print(
                     try needed.map { try ExportFile.line(of: $0) + "\n" }.joined(), terminator: "")
             }
-            if isEmpty { await connection.hintAtOtherAPI(directory) }
+            await connection.otherKeySpace?.noteOmission(below: directory)
         }
     }
 

@@ -24,7 +24,7 @@ extension Kvctl {
         func run() async throws {
             let wanted = KeyPattern(pattern, ignoresCase: ignoreCase)
             let isJSON = connection.output == .json
-            var (count, isEmpty) = (0, true)
+            var count = 0
             try await connection.keySpace().walk(
                 ByteString(directory), needsValues: values || isJSON
             ) { part in
@@ -32,7 +32,7 @@ extension Kvctl {
                     wanted.matches(entry.key) || wanted.matches(entry.key.name)
                         || values && entry.value.map(wanted.matches) == true
                 }
-                (count, isEmpty) = (count + found.count, isEmpty && part.isEmpty)
+                count += found.count
                 Console.print(
                     lines: try found.map { entry in
                         isJSON
@@ -40,7 +40,7 @@ extension Kvctl {
                             : (entry.value == nil ? entry.key.asDirectory : entry.key).bytes
                     })
             }
-            if isEmpty { await connection.hintAtOtherAPI(directory) }
+            await connection.hintAtOtherAPI(directory)
             if count == 0 { throw Exit(1) }
         }
     }

@@ -54,6 +54,9 @@ extension Kvctl {
             let remote = try await MirrorEnds.client(
                 like: other.client(
                     ConnectionOptions.urls(from ?? to ?? ""), timeout: connection.timeout))
+            let source = (from == nil ? own : remote).configuration
+            let omission = await OtherKeySpace(like: source, usesV3: connection.isV3)?
+                .noteOmission(below: directory ?? "")
             let skipped = SkippedKeys()
             if connection.isV3 {
                 try await mirrorV3(
@@ -64,6 +67,11 @@ extension Kvctl {
             guard skipped.count == 0 else {
                 throw CommandError(
                     "\(skipped.count) not copied. Raise the target's --max-request-bytes.")
+            }
+            // A script switches the source off when the check succeeds.
+            if check, from != nil, !connection.isAPIGiven, omission ?? .nothing != .nothing {
+                throw CommandError(
+                    "the v3 keys are not compared. Check with --api 2, and with --api 3.")
             }
         }
 

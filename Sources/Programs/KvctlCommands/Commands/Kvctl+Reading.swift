@@ -22,7 +22,7 @@ extension Kvctl {
         }
     }
 
-    struct List: KeyCommand {
+    struct List: DirectoryCommand {
         static let configuration = CommandConfiguration(
             commandName: "ls", abstract: "List the keys of a directory.",
             discussion: "Directories end in a slash. In v2, names that begin with _ are not listed."
@@ -50,7 +50,6 @@ extension Kvctl {
                 ? try await client.tree(directory, quorum: quorum).node
                 : try await client.get(directory, quorum: quorum).node
             try show(root.isDirectory ? root.descendants : [root])
-            if root.key == "/", root.children.isEmpty { await connection.hintAtOtherAPI("") }
         }
 
         /// Lists a directory in pages, so that the first keys of a large one appear immediately.
@@ -68,7 +67,6 @@ extension Kvctl {
             // The path may be a key instead of an empty directory.
             let node = try await client.get(directory).node
             if !node.isDirectory { Console.print(lines: [Array(node.key.utf8)]) }
-            if node.key == "/" { await connection.hintAtOtherAPI("") }
         }
 
         private func show(_ nodes: [Node]) throws {
@@ -88,7 +86,7 @@ extension Kvctl {
         }
     }
 
-    struct Tree: KeyCommand {
+    struct Tree: DirectoryCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show a directory and everything below it as a tree.")
         @OptionGroup var connection: ConnectionOptions
@@ -103,7 +101,6 @@ extension Kvctl {
                 connection.isV3
                 ? try await V3Reading(connection).tree(ByteString(key))
                 : try await connection.client().tree(directory).node
-            if root.key == "/", root.children.isEmpty { await connection.hintAtOtherAPI("") }
             if connection.output == .json { return Console.print(try Self.json(root)) }
             var lines = [root.key]
             add(root.children, "", to: &lines)

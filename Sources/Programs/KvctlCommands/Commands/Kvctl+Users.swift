@@ -17,6 +17,7 @@ extension Kvctl {
 
         func run() async throws {
             let isEnabled = try await connection.users().isAuthEnabled()
+            if isEnabled { await connection.noteOpenKeysOfOtherAPI() }
             if connection.output == .json { return try JSONOutput.show(["enabled": isEnabled]) }
             Console.print("auth is \(isEnabled ? "on" : "off")")
         }
@@ -27,7 +28,10 @@ extension Kvctl {
             commandName: "enable", abstract: "Turn auth on. There must be a user root.")
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws { try await connection.users().enableAuth() }
+        func run() async throws {
+            try await connection.users().enableAuth()
+            await connection.noteOpenKeysOfOtherAPI()
+        }
     }
 
     struct AuthDisable: AsyncParsableCommand {

@@ -59,6 +59,9 @@ struct WatchArguments: KeyAndConnection {
     func follow(_ command: [String]?, isOnce: Bool) async throws {
         let follower = WatchFollower(command: command, output: connection.output)
         let client = try connection.client(learnsMembers: true)
+        // The watch must not begin later because of the hint.
+        let hint = Task { [connection, key] in await connection.hintAtOtherAPI(key) }
+        defer { hint.cancel() }
         guard !connection.isV3 else {
             return try await V3Watching(
                 client: client.v3, follower: follower, key: ByteString(key), isOnce: isOnce

@@ -80,6 +80,11 @@ extension Kvctl {
         }
 
         func run() async throws {
+            try await remove()
+            if recursive { await connection.hintAtOtherAPI(key) }
+        }
+
+        private func remove() async throws {
             guard !connection.isV3 else {
                 return try await V3Writing(self).remove(
                     isRecursive: recursive, if: condition.comparison)

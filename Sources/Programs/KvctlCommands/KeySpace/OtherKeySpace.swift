@@ -8,24 +8,75 @@ struct KeyNotFound: Error, CustomStringConvertible {
     var description: String { "Key not found (\(key))" }
 }
 
+/// The keys of the API that a command does not use. No command passes over them in silence.
+struct OtherKeySpace {
+    enum Finding {
+        case nothing, keys
+        /// Its auth is on, and does not show the keys.
+        case hidden
+    }
+
+    private let client: KVClient
+    /// The number of its API.
+    let version: Int
+
+    /// The questions are quick, and send no password, which may belong to the API in use.
+    init?(like client: KVClient.Configuration, usesV3: Bool) {
+        var configuration = KVClient.Configuration(endpoints: client.endpoints, tls: client.tls)
+        configuration.learnsMembers = false
+        (configuration.connectTimeout, configuration.answerTimeout) = (.seconds(1), .seconds(3))
+        guard let client = try? KVClient(configuration) else { return nil }
+        (self.client, version) = (client, usesV3 ? 2 : 3)
+    }
+
+    /// Looks for this key, and for keys below it.
+    func look(for key: String) async -> Finding {
+        version == 3 ? await lookInV3(ByteString(key)) : await lookInV2(key)
+    }
+
+    private func lookInV3(_ key: ByteString) async -> Finding {
+        do { return try await V3KeySpace(client.v3).contains(key) ? .keys : .nothing } catch {
+            return error.status == .userNameEmpty ? .hidden : .nothing
+        }
+    }
+
+    private func lookInV2(_ key: String) async -> Finding {
+        var pages = client.pages(of: key, size: 1).makeAsyncIterator()
+        do {
+            guard let page = try await pages.next() else { return .nothing }
+            return !page.isEmpty || !key.isEmpty && key != "/" ? .keys : .nothing
+        } catch {
+            guard error.code == .unauthorized else { return .nothing }
+            return (try? await client.isAuthEnabled()) == true ? .hidden : .nothing
+        }
+    }
+
+    /// Says so if a copy of this directory lacks keys of this API, or may lack some.
+    @discardableResult
+    func noteOmission(below directory: String) async -> Finding {
+        let finding = await look(for: directory)
+        guard finding != .nothing else { return finding }
+        let fact = finding == .keys ? "has keys" : "has auth on, and may have keys"
+        Console.note(
+            "kvctl: the v\(version) API \(fact), which are left out. Run it with --api \(version) "
+                + "for those.")
+        return finding
+    }
+}
+
 extension ConnectionOptions {
     /// Says so if the other API has this key, or keys below it.
     func hintAtOtherAPI(_ key: String) async {
-        guard let client = try? quietClient() else { return }
-        let isThere =
-            if isV3 {
-                await Self.isInV2(key, client)
-            } else {
-                await V3KeySpace(client.v3).hasAny(ByteString(key))
-            }
-        guard isThere else { return }
-        let (version, name) = (isV3 ? 2 : 3, key.isEmpty || key == "/" ? "keys" : key)
-        Console.note("kvctl: the v\(version) API has \(name). Add --api \(version).")
+        guard let other = otherKeySpace, await other.look(for: key) == .keys else { return }
+        let name = key.isEmpty || key == "/" ? "keys" : key
+        Console.note("kvctl: the v\(other.version) API has \(name). Add --api \(other.version).")
     }
 
-    private static func isInV2(_ key: String, _ client: KVClient) async -> Bool {
-        var pages = client.pages(of: key, size: 1).makeAsyncIterator()
-        guard let page = try? await pages.next() else { return false }
-        return !page.isEmpty || !key.isEmpty && key != "/"
+    /// Says so if all callers can read keys of the other API.
+    func noteOpenKeysOfOtherAPI() async {
+        guard let other = otherKeySpace, await other.look(for: "") == .keys else { return }
+        Console.note(
+            "kvctl: the v\(other.version) API has keys that are read without a password. It has "
+                + "users of its own: add --api \(other.version).")
     }
 }

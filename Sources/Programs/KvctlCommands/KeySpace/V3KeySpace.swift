@@ -126,14 +126,15 @@ final class V3KeySpace: KeySpace {
     }
 
     /// Returns whether the directory has a key; false after an error.
-    func hasAny(_ directory: ByteString) async -> Bool {
+    func hasAny(_ directory: ByteString) async -> Bool { (try? await contains(directory)) == true }
+
+    func contains(_ directory: ByteString) async throws(V3ClientError) -> Bool {
         for keys in [
             V3.Keys.prefix(directory == "/" ? "" : Self.prefix(of: directory)), .key(directory),
         ] {
             var get = V3.Get(keys, limit: 1)
             (get.isKeysOnly, get.isSerializable) = (true, true)
-            guard let page = try? await client.get(get) else { return false }
-            if !page.keyValues.isEmpty { return true }
+            if try await !client.get(get).keyValues.isEmpty { return true }
         }
         return false
     }

@@ -54,7 +54,6 @@ struct V3Reading {
         }
         guard isEmpty else { return table.isEmpty ? () : table.show() }
         guard directory == "" || directory == "/" else { throw KeyNotFound(key: directory) }
-        await connection.hintAtOtherAPI("")
     }
 
     /// Returns the keys as a tree, in which each slash begins a level.

@@ -1,0 +1,41 @@
+import ProcessSupport
+import Processes
+import Testing
+
+/// A command that covers a directory says so if the other API has keys there.
+@Suite struct OtherKeySpaceTests {
+    private let cluster: KvdCluster
+    private let kvctl: KvctlSession
+
+    init() throws {
+        (cluster, kvctl) = try KvctlSession.started(extra: KvctlSession.calm + ["--bcrypt-cost=4"])
+        try kvctl.expect("kvctl set /app/two 2; kvctl set /app/three 3 --api 3", "")
+    }
+
+    @Test(arguments: [(2, 3), (3, 2)])
+    func listingsAndCopiesNameTheOtherAPI(_ own: Int, _ other: Int) throws {
+        for command in ["ls", "ls -l", "ls -r /app", "tree", "find t", "export", "rm -r /app"] {
+            let result = try kvctl.run("KVCTL_API=\(own) kvctl \(command)")
+            #expect(result.status == 0 && result.errors.contains("--api \(other)"), "\(command)")
+        }
+        #expect(try kvctl.run("KVCTL_API=\(other) kvctl export").errors == "")
+    }
+
+    @Test func aCheckOfAMirrorFailsIfItHasPassedOverV3() throws {
+        let (target, there) = try KvctlSession.started()
+        defer { withExtendedLifetime(target) {} }
+        let mirror = "kvctl mirror --from \(kvctl.endpoints)"
+        try there.expect("\(mirror) --once", "", errors: "v3 API has keys")
+        try there.expect("\(mirror) --check", "", status: 1, errors: "not compared")
+        try there.expect("\(mirror) --check --api 2", "", errors: "no difference")
+        try there.expect("\(mirror) --once --api 3", "", errors: "v2 API has keys")
+    }
+
+    @Test func authAndSnapshotsOfV3NameTheV2Keys() throws {
+        try kvctl.expect(
+            "ln -s kvctl etcdctl; etcdctl snapshot save s >/dev/null", "", errors: "lacks the v2")
+        try kvctl.expect(
+            "export KVCTL_API=3; kvctl user add root:pw; kvctl auth enable", "", errors: "--api 2")
+        try kvctl.expect("kvctl export >/dev/null", "", errors: "may have keys")
+    }
+}
