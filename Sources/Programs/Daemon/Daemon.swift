@@ -39,7 +39,7 @@ package enum Daemon {
         Heap.tune(processorCount: Processors.usableCount)
         // A lookup of a name can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
-        let arguments = Array(CommandLine.arguments.dropFirst())
+        let arguments = commandLine()
         let machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
         }
@@ -53,6 +53,13 @@ package enum Daemon {
             }
             run(configuration, machine)
         }
+    }
+
+    /// A start without its flags would serve an empty store to all callers, so it ends instead.
+    private static func commandLine() -> [String] {
+        guard CommandLine.arguments.isEmpty else { return Array(CommandLine.arguments.dropFirst()) }
+        LogSink.standardError.write("kvd cannot read its command line. Mount /proc", level: .error)
+        exit(1)
     }
 
     /// A configuration file that is a pipe cannot.
@@ -75,6 +82,11 @@ package enum Daemon {
         }
         var findings = configuration.findings(machine)
         findings.add(logProblems)
+        if configuration.memoryBytesMax == nil, access("/proc/self/cgroup", R_OK) != 0 {
+            findings.warn(
+                "without /proc, kvd cannot see a container's memory limit or its own use of "
+                    + "memory. Mount /proc if there is a limit")
+        }
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
