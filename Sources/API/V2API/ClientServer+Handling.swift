@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import Monitoring
 internal import HTTPServer
 internal import MemberEngine
@@ -42,6 +43,7 @@ extension ClientServer {
         {
             return .answer(refusal)
         }
+        if request.isBodyRefused, !request.mayBeForeign { return .answer(refusalOfBody()) }
         if let router {
             return handle(request, by: router, ticket: ticket, isReadable: isReadable)
         }
@@ -111,6 +113,14 @@ extension ClientServer {
     func notFound() -> Answer {
         body.append("404 page not found\n")
         return .page(.notFound)
+    }
+
+    private func refusalOfBody() -> Answer {
+        let cause =
+            "etcdserver: too many requests (large ones may take "
+            + "\(configuration.requestMemory.limit) bytes of memory together); retry with a pause, "
+            + "or send a smaller one"
+        return keysError(.raftInternal, cause: cause, index: 0)
     }
 
     private func methodNotAllowed(_ route: Route) -> Answer {

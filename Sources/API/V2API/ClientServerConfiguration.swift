@@ -1,3 +1,4 @@
+package import ClientPort
 package import HTTPServer
 package import LogOutput
 package import NIOCore
@@ -19,6 +20,8 @@ package struct ClientServerConfiguration: Sendable {
     package var streamBacklogBytesMax = 64 << 20
     /// `--max-request-bytes`, the limit of a form. With etcd's own limit, the error is etcd's, too.
     package var formBytesMax = RequestIntake.etcdFormBytesMax
+    /// Pays for large bodies.
+    package var requestMemory = Budget.requestMemory
     /// `--max-watchers`
     package var watchersMax = Int.max
     /// `--max-key-bytes`, the limit of keys that are written or watched.

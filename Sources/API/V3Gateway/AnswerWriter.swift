@@ -12,13 +12,16 @@ struct AnswerWriter {
     private static let pieceBytes = 64 << 10
     /// Some clients take each chunk of a stream for a line, so only a longer line is split.
     private static let lineBytesMax = 8 << 20
+    /// While memory is short, every answer and line leaves in chunks of this size.
+    static let shortPieceBytes = 8 << 10
 
     private let response: ForeignResponse
     private let schema: JSONSchema
-    private let isStream: Bool
+    let isStream: Bool
     private var translator: WireToJSON?
     private var json: [UInt8] = []
     private var hasBegun = false
+    private var lastChunkBytes = 0
 
     init(_ route: GatewayRoute, _ response: ForeignResponse) {
         (self.response, schema) = (response, route.response)
@@ -27,13 +30,17 @@ struct AnswerWriter {
 
     var isWithinMessage: Bool { translator != nil }
 
+    /// The JSON here, and the last chunk while the client has not taken it.
+    var heldBytes: Int { json.count + (response.hasRoom ? 0 : lastChunkBytes) }
+
     mutating func beginMessage(size: Int) {
         if isStream { json += #"{"result":"#.utf8 }
         translator = WireToJSON(schema, size: size)
     }
 
-    mutating func add(_ bytes: UnsafeRawBufferPointer) {
-        if json.count >= (isStream ? Self.lineBytesMax : Self.pieceBytes) { sendChunk() }
+    mutating func add(_ bytes: UnsafeRawBufferPointer, isShort: Bool) {
+        let usual = isStream ? Self.lineBytesMax : Self.pieceBytes
+        if json.count >= (isShort ? Self.shortPieceBytes : usual) { sendChunk() }
         translator?.add(bytes, to: &json)
     }
 
@@ -48,6 +55,7 @@ struct AnswerWriter {
 
     private mutating func sendChunk() {
         if !exchange(&hasBegun, with: true) { response.begin() }
+        lastChunkBytes = json.count
         response.write(exchange(&json, with: []))
     }
 

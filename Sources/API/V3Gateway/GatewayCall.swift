@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import DequeModule
 internal import GRPCServer
 internal import NIOCore
@@ -9,12 +10,19 @@ final class GatewayCall: Call, ForeignResponder {
     /// A message that is translated piece by piece.
     private struct QueuedMessage {
         let size: Int
+        /// Whether the call holds a copy of the whole message.
+        var isCopy = false
         let pieces: (inout ByteBuffer) -> Bool
     }
 
     /// The most bytes of answers that one turn of the event loop translates.
     private static let turnBytes = 256 << 10
     private static let turnRequestsMax = 64
+    /// A request or a response up to this size is never refused. The connections limit their
+    /// number.
+    private static let smallBytes = 4 << 10
+    /// An array's own memory.
+    private static let requestOverhead = 64
 
     let metadata: CallMetadata
     let isEndless: Bool
@@ -34,13 +42,25 @@ final class GatewayCall: Call, ForeignResponder {
     private var status: CallStatus?
     /// The handler has to be told when the call is writable.
     private var wasUnwritable = false
+    private let memory: Budget.Share
+    /// The method may keep the requests for as long as the call is open.
+    private var requestBytes = 0
+    private var copiedBytes = 0
 
-    init(_ route: GatewayRoute, _ metadata: CallMetadata, _ response: ForeignResponse) {
+    init(
+        _ route: GatewayRoute, _ metadata: CallMetadata, _ response: ForeignResponse,
+        _ memory: Budget
+    ) {
         (self.metadata, self.response) = (metadata, response)
         (writer, isEndless) = (AnswerWriter(route, response), route.traits.contains(.endless))
+        self.memory = Budget.Share(of: memory)
     }
 
-    func start(_ method: Method, requests: [[UInt8]]) {
+    func start(_ method: Method, requests: [[UInt8]]) throws(CallStatus) {
+        requestBytes = requests.reduce(0) { $0 + $1.count + Self.requestOverhead }
+        guard requestBytes <= Self.smallBytes || memory.cover(requestBytes) else {
+            throw .tooManyRequests
+        }
         response.responder = self
         switch method {
         case .unary(let run): (requests.first ?? []).withUnsafeBytes { run(self, $0) }
@@ -68,28 +88,44 @@ final class GatewayCall: Call, ForeignResponder {
 
     var isWritable: Bool { queue.isEmpty && response.hasRoom }
 
+    var isShortOfMemory: Bool { memory.budget.used > memory.budget.limit / 2 }
+
+    private func updateCharge() {
+        memory.resize(to: requestBytes + copiedBytes + writer.heldBytes)
+    }
+
     func send(size: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
         guard isOpen else { return }
+        // A write's response is never dropped, and a stream is held back by `isWritable`.
+        if size > Self.smallBytes, !mayCommit, !writer.isStream, memory.budget.isExceeded {
+            return finish(.tooManyRequests)
+        }
+        defer { updateCharge() }
         var message = ByteBuffer()
         message.writeWithUnsafeMutableBytes(minimumWritableBytes: size) { memory in
             fill(UnsafeMutableRawBufferPointer(rebasing: memory[..<size]))
             return size
         }
         guard queue.isEmpty, size <= Self.turnBytes else {
-            return send(size: size) { (piece: inout ByteBuffer) in
-                let count = min(message.readableBytes, Self.turnBytes)
-                piece = message.readSlice(length: count) ?? piece
-                return message.readableBytes > 0
-            }
+            copiedBytes += size
+            return enqueue(
+                QueuedMessage(size: size, isCopy: true) { piece in
+                    let count = min(message.readableBytes, Self.turnBytes)
+                    piece = message.readSlice(length: count) ?? piece
+                    return message.readableBytes > 0
+                })
         }
         writer.beginMessage(size: size)
-        message.withUnsafeReadableBytes { writer.add($0) }
+        message.withUnsafeReadableBytes { writer.add($0, isShort: false) }
         endMessage()
     }
 
     func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
-        guard isOpen else { return }
-        queue.append(QueuedMessage(size: size, pieces: pieces))
+        if isOpen { enqueue(QueuedMessage(size: size, pieces: pieces)) }
+    }
+
+    private func enqueue(_ message: QueuedMessage) {
+        queue.append(message)
         wasUnwritable = true
         response.requestTurn()
     }
@@ -114,6 +150,7 @@ final class GatewayCall: Call, ForeignResponder {
 
     func resume() {
         translateQueue()
+        updateCharge()
         guard queue.isEmpty else { return }
         if let status = status.take() { return writer.finish(status) }
         if isWritable, exchange(&wasUnwritable, with: false) { handler?.becameWritable() }
@@ -121,16 +158,19 @@ final class GatewayCall: Call, ForeignResponder {
     }
 
     private func translateQueue() {
-        var (piece, budget) = (ByteBuffer(), Self.turnBytes)
+        let isShort = isShortOfMemory
+        var (piece, budget) = (
+            ByteBuffer(), isShort ? AnswerWriter.shortPieceBytes : Self.turnBytes
+        )
         while let message = queue.first, response.hasRoom {
             guard budget > 0 else { return response.requestTurn() }
             if !writer.isWithinMessage { writer.beginMessage(size: message.size) }
             piece.clear()
             let hasMore = message.pieces(&piece)
             budget -= piece.readableBytes + 1
-            piece.withUnsafeReadableBytes { writer.add($0) }
+            piece.withUnsafeReadableBytes { writer.add($0, isShort: isShort) }
             guard !hasMore else { continue }
-            _ = queue.popFirst()
+            if queue.popFirst()?.isCopy == true { copiedBytes -= message.size }
             endMessage()
         }
     }

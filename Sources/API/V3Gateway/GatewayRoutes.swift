@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import GRPCServer
 internal import NIOCore
 internal import NIOHTTP1
@@ -22,8 +23,10 @@ final class GatewayRoutes: ForeignRoutes {
             guard let method = methods[route.method] else {
                 throw CallStatus(code: 12, message: "kvd does not implement \(route.method)")
             }
+            guard !request.isBodyRefused else { throw .tooManyRequests }
             let messages = try messages(in: request.body, for: route)
-            GatewayCall(route, metadata(of: request), response).start(method, requests: messages)
+            try GatewayCall(route, metadata(of: request), response, gateway.memory)
+                .start(method, requests: messages)
         } catch {
             response.send(status: error.httpStatus, json: error.json)
         }

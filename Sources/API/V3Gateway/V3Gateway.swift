@@ -21,19 +21,20 @@ package struct V3Gateway: ForeignAPI {
 
     let messageBytesMax: Int
     let commonName: CommonName?
+    let memory: Budget
     private let methods: @Sendable (ClientLoop) -> [String: Method]
 
     /// - Parameters:
     ///   - messageBytesMax: the limit of a request as protobuf.
     ///   - commonName: returns the name in a client's certificate; nil if it stands for no user.
+    ///   - memory: pays for the requests and for the responses that clients have not taken.
     ///   - methods: returns the services of a loop, by their gRPC paths.
     package init(
-        messageBytesMax: Int, commonName: CommonName?,
+        messageBytesMax: Int, commonName: CommonName?, memory: Budget = .requestMemory,
         methods: @escaping @Sendable (ClientLoop) -> [String: Method]
     ) {
-        (self.messageBytesMax, self.commonName, self.methods) = (
-            messageBytesMax, commonName, methods
-        )
+        (self.messageBytesMax, self.commonName) = (messageBytesMax, commonName)
+        (self.memory, self.methods) = (memory, methods)
     }
 
     package func makeRoutes(on loop: ClientLoop) -> any ForeignRoutes {

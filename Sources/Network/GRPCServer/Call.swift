@@ -33,6 +33,8 @@ package protocol Call: AnyObject {
     var isOpen: Bool { get }
     /// False while too much is unsent. `CallHandler.becameWritable` follows.
     var isWritable: Bool { get }
+    /// Whether the calls hold so much memory that this one should not copy a large message.
+    var isShortOfMemory: Bool { get }
     /// Set once a write is proposed. A deadline then ends the call with code 14 and not 4.
     var mayCommit: Bool { get set }
     /// While true, the handler receives no messages, and the client can send only a bounded amount.

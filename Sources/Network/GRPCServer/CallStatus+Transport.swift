@@ -5,7 +5,8 @@ extension CallStatus {
     /// Go's client repeats a write on code 4, and does not on code 14.
     static let writeTimedOut = CallStatus(code: 14, message: "etcdserver: request timed out")
     static let stopped = CallStatus(code: 14, message: "etcdserver: server stopped")
-    static let tooManyRequests = CallStatus(code: 8, message: "etcdserver: too many requests")
+    package static let tooManyRequests = CallStatus(
+        code: 8, message: "etcdserver: too many requests")
     /// Go's client reopens a stream on code 14, and gives up on code 8.
     static let streamOverloaded = CallStatus(code: 14, message: tooManyRequests.message)
     static let slowRequest = CallStatus(code: 14, message: "grpc: the request arrived too slowly")

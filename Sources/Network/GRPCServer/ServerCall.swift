@@ -96,6 +96,8 @@ final class ServerCall: Call {
         if case .streaming(let handler) = reader { handler } else { nil }
     }
 
+    var isShortOfMemory: Bool { session?.isExhausted ?? true }
+
     private func updateCharge() {
         var bytes = CallMemory.callBytes + queue.bytesCount + (unread?.capacity ?? 0)
         bytes += metadata.token?.utf8.count ?? 0

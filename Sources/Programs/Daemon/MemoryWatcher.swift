@@ -1,3 +1,4 @@
+import ClientPort
 import Logging
 import Platform
 
@@ -68,7 +69,10 @@ private struct MemorySampler {
             (limit, limitReadAt) = (group.memoryLimit(), now)
             if limit != old { writeLimit() }
         }
-        return limit.flatMap { meter.measure(limitBytes: $0) }
+        let use = limit.flatMap { meter.measure(limitBytes: $0) }
+        // Requests must feel it even while the engine's thread is busy.
+        Budget.requestMemory.fit(to: use)
+        return use
     }
 
     private func writeLimit() {

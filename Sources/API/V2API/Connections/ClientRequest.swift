@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
@@ -10,6 +11,10 @@ struct ClientRequest {
     var facts: HeadFacts
     /// The body was above the limit of its kind.
     var isBodyTooLarge = false
+    /// The body was dropped, because the large requests of all connections had no room for it.
+    var isBodyRefused = false
+    /// Pays for a large body.
+    var memory: Budget.Share?
     /// Set by the connection.
     var grant = CrossOrigins.Grant.none
     /// It has been handled before and had to wait.

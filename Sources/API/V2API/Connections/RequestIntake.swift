@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
@@ -31,9 +32,10 @@ enum RequestIntake: ~Copyable {
     /// - Parameters:
     ///   - formBytesMax: the limit for a form.
     ///   - foreignBytesMax: the limit for a request of a `ForeignAPI`, of any type.
+    ///   - memory: pays for each body above `otherBodyBytesMax`.
     mutating func received(
         _ part: HTTPServerRequestPart, formBytesMax: Int = etcdFormBytesMax,
-        foreignBytesMax: Int = 0
+        foreignBytesMax: Int = 0, memory: Budget? = nil
     ) -> Action {
         switch consume self {
         case .idle:
@@ -54,7 +56,7 @@ enum RequestIntake: ~Copyable {
             case .body(let bytes):
                 var limit = request.facts.mediaType.isForm ? formBytesMax : Self.otherBodyBytesMax
                 if request.mayBeForeign { limit = max(limit, foreignBytesMax) }
-                let isKept = Self.add(bytes, to: &request, limit: limit)
+                let isKept = Self.add(bytes, to: &request, limit: limit, memory)
                 self = isKept ? .reading(request) : .dropping(request)
                 return .wait
             case .end:
@@ -74,15 +76,21 @@ enum RequestIntake: ~Copyable {
         }
     }
 
-    /// Returns false if the body is too large and was dropped.
-    private static func add(_ bytes: ByteBuffer, to request: inout ClientRequest, limit: Int)
-        -> Bool
-    {
+    /// Returns false if the body was dropped.
+    private static func add(
+        _ bytes: ByteBuffer, to request: inout ClientRequest, limit: Int, _ memory: Budget?
+    ) -> Bool {
         let count = (request.body?.readableBytes ?? 0) + bytes.readableBytes
         guard count <= limit else {
-            request.body = nil
-            request.isBodyTooLarge = true
+            (request.body, request.memory, request.isBodyTooLarge) = (nil, nil, true)
             return false
+        }
+        if count > otherBodyBytesMax, let memory {
+            request.memory = request.memory ?? Budget.Share(of: memory)
+            guard request.memory?.cover(count) == true else {
+                (request.body, request.memory, request.isBodyRefused) = (nil, nil, true)
+                return false
+            }
         }
         if request.body == nil {
             request.body = bytes

@@ -31,7 +31,8 @@ extension ConnectionHandler {
             ForeignRequest(
                 path: path, headers: request.head.headers,
                 body: request.isBodyTooLarge ? nil : request.body ?? ByteBuffer(),
-                secureChannel: isSecure ? channel : nil), response)
+                isBodyRefused: request.isBodyRefused, secureChannel: isSecure ? channel : nil),
+            response)
         if order.hasInputEnded { endForeignWithInput() }
     }
 

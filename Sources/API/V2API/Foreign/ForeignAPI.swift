@@ -27,6 +27,8 @@ package struct ForeignRequest {
     package var headers: HTTPHeaders
     /// nil if the body was too large.
     package var body: ByteBuffer?
+    /// Whether the body was dropped for want of memory.
+    package var isBodyRefused: Bool
     /// The connection's channel if it has TLS.
     package var secureChannel: (any Channel)?
 }

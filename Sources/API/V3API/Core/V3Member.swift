@@ -1,3 +1,4 @@
+internal import ClientPort
 package import MemberEngine
 package import Metrics
 package import RaftModel
@@ -9,11 +10,17 @@ package final class V3Member: Sendable {
     package let configuration: EngineConfiguration
     package let settings: V3Settings
     let watchQuota: WatchQuota
+    /// The keys that the compares of this member's waiting writes visit. Later writes wait for
+    /// them on all members, and every replay repeats them.
+    let comparedKeys = Budget(limit: comparedKeysMax)
+
+    /// The default of `--max-txn-ops` times a million keys, which takes some seconds.
+    static let comparedKeysMax = 128 << 20
 
     package init(_ configuration: EngineConfiguration, settings: V3Settings) {
         (memberID, clusterID) = (configuration.member, configuration.cluster)
         (self.configuration, self.settings) = (configuration, settings)
-        watchQuota = WatchQuota(countMax: settings.watchersMax)
+        watchQuota = WatchQuota(countMax: settings.watchersMax, memory: settings.requestMemory)
     }
 
     package func write(into page: inout MetricsPage) {

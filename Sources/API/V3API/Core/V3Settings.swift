@@ -1,3 +1,4 @@
+package import ClientPort
 package import V3Identity
 
 /// The flags that concern the v3 API.
@@ -12,6 +13,8 @@ package struct V3Settings: Sendable {
     package var progressInterval = Duration.seconds(600)
     /// `--auth-token`, `--auth-token-ttl` and `--bcrypt-cost`
     package var authenticator = Authenticator()
+    /// Pays for long transactions and large responses.
+    package var requestMemory = Budget.requestMemory
 
     package init() {}
 }

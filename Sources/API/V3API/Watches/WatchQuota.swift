@@ -1,17 +1,24 @@
+internal import ClientPort
 internal import Synchronization
 internal import V3Model
 
 /// Limits the watchers of all event loops of a member.
 final class WatchQuota: Sendable {
-    /// A watcher takes about 400 bytes without its keys.
     static let countByDefault = 1_000_000
     private static let keyBytesMax = 256 << 20
+    /// The memory of a watcher without its keys.
+    private static let watcherBytes = 400
 
+    private let memory: Budget
     private let countMax: Int
     private let used = Mutex((count: 0, keyBytes: 0))
 
-    /// - Parameter countMax: `--max-watchers`
-    init(countMax: Int?) { self.countMax = countMax ?? Self.countByDefault }
+    /// - Parameters:
+    ///   - countMax: `--max-watchers`
+    ///   - memory: watchers may take as much as its limit. They stay, so they do not use it up.
+    init(countMax: Int?, memory: Budget) {
+        (self.countMax, self.memory) = (countMax ?? Self.countByDefault, memory)
+    }
 
     var count: Int { used.withLock { $0.count } }
 
@@ -24,6 +31,12 @@ final class WatchQuota: Sendable {
             guard used.keyBytes + span.bytesCount <= Self.keyBytesMax else {
                 throw .exhausted(
                     "too many watchers: their keys may have \(Self.keyBytesMax) bytes together")
+            }
+            let bytes = used.count * Self.watcherBytes + used.keyBytes + span.bytesCount
+            guard bytes <= memory.limit else {
+                throw .exhausted(
+                    "too many watchers: they may take \(memory.limit) bytes of this member's "
+                        + "memory; use another member, or raise its memory limit")
             }
             used = (used.count + 1, used.keyBytes + span.bytesCount)
         }
