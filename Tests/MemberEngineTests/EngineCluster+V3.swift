@@ -28,8 +28,8 @@ extension EngineCluster {
     func run(_ command: V3Command, on i: Int) -> Result<V3Result, V3Error>? {
         let ticket = submit(command, on: i)
         settle()
-        guard case .applied(.v3(let result), _)? = answer(ticket, on: i) else { return nil }
-        return result
+        guard case .applied(let result, _)? = answer(ticket, on: i) else { return nil }
+        return result.v3Result
     }
 
     func grant(_ id: Int64, ttl: Int64, on i: Int) {

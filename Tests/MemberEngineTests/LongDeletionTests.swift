@@ -11,6 +11,12 @@ import V3Store
     private static let commands: [V3Command] = [
         .deleteRange(DeleteRangeRequest(key: [1], rangeEnd: [2], prevKv: true)),
         .leaseRevoke(LeaseRevokeRequest(id: 7)),
+        .txn(
+            TxnRequest(success: [
+                .range(RangeRequest(key: [1], rangeEnd: [3])),
+                .txn(TxnRequest(success: [.deleteRange(.init(key: [1], rangeEnd: [2]))])),
+                .range(RangeRequest(key: [1], rangeEnd: [3])),
+            ])),
     ]
 
     private func filled() throws -> (EngineCluster, leader: Int) {
@@ -51,11 +57,11 @@ import V3Store
             }
         }
         #expect(turnsCount >= 9)
-        guard case .applied(.v3(let result), _)? = cluster.answer(ticket, on: leader) else {
+        guard case .applied(let result, _)? = cluster.answer(ticket, on: leader) else {
             Issue.record("no answer")
             return
         }
-        #expect(result == .success(expected))
+        #expect(result.v3Result == .success(expected))
         cluster.tick()
         for i in cluster.members.indices {
             _ = finish(cluster, on: i)
@@ -71,6 +77,29 @@ import V3Store
         _ = finish(cluster, on: leader)
         #expect(cluster.keys(on: leader).keyCount == 2)
         #expect(cluster.keys(on: leader).find([1, Self.keyCount - 1])?.version == 1)
+    }
+
+    @Test func comparesOverRangesTakeSeveralTurns() throws {
+        let (cluster, leader) = try filled()
+        let exists = Compare(result: .greater, key: [1], operand: .version(0), rangeEnd: [2])
+        let request = TxnRequest(
+            compare: Array(repeating: exists, count: 20), success: [.put(PutRequest(key: [3]))])
+        _ = cluster.submit(.txn(request), on: leader)
+        #expect(finish(cluster, on: leader) >= 9)
+        #expect(cluster.keys(on: leader).find([3]) != nil)
+    }
+
+    /// Each put has a few bytes in the log, and copies a large value.
+    @Test func putsThatKeepTheirValueShareTheTurn() throws {
+        let (cluster, leader) = try filled()
+        let value = [UInt8](repeating: 1, count: 64 << 10)
+        cluster.run(.put(PutRequest(key: [3], value: value)), on: leader)
+        for _ in 0..<10 { _ = cluster.submit(.put(.init(key: [3], ignoreValue: true)), on: leader) }
+        var versions: Set<Int64?> = []
+        _ = finish(cluster, on: leader) {
+            versions.insert(cluster.keys(on: leader).find([3])?.version)
+        }
+        #expect(versions.isSuperset(of: (2...11).map { $0 }))
     }
 
     /// Keepalives wait for it, and a stream does not read more than a thousand of them.

@@ -33,8 +33,9 @@ private struct Log {
     /// Lease 1 has the key `w`, and lease 2 the keys `w` and `z`.
     func refusal(_ command: V3Command, by caller: Caller? = nil) -> V3Error? {
         do throws(V3Error) {
-            try table.authorize(command, by: caller ?? app) {
-                [1: [bytes("w")], 2: [bytes("w"), bytes("z")]][$0] ?? []
+            try table.authorize(command, by: caller ?? app) { lease, first in
+                let keys = [1: [bytes("w")], 2: [bytes("w"), bytes("z")]][lease]
+                return keys?.first { !$0.lexicographicallyPrecedes(first) }
             }
             return nil
         } catch {
@@ -118,6 +119,29 @@ private func perm(_ type: Permission.Access, _ key: String, _ end: String = "") 
                 isEnabled: true, revision: table.revision, users: users, roles: table.roles)
             #expect(rebuilt.contentHash == table.contentHash)
         }
+    }
+
+    @Test func aRangeMayCrossThePermissionsOfSeveralRoles() throws {
+        var log = try Log([perm(.write, "a", "c"), perm(.write, "e", "g")])
+        try log.apply(
+            .roleAdd(.init(name: "more")), .userGrantRole(.init(user: "app", role: "more")),
+            .roleGrantPermission(.init(name: "more", perm: perm(.write, "c", "e"))))
+        func refusal(_ key: String, _ end: String) -> V3Error? {
+            log.refusal(.deleteRange(.init(key: bytes(key), rangeEnd: bytes(end))))
+        }
+        #expect(refusal("b", "g") == nil)
+        #expect(refusal("b", "h") == .permissionDenied && refusal("b", "\0") == .permissionDenied)
+    }
+
+    @Test func theKeysOfALeaseCostOneSearchForEachPermission() throws {
+        let log = try Log([perm(.write, "a", "b"), perm(.write, "c", "d")])
+        let keys = ["a", "c"].flatMap { start in (0..<1000).map { bytes("\(start)\(1000 + $0)") } }
+        var searchesCount = 0
+        try log.table.authorize(.leaseRevoke(.init(id: 1)), by: log.app) { _, first in
+            searchesCount += 1
+            return keys.first { !$0.lexicographicallyPrecedes(first) }
+        }
+        #expect(searchesCount == 3)
     }
 
     @Test func namesAreBytes() throws {

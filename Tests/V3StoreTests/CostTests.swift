@@ -47,6 +47,40 @@ import V3Model
         #expect(slots.map(\.kv.key) == [bytes("k999")[...]])
     }
 
+    @Test func aDeletionCopiesNoKeyAndACompactionFreesItsValue() throws {
+        func address(_ kv: KeyValue?) -> UnsafeRawPointer? {
+            kv?.bytes.withUnsafeBytes(\.baseAddress)
+        }
+        let store = RevisionStore()
+        try store.run(.put(put("key", String(repeating: "v", count: 1000))))
+        try store.run(.deleteRange(deletion("key")))
+        for view in [store.view, try store.view.rebuilt()] {
+            let change = view.space.history.log[1]
+            #expect(change.isDeletion && address(change.kv) == address(change.replaced))
+        }
+        try store.compact(at: store.view.revision)
+        store.tidyAll()
+        #expect(store.view.space.history.log[1].kv.value.isEmpty)
+    }
+
+    @Test func aTransactionReadsNoRangeUntilItsResponseIsWanted() throws {
+        let store = try filledStore()
+        let all = RequestOp.range(RangeRequest(key: [0], rangeEnd: [0]))
+        var budget = 10
+        let outcome = try store.apply(
+            .txn(TxnRequest(success: [all, .put(put("new")), all])), budget: &budget)
+        try store.run(.deleteRange(deletion("k", to: "l")))
+        guard case .deferred(let result)? = outcome, case .txn(let response) = result.resolved()
+        else {
+            Issue.record("the ranges were read at once")
+            return
+        }
+        let counts = response.responses.map {
+            if case .range(let range) = $0 { range.kvs.count } else { 0 }
+        }
+        #expect(counts == [Self.keysCount, 0, Self.keysCount + 1])
+    }
+
     @Test func eachVersionOfAHotKeyIsFoundInFewSteps() throws {
         let store = RevisionStore()
         for _ in 0..<70_000 { try store.run(.put(put("hot"))) }

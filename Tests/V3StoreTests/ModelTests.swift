@@ -18,7 +18,9 @@ import V3Store
             let command = Self.command(&requests, hasAlarms: !reference.alarms.isEmpty)
             let expected = outcome { try reference.apply(command) }
             try #require(outcome { try store.apply(command) } == expected, "\(step): \(command)")
-            _ = try? untidied.apply(command)
+            try #require(
+                outcome { try Self.applyInSteps(command, to: untidied, &requests) } == expected,
+                "\(step), in steps: \(command)")
             (requests.revision, requests.compactRevision) =
                 (reference.revision, reference.compactRevision)
 
@@ -40,6 +42,18 @@ import V3Store
             #expect(try view.rebuilt().contentHash == view.contentHash)
         }
         #expect(Set(kept.map(\.0.contentHash)).count == kept.count)
+    }
+
+    /// Readers must see nothing of the command before its last step.
+    private static func applyInSteps(
+        _ command: V3Command, to store: RevisionStore, _ requests: inout RandomV3Requests
+    ) throws(V3Error) -> V3Result {
+        let (hashBefore, turnBudget) = (store.view.contentHash, requests.pick([1, 2, 7, 2000]))
+        while true {
+            var budget = turnBudget
+            if let outcome = try store.apply(command, budget: &budget) { return outcome.resolved() }
+            #expect(store.view.contentHash == hashBefore)
+        }
     }
 
     private static func command(_ requests: inout RandomV3Requests, hasAlarms: Bool) -> V3Command {
@@ -73,7 +87,8 @@ import V3Store
         guard requests.oneIn(4) else { return }
         var copy = reference
         let txn = requests.txn(isReadOnly: true)
-        try #require(outcome { .txn(try view.read(txn)) } == outcome { try copy.apply(.txn(txn)) })
+        try #require(
+            outcome { try view.read(txn).resolved() } == outcome { try copy.apply(.txn(txn)) })
     }
 
     private func compareContent(_ view: RevisionView, _ reference: V3Reference, at: Int64) throws {

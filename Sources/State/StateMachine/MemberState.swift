@@ -20,8 +20,8 @@ package final class MemberState {
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
     package var acceptsAnyVersion = false
-    /// The number of keys that may still expire, or go with a range or lease of v3. The engine
-    /// renews it for each turn.
+    /// The number of keys that may still expire or be deleted, or other work of v3 that takes as
+    /// long. The engine renews it for each turn.
     package var removalBudget = Int.max
     /// Whether the entry after `appliedIndex` is begun: see `Applied.unfinished`.
     package private(set) var isWithinEntry = false
@@ -79,7 +79,7 @@ package final class MemberState {
         case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
         case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
         }
-        if isWithinEntry { return .unfinished }
+        if case .unfinished = applied { return applied }
         if case .conflict = applied { return applied }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
@@ -165,10 +165,10 @@ package final class MemberState {
             default: break
             }
             let result = v3.apply(request, index: entry.index, budget: &removalBudget)
-            isWithinEntry = result == nil
+            isWithinEntry = v3.isWithinCommand
             guard let result else { return .unfinished }
-            var outcome = Applied.Outcome(id: request.header.id, result: .v3(result))
-            if case .success = result, let id = request.command.changedLease {
+            var outcome = Applied.Outcome(id: request.header.id, result: result)
+            if case .v3(.success) = result, let id = request.command.changedLease {
                 outcome.note = .leaseChanged(id)
             }
             return .command(outcome)

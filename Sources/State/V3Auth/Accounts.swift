@@ -6,8 +6,8 @@ struct Account: Sendable {
     /// The index of the entry that set the password. Earlier logins are void.
     var passwordIndex: UInt64 = 0
     fileprivate(set) var isRoot = false
-    fileprivate(set) var readable = KeyCover()
-    fileprivate(set) var writable = KeyCover()
+    fileprivate(set) var readable = Rights()
+    fileprivate(set) var writable = Rights()
 
     init(_ user: User, passwordIndex: UInt64 = 0) {
         (self.user, self.passwordIndex) = (user, passwordIndex)
@@ -22,6 +22,7 @@ struct Account: Sendable {
 struct Accounts: Sendable {
     private(set) var users: [Name: Account] = [:]
     private(set) var roles: [Name: Role] = [:]
+    private var covers: [Name: (readable: KeyCover, writable: KeyCover)] = [:]
     /// The sum of the hashes of all users and roles.
     private(set) var hash: UInt64 = 0
 
@@ -37,21 +38,24 @@ struct Accounts: Sendable {
         if let old = roles[name] { hash &-= Self.hash(of: old) }
         if let role { hash &+= Self.hash(of: role) }
         roles[name] = role
+        covers[name] = role.map { (Self.cover(of: $0, .read), Self.cover(of: $0, .write)) }
         for (holder, var account) in users.filter({ $0.value.holds(name) }) {
             if role == nil { account.user.roles.removeAll { Name($0) == name } }
             setUser(holder, to: account)
         }
     }
 
+    private static func cover(of role: Role, _ access: Permission.Access) -> KeyCover {
+        KeyCover(
+            role.keyPermission.filter { $0.permType == access || $0.permType == .readWrite }
+                .map(\.range))
+    }
+
     private func withRights(_ account: Account) -> Account {
-        let permissions = account.user.roles.flatMap { roles[Name($0)]?.keyPermission ?? [] }
-        func cover(_ access: Permission.Access) -> KeyCover {
-            KeyCover(
-                permissions.filter { $0.permType == access || $0.permType == .readWrite }
-                    .map(\.range))
-        }
+        let held = account.user.roles.compactMap { covers[Name($0)] }
         var account = account
-        (account.readable, account.writable) = (cover(.read), cover(.write))
+        account.readable.covers = held.map(\.readable)
+        account.writable.covers = held.map(\.writable)
         account.isRoot = account.holds(.root)
         return account
     }

@@ -9,6 +9,9 @@ extension Caller {
     package init(timeless username: String) { self.init(username: username, authRevision: .max) }
 }
 
+/// Returns the first key of a lease that is not before `from`, or nil.
+package typealias LeaseKeys = (_ lease: Int64, _ from: [UInt8]) -> [UInt8]?
+
 /// The checks of permissions. All pass while auth is off.
 extension UserTable {
     /// The check before an entry is applied. It also serves a read-only transaction.
@@ -16,17 +19,17 @@ extension UserTable {
     /// Compactions, alarms and grants of leases pass, because etcd's members log their own without
     /// a user. The API checks these before it proposes them: see `authorize(proposing:by:)`.
     package func authorize(
-        _ command: V3Command, by caller: Caller, keysOfLease: (Int64) -> [[UInt8]]
+        _ command: V3Command, by caller: Caller, leases: LeaseKeys
     ) throws(V3Error) {
         guard isEnabled else { return }
         var check = KeyCheck(caller, self)
         switch command {
-        case .put(let put): try check.require(put, keysOfLease)
+        case .put(let put): try check.require(put, leases)
         case .deleteRange(let deletion): try check.require(deletion)
-        case .txn(let txn): try check.require(txn, keysOfLease)
+        case .txn(let txn): try check.require(txn, leases)
         case .leaseRevoke(let request):
             try authorizeUser(caller)
-            try check.require(lease: request.id, keysOfLease)
+            try check.require(lease: request.id, leases)
         case .auth(.authenticate): break
         case .auth: try authorizeRoot(caller)
         case .compaction, .alarm, .leaseGrant, .leaseCheckpoint, .other: break
@@ -46,6 +49,12 @@ extension UserTable {
 
     package func authorize(reading range: KeyRange, by caller: Caller) throws(V3Error) {
         if isEnabled { try KeyCheck(caller, self).require(reading: range) }
+    }
+
+    package func authorize(readingKeysOf lease: Int64, by caller: Caller, leases: LeaseKeys)
+        throws(V3Error)
+    {
+        if isEnabled { try KeyCheck(caller, self).require(keysOf: lease, \.readable, leases) }
     }
 
     package func authorize(writing range: KeyRange, by caller: Caller) throws(V3Error) {
@@ -108,16 +117,31 @@ private struct KeyCheck {
     }
 
     /// The end of a lease deletes its keys, so its users must be allowed to write them all.
-    mutating func require(lease: Int64, _ keysOfLease: (Int64) -> [[UInt8]]) throws(V3Error) {
+    mutating func require(lease: Int64, _ leases: LeaseKeys) throws(V3Error) {
         guard lease != 0, account?.isRoot != true, checkedLeases.insert(lease).inserted else {
             return
         }
-        for key in keysOfLease(lease) { try require(writing: KeyRange(key: key)) }
+        try require(keysOf: lease, \.writable, leases)
     }
 
-    mutating func require(_ put: PutRequest, _ keysOfLease: (Int64) -> [[UInt8]]) throws(V3Error) {
+    /// Skips to the end of each permitted range, so a lease of any size costs a few searches.
+    func require(keysOf lease: Int64, _ access: (Account) -> Rights, _ leases: LeaseKeys)
+        throws(V3Error)
+    {
+        guard account?.isRoot != true else { return }
+        var next = leases(lease, [])
+        while let key = next {
+            if let refusal { throw refusal }
+            guard let span = account.flatMap({ access($0).span(containing: key) }) else {
+                throw .permissionDenied
+            }
+            next = span.end.flatMap { leases(lease, $0) }
+        }
+    }
+
+    mutating func require(_ put: PutRequest, _ leases: LeaseKeys) throws(V3Error) {
         try require(writing: KeyRange(key: put.key))
-        try require(lease: put.lease, keysOfLease)
+        try require(lease: put.lease, leases)
         if put.prevKv { try require(reading: KeyRange(key: put.key)) }
     }
 
@@ -127,15 +151,15 @@ private struct KeyCheck {
     }
 
     /// Checks both branches. Decoding has limited the depth.
-    mutating func require(_ txn: TxnRequest, _ keysOfLease: (Int64) -> [[UInt8]]) throws(V3Error) {
+    mutating func require(_ txn: TxnRequest, _ leases: LeaseKeys) throws(V3Error) {
         for compare in txn.compare { try require(reading: compare.range) }
         for operation in [txn.success, txn.failure].joined() {
             switch operation {
             case .empty: break
             case .range(let request): try require(reading: request.range)
-            case .put(let put): try require(put, keysOfLease)
+            case .put(let put): try require(put, leases)
             case .deleteRange(let deletion): try require(deletion)
-            case .txn(let inner): try require(inner, keysOfLease)
+            case .txn(let inner): try require(inner, leases)
             }
         }
     }

@@ -2,7 +2,7 @@ internal import V3Model
 
 /// The union of key ranges, as sorted spans that neither overlap nor touch.
 struct KeyCover: Sendable {
-    private struct Span {
+    struct Span {
         let first: [UInt8]
         /// The first key after the span. nil if the span has no end.
         var end: [UInt8]?
@@ -24,12 +24,10 @@ struct KeyCover: Sendable {
         }
     }
 
-    /// Whether the cover has every key of `range`. An empty range counts as its first key.
-    func contains(_ range: KeyRange) -> Bool {
-        guard let span = lastSpan(notAfter: range.key) else { return false }
-        guard let end = span.end else { return true }
-        return !range.isOpenEnded && range.key.lexicographicallyPrecedes(end)
-            && span.reaches(range.end)
+    func span(containing key: [UInt8]) -> Span? {
+        lastSpan(notAfter: key).flatMap {
+            $0.end.map(key.lexicographicallyPrecedes) ?? true ? $0 : nil
+        }
     }
 
     private func lastSpan(notAfter key: [UInt8]) -> Span? {

@@ -1,7 +1,7 @@
 /// The users, roles and permissions of the v3 API, as a value without I/O.
 ///
-///     AuthCommand ─▶ UserTable.apply ─┬─ Accounts   users and roles, and for each user the
-///                                     │             KeyCover of all its permissions
+///     AuthCommand ─▶ UserTable.apply ─┬─ Accounts   users and roles; a role has the KeyCover
+///                                     │             of its permissions, and a user their Rights
 ///                                     └─ Logins     the simple tokens that were given out
 ///
 ///     V3Command or KeyRange, Caller ─▶ UserTable.authorize ─▶ nothing, or etcd's error

@@ -29,10 +29,17 @@ extension Lease: TreeElement {
     }
 }
 
+/// Yields the keys of one lease in byte order. It owns its version of the store.
+package struct LeaseKeyCursor: IteratorProtocol, Sequence, Sendable {
+    fileprivate var attachments: TreeCursor<LeaseTable.Attachment>
+
+    package mutating func next() -> ArraySlice<UInt8>? { attachments.next()?.bytes[8...] }
+}
+
 /// The leases, and the keys whose newest version names each of them.
 struct LeaseTable {
     /// The lease's ID in big-endian order, and then the key.
-    private struct Attachment: TreeElement {
+    fileprivate struct Attachment: TreeElement {
         let bytes: [UInt8]
 
         init(_ key: UnsafeRawBufferPointer, to id: Int64) {
@@ -59,10 +66,11 @@ struct LeaseTable {
 
     subscript(id: Int64) -> Lease? { withUnsafeBytes(of: id.bigEndian, leases.find) }
 
-    /// Returns the keys in byte order.
-    func keys(of id: Int64, countMax: Int = .max) -> [[UInt8]] {
-        TreeCursor(attachments, within: Self.bounds(of: id)).prefix(countMax)
-            .map { Array($0.bytes[8...]) }
+    /// Returns the keys from `first` on.
+    func keys(of id: Int64, from first: [UInt8] = []) -> LeaseKeyCursor {
+        var bounds = Self.bounds(of: id)
+        bounds.lower? += first
+        return LeaseKeyCursor(attachments: TreeCursor(attachments, within: bounds))
     }
 
     func keyCount(of id: Int64) -> Int {

@@ -4,33 +4,93 @@ package import V3Model
 package final class RevisionStore {
     /// The newest version. Taking it costs O(1).
     package private(set) var view = RevisionView()
+    /// The command that goes on in the next call of `apply`. It changes a copy of the store, so
+    /// readers see none of it before its end.
+    private var pending: (command: LongCommand, draft: RevisionView)?
+    /// A version whose end frees many keys.
+    private var garbage: RevisionView?
+
+    /// A deletion of more keys is worth a copy of the store.
+    private static let shortDeletionMax = 64
+    /// A larger budget has no limit, and no reader can run before its end.
+    private static let budgetMax = Int(Int32.max)
 
     package init() {}
 
-    package func restore(_ view: RevisionView) { self.view = view }
+    package func restore(_ view: RevisionView) { (self.view, pending) = (view, nil) }
+
+    /// Whether a command has begun and waits for more budget.
+    package var isWithinCommand: Bool { pending != nil }
 
     /// Applies a command wholly, or throws etcd's refusal and changes nothing.
     package func apply(_ command: V3Command, ignoresNoSpace: Bool = false) throws(V3Error)
         -> V3Result
     {
-        if !view.alarms.isEmpty { try view.checkAlarms(for: command, ignoresNoSpace) }
-        return try view.apply(command)
+        var budget = Int.max
+        let outcome = try apply(command, ignoresNoSpace: ignoresNoSpace, budget: &budget)
+        assert(outcome != nil, "the budget has no limit")
+        return outcome?.resolved() ?? .done(revision: view.revision)
     }
 
-    /// Returns the command in a form that goes in steps, or nil if it has none.
-    package func deletion(by command: V3Command) -> LongDeletion? {
-        // Passing the view copies it, which a put should not pay for.
+    /// Returns nil if the budget ends before the command. `view` is then unchanged, and the next
+    /// call must bring the same command.
+    ///
+    /// - Parameter budget: counts deletions, or work that takes as long: about a microsecond each.
+    ///   A call may overdraw it by one operation or by a transaction that `isShort`.
+    package func apply(_ command: V3Command, ignoresNoSpace: Bool = false, budget: inout Int)
+        throws(V3Error) -> CommandOutcome?
+    {
+        guard pending == nil else { return try resume(budget: &budget, isLong: true) }
+        if !view.alarms.isEmpty { try view.checkAlarms(for: command, ignoresNoSpace) }
+        guard var long = longForm(of: command, budget: budget) else {
+            var step = Step(view.revision)
+            defer { budget -= step.work }
+            return .ready(try view.apply(command, &step))
+        }
+        guard budget <= Self.budgetMax else { return try long.finish(in: &view) }
+        pending = (long, view)
+        return try resume(budget: &budget, isLong: false)
+    }
+
+    private func longForm(of command: V3Command, budget: Int) -> LongCommand? {
+        let countMax = min(budget, Self.shortDeletionMax)
         switch command {
-        case .deleteRange, .leaseRevoke: LongDeletion(command, in: view)
-        default: nil
+        case .txn(let request) where !request.isShort:
+            return LongCommand(.txn(request), revision: view.revision)
+        case .deleteRange(let request)
+        where !request.rangeEnd.isEmpty && view.count(in: request.range, at: 0) > countMax:
+            return LongCommand(.deleteRange(request), revision: view.revision)
+        case .leaseRevoke(let request)
+        where view.keyCount(ofLease: request.id) > countMax && view.lease(request.id) != nil:
+            return LongCommand(revoking: request.id, revision: view.revision)
+        default: return nil
         }
     }
 
+    /// - Parameter isLong: whether it has taken several calls. The work of one is soon freed.
+    private func resume(budget: inout Int, isLong: Bool) throws(V3Error) -> CommandOutcome? {
+        guard var (command, draft) = pending.take() else { return nil }
+        guard let outcome = try command.advance(in: &draft, budget: &budget) else {
+            pending = (command, draft)
+            return nil
+        }
+        if isLong { garbage = view }
+        view = draft
+        return outcome
+    }
+
+    package var hasGarbage: Bool { garbage != nil }
+
+    /// Returns the version before a long command. Free it on a thread that can block.
+    package func takeGarbage() -> RevisionView? { garbage.take() }
+
     // A caller in another module would copy the whole view for these.
     package var bytesCount: Int { view.bytesCount }
+    package var keyCount: Int { view.keyCount }
+    package var leaseCount: Int { view.leaseCount }
     package func hasAlarm(_ type: AlarmType) -> Bool { view.hasAlarm(type) }
 
-    package var needsTidying: Bool { view.space.history.needsTidying }
+    package var needsTidying: Bool { pending == nil && view.space.history.needsTidying }
 
     /// Frees what compactions have dropped, which no read, size or hash can notice. `budget` counts
     /// changes, each of which takes up to a microsecond. A call may overdraw it by 31.
@@ -38,8 +98,9 @@ package final class RevisionStore {
 }
 
 extension RevisionView {
-    fileprivate mutating func apply(_ command: V3Command) throws(V3Error) -> V3Result {
-        var step = Step(revision)
+    fileprivate mutating func apply(_ command: V3Command, _ step: inout Step) throws(V3Error)
+        -> V3Result
+    {
         switch command {
         case .put(let request):
             try checkLease(of: request)
@@ -57,8 +118,7 @@ extension RevisionView {
             return .leaseGrant(try grant(request))
         case .leaseRevoke(let request):
             guard lease(request.id) != nil else { throw .leaseNotFound }
-            for key in keys(ofLease: request.id) { key.withKey { step.delete($0, in: &self) } }
-            leaseTable.remove(request.id)
+            _ = step.revoke(request.id, in: &self)
         case .leaseCheckpoint(let request):
             for checkpoint in request.checkpoints { leaseTable.checkpoint(checkpoint) }
         case .alarm(let request):

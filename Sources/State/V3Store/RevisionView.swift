@@ -33,8 +33,19 @@ package struct RevisionView: Sendable {
 
     package func lease(_ id: Int64) -> Lease? { leaseTable[id] }
 
-    /// Returns the keys in byte order.
-    package func keys(ofLease id: Int64) -> [[UInt8]] { leaseTable.keys(of: id) }
+    /// Returns copies of the keys in byte order.
+    package func keys(ofLease id: Int64) -> [[UInt8]] { leaseTable.keys(of: id).map(Array.init) }
+
+    /// Returns the keys that are not before `first`, and copies none.
+    package func keys(ofLease id: Int64, from first: [UInt8]) -> LeaseKeyCursor {
+        leaseTable.keys(of: id, from: first)
+    }
+
+    /// Returns the first key that is not before `first`.
+    package func firstKey(ofLease id: Int64, from first: [UInt8]) -> [UInt8]? {
+        var keys = leaseTable.keys(of: id, from: first)
+        return keys.next().map(Array.init)
+    }
 
     /// Costs O(log n).
     package func keyCount(ofLease id: Int64) -> Int { leaseTable.keyCount(of: id) }
@@ -51,11 +62,12 @@ package struct RevisionView: Sendable {
     }
 
     /// Runs a transaction that has no write in any branch.
-    package func read(_ request: TxnRequest) throws(V3Error) -> TxnResponse {
+    package func read(_ request: TxnRequest) throws(V3Error) -> CommandOutcome {
         guard request.isReadOnly else { throw .invalidArgument("the transaction is not read-only") }
         try checkRead(at: 0)
         var (step, view) = (Step(revision), self)
-        return try step.run(request, in: &view)
+        guard !request.isShort else { return .ready(.txn(try step.run(request, in: &view))) }
+        return try LongCommand.run(.txn(request), in: &view)
     }
 
     /// Returns the key at `revision`, which is taken as by `keys(in:at:)`.

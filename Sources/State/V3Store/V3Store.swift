@@ -15,5 +15,8 @@
 // each other by position and not by reference. So a compaction only moves the history's start, and
 // no chain of objects is freed recursively.
 //
+// A command that may visit many keys goes in steps (`LongCommand`), and leaves the ranges of its
+// response unread (`DeferredResult`). `MemoryCost` says what the store allocates.
+//
 // The store is pure: it has no I/O, clock, randomness or locks. `RevisionView.records` and
 // `RevisionBuilder` take a version to a file and back.

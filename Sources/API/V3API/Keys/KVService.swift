@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import GRPCServer
 internal import StateMachine
 internal import V3Auth
@@ -9,6 +10,12 @@ internal import V3Store
 /// The form of a request is checked first. The permissions of a write are checked when it is
 /// applied, and those of a read against the version that it reads.
 final class KVService: V3Service {
+    private static let smallPartsMax = 16
+    /// The memory of a decoded compare or operation on one key.
+    private static let partBytes = 384
+    /// The nodes that a waiting response keeps from the version that it reads.
+    private static let versionBytes = 8 << 10
+
     private unowned let v3: V3Loop
 
     init(_ v3: V3Loop) { self.v3 = v3 }
@@ -33,34 +40,49 @@ final class KVService: V3Service {
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: request.range, by: caller)
             let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
-            guard keys.cost(of: request) <= V3Loop.quickKeysMax else {
-                return reply(to: call) { () throws(V3Error) in
-                    try keys.measure(request, header: header)
+            let cost = keys.cost(of: request)
+            // Keys without their values are copies, so they are made as the client takes them.
+            guard cost <= V3Loop.quickKeysMax, !request.keysOnly || request.rangeEnd.isEmpty else {
+                let memory = v3.makeMemoryShare()
+                return reply(to: call, keysCount: cost) { () throws(V3Error) in
+                    try keys.measure(request, header: header, memory)
                 }
             }
             var response = try keys.range(request)
             response.header = header
-            reply(response, keysCount: response.kvs.count, to: call, LargeResponse.init)
+            reply(response, to: call, LargeResponse.init)
         }
     }
 
-    private func read(_ request: TxnRequest, by caller: Caller, for call: any Call) {
+    private func read(_ request: TxnRequest, by caller: Caller, for call: any Call) throws(V3Error)
+    {
         let isSerializable = (request.success + request.failure).allSatisfy {
             if case .range(let range) = $0 { range.serializable } else { false }
         }
+        let memory = try reserveMemory(for: request, sortBytes: 0)
         v3.read(isSerializable: isSerializable, for: call) { [self] view throws(V3Error) in
-            try view.users.authorize(
-                .txn(request), by: caller, keysOfLease: view.keys.keys(ofLease:))
-            let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
-            guard keys.cost(of: request) <= V3Loop.quickKeysMax else {
-                return reply(to: call) { () throws(V3Error) in
-                    try keys.measure(request, header: header)
-                }
+            try view.users.authorize(.txn(request), by: caller, leases: view.keys.firstKey)
+            let keys = view.keys
+            let cost = keys.comparedCount(of: request)
+            guard cost <= V3Member.comparedKeysMax else { throw .comparesTooMuch(cost) }
+            v3.walk(keysCount: cost, for: call) { () throws(V3Error) in
+                try keys.read(request)
+            } then: { [self] in
+                answer(call, with: $0, memory)
             }
-            var response = try keys.read(request)
-            response.header = header
-            reply(response, keysCount: response.keysCount, to: call, LargeResponse.init)
         }
+    }
+
+    /// Returns nil for a transaction that is as small as any other call.
+    private func reserveMemory(for request: TxnRequest, sortBytes: Int) throws(V3Error)
+        -> Budget.Share?
+    {
+        let (count, isShort) = (request.partsCount, request.isShort)
+        guard count > Self.smallPartsMax || !isShort else { return nil }
+        let memory = v3.makeMemoryShare()
+        let partBytes = isShort ? Self.partBytes : ResponseMemory.operationBytes
+        try memory.require(Self.versionBytes + count * partBytes + sortBytes)
+        return memory
     }
 
     // MARK: - Writes
@@ -79,8 +101,20 @@ final class KVService: V3Service {
 
     private func txn(_ call: any Call, _ request: TxnRequest, _ caller: Caller) throws(V3Error) {
         try RequestCheck.check(request, operationsMax: v3.member.settings.operationsMax)
-        guard !request.isReadOnly else { return read(request, by: caller, for: call) }
-        write(.txn(request), by: caller, for: call)
+        guard !request.isReadOnly else { return try read(request, by: caller, for: call) }
+        guard !request.isShort else {
+            return write(.txn(request), by: caller, for: call)
+        }
+        let keys = v3.view.keys
+        let memory = try reserveMemory(for: request, sortBytes: keys.sortBytes(of: request))
+        let compared = keys.comparedCount(of: request)
+        guard compared <= V3Member.comparedKeysMax else { throw .comparesTooMuch(compared) }
+        let work = Budget.Share(of: v3.member.comparedKeys)
+        guard work.cover(compared) else { throw .tooManyRequests }
+        v3.propose(.txn(request), by: caller, for: call) { [self] call, outcome in
+            work.resize(to: 0)
+            answer(call, with: outcome, memory)
+        }
     }
 
     /// `physical` has nothing to wait for: reads, sizes and hashes show a compaction at once.
@@ -95,64 +129,94 @@ final class KVService: V3Service {
     }
 
     private func write(_ command: V3Command, by caller: Caller, for call: any Call) {
-        v3.propose(command, by: caller, for: call) { [self] in answer($0, with: $1) }
+        v3.propose(command, by: caller, for: call) { [self] in answer($0, with: $1, nil) }
+    }
+
+    // MARK: - Responses
+
+    /// - Parameter memory: was reserved for the request.
+    private func answer(_ call: any Call, with outcome: CommandOutcome, _ memory: Budget.Share?) {
+        switch outcome {
+        case .ready(let result): answer(call, with: result)
+        case .deferred(let result):
+            let header = v3.header(revision: result.revision)
+            let (memory, isWrite) = (memory ?? v3.makeMemoryShare(), call.mayCommit)
+            reply(to: call, keysCount: result.cost) { () throws(V3Error) in
+                do throws(V3Error) {
+                    let response = try LargeResponse(result, header: header, memory)
+                    try response.checkSize()
+                    return response
+                } catch {
+                    throw isWrite ? .lostResponse(at: result.revision, error) : error
+                }
+            }
+        }
     }
 
     private func answer(_ call: any Call, with result: V3Result) {
         switch result {
         case .put(var response):
             response.header = v3.header(revision: response.header.revision)
-            call.reply(response)
+            guard response.prevKv != nil else { return call.reply(response) }
+            reply(response, to: call, LargeResponse.init)
         case .deleteRange(var response):
             response.header = v3.header(revision: response.header.revision)
-            reply(response, keysCount: response.prevKvs.count, to: call, LargeResponse.init)
+            reply(response, to: call, LargeResponse.init)
         case .txn(var response):
             response.header = v3.header(revision: response.header.revision)
-            reply(response, keysCount: response.keysCount, to: call, LargeResponse.init)
+            reply(response, to: call, LargeResponse.init)
         case .done(let revision):
             call.reply(CompactionResponse(header: v3.header(revision: revision)))
         case .leaseGrant, .alarm: call.finish(V3Error.unexpectedResult)
         }
     }
 
-    // MARK: - Responses
-
+    /// A large response refers to the store's keys until the client takes them.
     private func reply<Response: WireMessage>(
-        _ response: Response, keysCount: Int, to call: any Call,
-        _ measure: @escaping @Sendable (Response) -> LargeResponse
+        _ response: Response, to call: any Call, _ measure: (Response) -> LargeResponse
     ) {
-        guard keysCount <= V3Loop.quickKeysMax else {
-            return reply(to: call) { measure(response) }
-        }
-        guard keysCount > 1, response.encodedSize >= LargeResponse.bytesMin else {
-            return call.reply(response)
+        let size = response.encodedSize
+        guard size > LargeResponse.copiedBytesMax(on: call) else {
+            return call.reply(response, size: size)
         }
         measure(response).reply(to: call)
     }
 
-    /// Measures the response on another thread.
+    /// Measures the response, on another thread if it has many keys.
     private func reply(
-        to call: any Call, _ measure: @escaping @Sendable () throws(V3Error) -> LargeResponse
+        to call: any Call, keysCount: Int,
+        _ measure: @escaping @Sendable () throws(V3Error) -> LargeResponse
     ) {
-        v3.walk(keysCount: .max, for: call, measure) { $0.reply(to: call) }
+        v3.walk(keysCount: keysCount, for: call, measure) { $0.reply(to: call) }
     }
 }
 
-extension TxnResponse {
-    fileprivate var keysCount: Int {
-        responses.reduce(0) { total, operation in
-            switch operation {
-            case .range(let range): total + range.kvs.count
-            case .deleteRange(let deletion): total + deletion.prevKvs.count
-            case .txn(let nested): total + nested.keysCount
-            case .put(let put): total + (put.prevKv == nil ? 0 : 1)
-            case .empty: total
+extension TxnRequest {
+    /// The compares and operations of both branches and of all nested transactions.
+    fileprivate var partsCount: Int {
+        func count(_ branch: [RequestOp]) -> Int {
+            branch.reduce(branch.count) { total, operation in
+                if case .txn(let nested) = operation { total + nested.partsCount } else { total }
             }
         }
+        return compare.count + count(success) + count(failure)
     }
 }
 
 extension V3Error {
     /// The state machine answered a command with the result of another.
     static let unexpectedResult = V3Error(code: 13, message: "etcdserver: unexpected result")
+
+    fileprivate static func lostResponse(at revision: Int64, _ cause: V3Error) -> V3Error {
+        V3Error(
+            code: 8,
+            message: "etcdserver: the write was applied, and the store is at revision \(revision), "
+                + "but its response cannot be sent (\(cause.message))")
+    }
+
+    fileprivate static func comparesTooMuch(_ count: Int) -> V3Error {
+        .exhausted(
+            "the transaction compares \(count) keys, and may compare \(V3Member.comparedKeysMax): "
+                + "use fewer or smaller ranges")
+    }
 }

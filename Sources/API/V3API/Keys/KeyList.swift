@@ -6,7 +6,7 @@ struct KeyList: Sendable {
     enum Source: Sendable {
         case array([KeyValue])
         /// The first `count` keys of the cursor.
-        case run(KeyCursor, count: Int)
+        indirect case run(KeyCursor, count: Int)
     }
 
     private let source: Source

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import V3Model
 internal import V3Store
 
@@ -9,6 +10,17 @@ extension RangeRequest {
 
     /// Whether the result is a run of neighboring keys, in either direction.
     fileprivate var isRun: Bool { sortTarget == .key && !hasFilters }
+
+    fileprivate var needsArray: Bool { !isRun && !countOnly && !rangeEnd.isEmpty }
+
+    fileprivate func resultCount(keysCount: Int) -> Int {
+        limit > 0 ? min(Int(clamping: limit), keysCount) : keysCount
+    }
+
+    /// A sort holds up to twice as many keys as its result.
+    fileprivate func sortBytes(keysCount: Int) -> Int {
+        min(keysCount, 2 * resultCount(keysCount: keysCount) + 2) * MemoryCost.sorting
+    }
 
     fileprivate var counting: RangeRequest {
         RangeRequest(key: key, rangeEnd: rangeEnd, revision: revision, countOnly: true)
@@ -33,31 +45,53 @@ extension RevisionView {
         return 1 + changes(from: request.revision + 1).remainingCount
     }
 
-    /// Both branches count. The sum ends once the read is known to be long.
-    func cost(of request: TxnRequest) -> Int {
+    /// The keys that the compares over ranges can visit. Both branches count.
+    func comparedCount(of request: TxnRequest) -> Int {
         var total = 0
-        for compare in request.compare {
-            total += compare.rangeEnd.isEmpty ? 1 : count(in: compare.range, at: revision)
+        for compare in request.compare where !compare.rangeEnd.isEmpty {
+            total += count(in: compare.range, at: 0)
         }
-        for operation in request.success + request.failure where total <= V3Loop.quickKeysMax {
-            if case .range(let range) = operation { total += cost(of: range) }
-            if case .txn(let nested) = operation { total += cost(of: nested) }
+        for case .txn(let nested) in [request.success, request.failure].joined() {
+            total += comparedCount(of: nested)
         }
         return total
     }
 
-    /// Returns the response without its keys, and the keys. Only sorting and filters need an array.
-    func list(_ request: RangeRequest) throws(V3Error) -> (RangeResponse, KeyList) {
-        guard request.isRun, !request.countOnly else {
+    /// The memory that the sorted ranges of the larger branch need, judged by the newest keys.
+    func sortBytes(of request: TxnRequest) -> Int {
+        func bytes(of branch: [RequestOp]) -> Int {
+            var (kept, peak) = (0, 0)
+            for operation in branch {
+                if case .txn(let nested) = operation { kept += sortBytes(of: nested) }
+                guard case .range(let range) = operation, range.needsArray else { continue }
+                let count = count(in: range.range, at: 0)
+                peak = max(peak, kept + range.sortBytes(keysCount: count))
+                kept += range.resultCount(keysCount: count) * MemoryLayout<KeyValue>.stride
+            }
+            return max(kept, peak)
+        }
+        return max(bytes(of: request.success), bytes(of: request.failure))
+    }
+
+    /// Returns the response without its keys, and the keys.
+    ///
+    /// - Parameter memory: grows by the array that sorting and filters need.
+    func list(_ request: RangeRequest, _ memory: inout ResponseMemory) throws(V3Error)
+        -> (RangeResponse, KeyList)
+    {
+        var response = try range(request.counting)
+        guard !request.countOnly else { return (response, KeyList(.array([]))) }
+        guard request.isRun else {
+            try memory.borrow(request.sortBytes(keysCount: Int(response.count)))
             // Keys with their values are shared with the store, and those without would be copies.
             var whole = request
             whole.keysOnly = false
-            var response = try range(whole)
+            response = try range(whole)
+            memory.keep(response.kvs.capacity * MemoryLayout<KeyValue>.stride)
             let keys = KeyList(.array(response.kvs), isKeysOnly: request.keysOnly)
             response.kvs = []
             return (response, keys)
         }
-        var response = try range(request.counting)
         response.more = request.limit > 0 && response.count > request.limit
         let cursor = keys(
             in: request.range, at: request.revision, isDescending: request.sortOrder == .descend)
@@ -66,26 +100,32 @@ extension RevisionView {
     }
 
     /// Walks all keys of the response to measure it.
-    func measure(_ request: RangeRequest, header: ResponseHeader) throws(V3Error) -> LargeResponse {
-        var (response, keys) = try list(request)
+    func measure(_ request: RangeRequest, header: ResponseHeader, _ share: Budget.Share)
+        throws(V3Error) -> LargeResponse
+    {
+        var memory = ResponseMemory(share)
+        var (response, keys) = try list(request, &memory)
         response.header = header
-        return LargeResponse(response, keys: keys)
+        var measured = LargeResponse(response, keys: keys)
+        measured.memory = memory.settle()
+        return measured
     }
+}
 
-    /// As for a range. The transaction must be read-only.
-    func measure(_ request: TxnRequest, header: ResponseHeader) throws(V3Error) -> LargeResponse {
-        let outcome = try read(TxnRequest(compare: request.compare)).succeeded
-        var response = LargeResponse()
-        response.append(fieldsOf: TxnResponse(header: header, succeeded: outcome))
-        for operation in outcome ? request.success : request.failure {
-            if case .range(let range) = operation {
-                response.append(
-                    range: try measure(range, header: ResponseHeader(revision: revision)))
-            } else if case .txn(let nested) = operation {
-                response.append(txn: try measure(nested, header: ResponseHeader()))
+extension DeferredResult {
+    /// The sum ends once the read is known to be long.
+    var cost: Int {
+        func add(_ operation: Operation, to total: inout Int) {
+            guard total <= V3Loop.quickKeysMax else { return }
+            switch operation {
+            case .ready: total += 1
+            case .range(let request, let moment): total += view(at: moment).cost(of: request)
+            case .deletion(let response, _, _): total += Int(response.deleted)
+            case .txn(_, let operations): for inner in operations { add(inner, to: &total) }
             }
-            try response.checkSize()
         }
-        return response
+        var total = changesCount
+        add(root, to: &total)
+        return total
     }
 }

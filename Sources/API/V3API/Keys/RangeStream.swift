@@ -16,12 +16,15 @@ final class RangeStream: ServerStream {
 
     private let call: any Call
     private let v3: V3Loop
+    private let share: Budget.Share
     /// nil before the read and after the last message.
     private var rest: (last: RangeResponse, keys: KeyList.Reader)?
     private var isScheduled = false
     private var stallTimer: Scheduled<Void>?
 
-    init(_ call: any Call, _ v3: V3Loop) { (self.call, self.v3) = (call, v3) }
+    init(_ call: any Call, _ v3: V3Loop) {
+        (self.call, self.v3, share) = (call, v3, v3.makeMemoryShare())
+    }
 
     func start(_ request: RangeRequest, by caller: Caller) throws(V3Error) {
         try RequestCheck.check(request)
@@ -37,8 +40,10 @@ final class RangeStream: ServerStream {
             try view.users.authorize(reading: request.range, by: caller)
             let keys = view.keys
             let cost = isByKey ? keys.cost(ofCounting: request) : keys.cost(of: request)
-            v3.walk(keysCount: cost, for: call) { () throws(V3Error) in
-                try keys.list(request)
+            v3.walk(keysCount: cost, for: call) { [share] () throws(V3Error) in
+                var memory = ResponseMemory(share)
+                defer { _ = memory.settle() }
+                return try keys.list(request, &memory)
             } then: { [self] response, list in
                 var last = response
                 last.header = v3.header(revision: keys.revision)
@@ -75,12 +80,17 @@ final class RangeStream: ServerStream {
             kvs.append(kv)
             bytes += kv.bytes.count
         }
-        guard keys.countLeft > 0 else {
-            last.kvs = kvs
-            return call.reply(RangeStreamResponse(rangeResponse: last))
+        let isLast = keys.countLeft == 0
+        if isLast { last.kvs = kvs } else { rest = (last, keys) }
+        let range = isLast ? last : RangeResponse(kvs: kvs)
+        if bytes > LargeResponse.copiedBytesMax(on: call) {
+            var message = LargeResponse()
+            message.append(LargeResponse(range), field: 1)
+            message.send(on: call)
+        } else {
+            call.send(RangeStreamResponse(rangeResponse: range))
         }
-        rest = (last, keys)
-        call.send(RangeStreamResponse(rangeResponse: RangeResponse(kvs: kvs)))
+        if isLast { call.finish(CallStatus.ok) }
     }
 
     private func scheduleTurn() {

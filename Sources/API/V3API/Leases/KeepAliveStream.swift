@@ -46,7 +46,7 @@ final class KeepAliveStream: CallHandler {
         }
         // A renewal needs the same rights as a revocation.
         try view.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
-            view.keys.keys(ofLease: $0)
+            view.keys.firstKey(ofLease: $0, from: $1)
         }
         v3.ask(.renewLease(id), for: call) { [self] ttl in answer(number, ttl: max(ttl, 0)) }
     }

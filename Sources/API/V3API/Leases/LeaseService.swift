@@ -10,6 +10,9 @@ internal import V3Store
 /// `etcdserverpb.Lease`. Grants and revocations go through the log. The leader counts the time, and
 /// answers questions about it: see `LeaderQuestion`.
 final class LeaseService: V3Service {
+    /// The memory for one lease while the list is sorted.
+    private static let listedLeaseBytes = 160
+
     private unowned let v3: V3Loop
 
     init(_ v3: V3Loop) { self.v3 = v3 }
@@ -40,7 +43,7 @@ final class LeaseService: V3Service {
         let grant = LeaseGrantRequest(ttl: max(request.ttl, ttlMin), id: id)
         v3.propose(.leaseGrant(grant), by: caller, for: call) {
             [v3] call, result throws(V3Error) in
-            guard case .leaseGrant(var response) = result else { throw .timedOut }
+            guard case .ready(.leaseGrant(var response)) = result else { throw .timedOut }
             response.header = v3.header(revision: response.header.revision)
             call.reply(response)
         }
@@ -49,7 +52,7 @@ final class LeaseService: V3Service {
     private func revoke(_ call: any Call, _ request: LeaseRevokeRequest, _ caller: Caller) {
         v3.propose(.leaseRevoke(request), by: caller, for: call) {
             [v3] call, result throws(V3Error) in
-            guard case .done(let revision) = result else { throw .timedOut }
+            guard case .ready(.done(let revision)) = result else { throw .timedOut }
             call.reply(HeaderResponse(header: v3.header(revision: revision)))
         }
     }
@@ -70,12 +73,17 @@ final class LeaseService: V3Service {
             let header = v3.header(revision: view.keys.revision)
             let missing = LeaseTimeToLiveResponse(header: header, id: request.id, ttl: -1)
             guard let lease = view.keys.lease(request.id) else { return call.reply(missing) }
-            let keys = request.keys ? view.keys.keys(ofLease: lease.id) : []
-            for key in keys { try view.users.authorize(reading: KeyRange(key: key), by: caller) }
+            if request.keys { try view.authorize(readingKeysOf: lease.id, by: caller) }
             v3.ask(.timeOfLease(lease.id), for: call) { seconds in
+                guard seconds != LeaderQuestion.noLease else { return call.reply(missing) }
                 let found = LeaseTimeToLiveResponse(
-                    header: header, id: lease.id, ttl: seconds, grantedTTL: lease.ttl, keys: keys)
-                call.reply(seconds == LeaderQuestion.noLease ? missing : found)
+                    header: header, id: lease.id, ttl: seconds, grantedTTL: lease.ttl)
+                guard request.keys else { return call.reply(found) }
+                v3.walk(keysCount: view.keys.keyCount(ofLease: lease.id), for: call) {
+                    LargeResponse(found, keys: view.keys.keys(ofLease: lease.id, from: []))
+                } then: {
+                    $0.reply(to: call)
+                }
             }
         }
     }
@@ -95,22 +103,20 @@ final class LeaseService: V3Service {
         _ view: V3View, _ deadlines: [LeaseDeadlines.Deadline], for call: any Call,
         by caller: Caller
     ) {
-        let count = view.keys.leaseCount + (view.users.isEnabled ? view.keys.keyCount : 0)
-        v3.walk(keysCount: count, for: call) { () throws(V3Error) in
-            try Self.authorizeListing(view, caller)
-            return Self.soonestFirst(view.keys, deadlines)
-        } then: { [v3] leases in
-            let header = v3.header(revision: view.keys.revision)
-            call.reply(LeaseLeasesResponse(header: header, leases: leases))
-        }
-    }
-
-    private static func authorizeListing(_ view: V3View, _ caller: Caller) throws(V3Error) {
-        guard (try? view.users.authorizeRoot(caller)) == nil else { return }
-        for lease in view.keys.leases {
-            for key in view.keys.keys(ofLease: lease.id) {
-                try view.users.authorize(reading: KeyRange(key: key), by: caller)
+        let (count, header) = (view.keys.leaseCount, v3.header(revision: view.keys.revision))
+        v3.walk(keysCount: count, for: call) { [memory = v3.makeMemoryShare()] () throws(V3Error) in
+            for lease in view.keys.leases {
+                try view.authorize(readingKeysOf: lease.id, by: caller)
             }
+            try memory.requireAtMost(count * Self.listedLeaseBytes)
+            let leases = Self.soonestFirst(view.keys, deadlines)
+            var response = LargeResponse()
+            response.append(fieldsOf: LeaseLeasesResponse(header: header, leases: leases))
+            memory.resize(to: response.size)
+            response.memory = memory
+            return response
+        } then: {
+            $0.reply(to: call)
         }
     }
 
@@ -121,5 +127,21 @@ final class LeaseService: V3Service {
         let times = Dictionary(deadlines.lazy.map { ($0.id, $0.time) }) { first, _ in first }
         return keys.leases.map { (times[$0.id] ?? .max, $0.ttl, $0.id) }.sorted { $0 < $1 }
             .map { LeaseStatus(id: $0.2) }
+    }
+}
+
+extension V3View {
+    fileprivate func authorize(readingKeysOf lease: Int64, by caller: Caller) throws(V3Error) {
+        try users.authorize(readingKeysOf: lease, by: caller) {
+            keys.firstKey(ofLease: $0, from: $1)
+        }
+    }
+}
+
+extension LargeResponse {
+    fileprivate init(_ response: LeaseTimeToLiveResponse, keys: LeaseKeyCursor) {
+        self.init()
+        append(fieldsOf: response)
+        append(keys, field: 5)
     }
 }

@@ -62,7 +62,7 @@ final class MaintenanceService: V3Service {
                 return call.reply(AlarmResponse(header: header, alarms: alarms))
             }
             v3.propose(.alarm(request), by: caller, for: call) { call, result throws(V3Error) in
-                guard case .alarm(var response) = result else { throw .timedOut }
+                guard case .ready(.alarm(var response)) = result else { throw .timedOut }
                 response.header = v3.header(revision: v3.view.keys.revision)
                 call.reply(response)
             }
@@ -109,8 +109,10 @@ final class MaintenanceService: V3Service {
             let keys = view.keys
             let revision = request.revision == 0 ? keys.revision : request.revision
             // Even a few keys can have large values.
-            v3.walk(keysCount: .max, for: call) { () throws(V3Error) in
-                try keys.hashKV(at: request.revision)
+            v3.walk(keysCount: .max, for: call) {
+                [memory = v3.makeMemoryShare()] () throws(V3Error) in
+                try memory.requireAtMost(keys.keyCount * MemoryCost.ordering)
+                return try keys.hashKV(at: request.revision)
             } then: { hash in
                 call.reply(
                     HashKVResponse(

@@ -56,6 +56,10 @@ private final class SnapshotTransfer: CallHandler {
     private unowned let v3: V3Loop
     private let admit: (SnapshotTransfer) throws(V3Error) -> Void
     private var phase = Phase.awaitingRequest
+    private let memory: Budget.Share
+
+    /// The encoding of a lease, which is made before the first message.
+    private static let leaseBytes = 160
 
     /// - Parameter admit: is called once the caller is known to be root.
     init(
@@ -63,6 +67,7 @@ private final class SnapshotTransfer: CallHandler {
         admit: @escaping (SnapshotTransfer) throws(V3Error) -> Void
     ) {
         (self.call, self.v3, self.admit) = (call, v3, admit)
+        memory = v3.makeMemoryShare()
     }
 
     var isOpen: Bool { call.isOpen }
@@ -76,6 +81,7 @@ private final class SnapshotTransfer: CallHandler {
     }
 
     func ended() {
+        memory.resize(to: 0)
         guard case .awaitingClient(let messages, _) = exchange(&phase, with: .ended) else { return }
         v3.offload({ messages.discard() }, then: {})
     }
@@ -95,6 +101,9 @@ private final class SnapshotTransfer: CallHandler {
         v3.identify(call) { [self] caller in
             v3.read(isSerializable: true, for: call) { [self] view throws(V3Error) in
                 try view.users.authorizeRoot(caller.get())
+                try memory.requireAtMost(
+                    view.keys.keyCount * MemoryCost.ordering
+                        + view.keys.leaseCount * Self.leaseBytes)
                 try admit(self)
                 let header = v3.header(revision: view.keys.revision)
                 produce(

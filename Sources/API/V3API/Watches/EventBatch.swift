@@ -1,5 +1,4 @@
 internal import GRPCServer
-internal import NIOCore
 internal import ProtoWire
 internal import V3Model
 internal import V3Store
@@ -11,6 +10,8 @@ internal import V3Store
 struct EventBatch {
     /// `WatchResponse.events`
     private static let field = 11
+    /// The field `type` of an event with the value DELETE.
+    private static let deletionKind: [UInt8] = [0x08, 1]
     private static let keptMax = 512
     private static let bytesWanted = 256 << 10
 
@@ -57,7 +58,7 @@ struct EventBatch {
     /// - Parameter response: has no events.
     func send(as response: WatchResponse, filter: EventFilter, on call: any Call) {
         var response = response
-        guard isLarge else {
+        guard isLarge || lastBytes > LargeResponse.copiedBytesMax(on: call) else {
             response.events = events ?? []
             return call.send(response)
         }
@@ -66,19 +67,23 @@ struct EventBatch {
         for (number, (eventBytes, completed)) in fragments.enumerated() {
             response.fragment = number < fullFragments.count
             response.header.revision = completed
-            var (head, left) = (response.encoded(), eventBytes)
-            call.send(size: head.count + eventBytes) { (buffer: inout ByteBuffer) in
-                buffer.writeBytes(head)
-                head = []
-                let start = buffer.writerIndex
-                while buffer.writerIndex - start < min(left, LargeResponse.pieceBytes) {
-                    guard let event = next() else { return false }
-                    buffer.write(event, field: Self.field)
-                }
-                left -= buffer.writerIndex - start
-                return left > 0
+            let head = response.encoded()
+            // The next part is the last.
+            var parts = [MessagePart(bytes: head[...])]
+            call.send(size: head.count + eventBytes) { () -> MessagePart? in
+                parts.popLast() ?? next().map { Self.split($0, into: &parts) }
             }
         }
+    }
+
+    /// Returns the first part of an event. Its versions stay in the store, and go to `rest`.
+    private static func split(_ event: WatchEvent, into rest: inout [MessagePart]) -> MessagePart {
+        if let previous = event.prevKv {
+            rest.append(MessagePart(field: 3, bytes: previous.bytes[...]))
+        }
+        rest.append(MessagePart(field: 2, bytes: event.kv.bytes[...]))
+        let kind = event.kind == .delete ? deletionKind[...] : []
+        return MessagePart(field: field, fieldBytes: event.encodedSize, bytes: kind)
     }
 
     /// Returns a function that gives the events one by one. Only their sizes tell their end.

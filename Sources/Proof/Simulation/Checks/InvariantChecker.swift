@@ -99,7 +99,7 @@ struct InvariantChecker {
                 "\(engine.memberID) has applied entry \(index), which is not committed")
         }
         // Keys of v2 expire in place. A deletion of v3 must not show before its end.
-        let isExpiring = engine.state.isWithinEntry && !engine.state.v3.isDeleting
+        let isExpiring = engine.state.isWithinEntry && !engine.state.v3.isWithinCommand
         guard isExpiring || engine.state.contentHash == reference.hashes[Int(index)] else {
             throw Violation(
                 "equal stores", "\(engine.memberID) has another store after entry \(index)")

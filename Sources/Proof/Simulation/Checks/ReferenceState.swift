@@ -92,7 +92,7 @@ final class ReferenceState {
         expiryChanges.removeAll(keepingCapacity: true)
         (sync, isRepeatedWrite, v3Result) = (nil, false, nil)
         guard case .command(let outcome) = applied else { return }
-        if case .v3(let result)? = outcome.result { v3Result = result }
+        v3Result = outcome.result?.v3Result
         if case .synced? = outcome.note { entry.data.withUnsafeBytes(noteSync) }
         if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(PipelinedWrites.path) })

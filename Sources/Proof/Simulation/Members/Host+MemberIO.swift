@@ -243,7 +243,8 @@ extension Host: MemberIO {
             knownCommit = commit
         }
         if engine.state.isWithinEntry {
-            simulator.coverage.count(engine.state.v3.isDeleting ? .deletionResumed : .expiryResumed)
+            let isOfV3 = engine.state.v3.isWithinCommand
+            simulator.coverage.count(isOfV3 ? .deletionResumed : .expiryResumed)
         }
         guard applied != knownApplied else { return }
         try simulator.checker.hasState(engine)

@@ -4,6 +4,7 @@ import Platform
 import RaftModel
 import StateMachine
 import V3Model
+import V3Store
 
 /// Takes the requests of v3 clients to a member's engine as the v3 API does, and has the answers
 /// checked. Each callback runs once, with nil if the request got no answer from the store.
@@ -123,6 +124,9 @@ final class V3Calls: Workload {
         of name: String, _ outcome: Outcome, from host: Host
     ) throws(Violation) -> Result<V3Result, V3Error>? {
         switch outcome {
+        case .applied(.v3Deferred(let deferred), let at):
+            let resolved = Outcome.applied(.v3(.success(deferred.resolved())), at)
+            return try result(of: name, resolved, from: host)
         case .applied(.v3(let result), let at):
             try simulator.checker.acknowledges(
                 at.raftIndex, at.raftTerm, storeIndex: 0, by: host.id)

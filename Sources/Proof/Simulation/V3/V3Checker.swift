@@ -119,7 +119,7 @@ final class V3Checker {
         let (_, revision, compacted) = revisions.last { $0.index <= index } ?? revisions[0]
         var past = model.earlier(revision: revision, compactRevision: compacted)
         let expected = Result { () throws(V3Error) in try past.apply(.txn(request)) }
-        let result = Result { () throws(V3Error) in V3Result.txn(try view.read(request)) }
+        let result = Result { () throws(V3Error) in try view.read(request).resolved() }
         guard result != expected else { return }
         throw Violation(
             "v3 reads show their revision",

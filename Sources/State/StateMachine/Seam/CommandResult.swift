@@ -1,5 +1,6 @@
 package import V2Store
 package import V3Model
+package import V3Store
 
 /// A store's answer to a `Proposal`. Only the API that made the proposal looks inside.
 package enum CommandResult {
@@ -7,4 +8,14 @@ package enum CommandResult {
     case v2Error(StoreError)
     /// Indirect, so that it does not make the results of v2 larger.
     indirect case v3(Result<V3Result, V3Error>)
+    indirect case v3Deferred(DeferredResult)
+
+    /// The result of a v3 command, with all its keys in memory; nil for v2.
+    package var v3Result: Result<V3Result, V3Error>? {
+        switch self {
+        case .v2Event, .v2Error: nil
+        case .v3(let result): result
+        case .v3Deferred(let result): .success(result.resolved())
+        }
+    }
 }

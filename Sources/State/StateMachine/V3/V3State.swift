@@ -17,9 +17,7 @@ package final class V3State {
     /// The keys before each compaction since the last `takeChanges`.
     private var beforeCompactions: [RevisionView] = []
     private var isReplaced = false
-    /// The command of the entry that is being applied, if it takes several turns.
-    private var deletion: LongDeletion?
-    /// A version whose end frees many keys.
+    /// The version before a snapshot replaced it.
     private var garbage: RevisionView?
 
     /// A replay takes no changes, and must not keep a version for each of its compactions.
@@ -37,67 +35,59 @@ package final class V3State {
     /// See `V3View.awaitsAdoption`.
     package var awaitsAdoption: Bool { skipsThrough > 0 }
 
-    /// Whether a deletion has begun and goes on in the next turn.
-    package var isDeleting: Bool { deletion != nil }
+    /// Whether a command has begun and goes on in the next turn.
+    package var isWithinCommand: Bool { store.isWithinCommand }
 
     func switchOn() { (isOn, skipsThrough, newest) = (true, 0, nil) }
 
-    /// Returns nil if the entry removes more keys than `budget`. The state is then unchanged, and
-    /// the next call must bring the same entry.
-    func apply(_ entry: V3Entry, index: UInt64, budget: inout Int) -> Result<V3Result, V3Error>? {
-        guard deletion == nil else { return continueDeletion(entry.command, budget: &budget) }
+    /// Returns nil if the budget ends before the entry. The state is then unchanged, and the next
+    /// call must bring the same entry.
+    func apply(_ entry: V3Entry, index: UInt64, budget: inout Int) -> CommandResult? {
+        guard budget > 0 else { return nil }
         newest = nil
         do throws(V3Error) {
-            let checked = awaitsAdoption ? entry.command.checkedByEveryEtcd : entry.command
-            try users.authorize(checked, by: entry.header.caller) { store.view.keys(ofLease: $0) }
-            if beginDeletion(entry.command, budget: &budget) {
-                return continueDeletion(entry.command, budget: &budget)
+            if !isWithinCommand {
+                let checked = awaitsAdoption ? entry.command.checkedByEveryEtcd : entry.command
+                try users.authorize(checked, by: entry.header.caller) {
+                    store.view.firstKey(ofLease: $0, from: $1)
+                }
             }
-            let result = try apply(entry.command, index: index)
-            counts.count(entry.command, result)
-            return .success(result)
+            switch try apply(entry.command, index: index, budget: &budget) {
+            case .ready(let result):
+                counts.count(entry.command, result)
+                return .v3(.success(result))
+            case .deferred(let result):
+                counts.count(entry.command, result.resolved(readsKeys: false))
+                return .v3Deferred(result)
+            case nil: return nil
+            }
         } catch {
-            return .failure(error)
+            return .v3(.failure(error))
         }
     }
 
-    /// Returns false for a command that fits the budget, and charges it.
-    private func beginDeletion(_ command: V3Command, budget: inout Int) -> Bool {
-        guard let long = store.deletion(by: command) else { return false }
-        if long.keyCount > budget { deletion = long } else { budget -= long.keyCount }
-        return deletion != nil
-    }
+    var hasGarbage: Bool { garbage != nil || store.hasGarbage }
 
-    private func continueDeletion(_ command: V3Command, budget: inout Int)
-        -> Result<V3Result, V3Error>?
+    func takeGarbage() -> RevisionView? { garbage.take() ?? store.takeGarbage() }
+
+    private func apply(_ command: V3Command, index: UInt64, budget: inout Int) throws(V3Error)
+        -> CommandOutcome?
     {
-        guard let (keys, result) = deletion?.advance(budget: &budget) else { return nil }
-        (garbage, deletion, newest) = (store.view, nil, nil)
-        store.restore(keys)
-        counts.count(command, result)
-        return .success(result)
-    }
-
-    var hasGarbage: Bool { garbage != nil }
-
-    func takeGarbage() -> RevisionView? { garbage.take() }
-
-    private func apply(_ command: V3Command, index: UInt64) throws(V3Error) -> V3Result {
         switch command {
         case .auth(let command): try users.apply(command, index: index)
         case .other: break
         case .compaction:
             keepForWatchers()
-            return try store.apply(command)
+            return try store.apply(command, budget: &budget)
         default:
             // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
             // had.
             let isMark =
                 store.hasAlarm(.noSpace) && !awaitsAdoption
                 && CompactionMark.isAllowed(command, in: store)
-            return try store.apply(command, ignoresNoSpace: isMark)
+            return try store.apply(command, ignoresNoSpace: isMark, budget: &budget)
         }
-        return .done(revision: store.view.revision)
+        return .ready(.done(revision: store.view.revision))
     }
 
     /// A watcher that is up to date must get the changes that the same turn compacts.
@@ -111,7 +101,7 @@ package final class V3State {
 
     /// Frees some of what compactions have dropped. Returns whether more is left.
     package func tidy() -> Bool {
-        guard isOn, !isDeleting, store.needsTidying else { return false }
+        guard isOn, store.needsTidying else { return false }
         newest = nil
         var budget = Self.tidyCount
         store.tidy(budget: &budget)
@@ -134,7 +124,6 @@ package final class V3State {
 
     package func restore(_ view: V3View) {
         if isOn { garbage = store.view }
-        deletion = nil
         store.restore(view.keys)
         (users, isOn, skipsThrough) = (view.users, view.isOn, view.skipsThrough)
         (newest, isReplaced) = (view, true)

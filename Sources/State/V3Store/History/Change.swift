@@ -2,7 +2,7 @@ internal import V3Model
 
 /// A put or a deletion in the history.
 struct Change {
-    /// For a deletion it has only the key and the revision.
+    /// For a deletion only its key counts: see `event`.
     var kv = KeyValue()
     /// The version that this change replaced. It is nil if the key did not exist, and is dropped
     /// some time after a compaction has reached this change.
@@ -18,6 +18,17 @@ struct Change {
     var isDeletion = false
     /// Whether the key's change before this one has the same revision.
     var repeatsKey = false
+
+    /// The version as watchers and hashes see it. A deletion takes its key from the version that it
+    /// replaced, so that deleting many keys needs no memory for copies of them.
+    var event: KeyValue { isDeletion ? kv.withKey { KeyValue(deletionOf: $0, at: main) } : kv }
+
+    /// Lets go of the replaced version, once a compaction has reached this change.
+    mutating func dropReplaced() {
+        replaced = nil
+        // A copy of the key would be no smaller than a version with a tiny value.
+        if isDeletion, kv.bytes.count > kv.keyBounds.count + 32 { kv = event }
+    }
 }
 
 /// The records that a compaction drops because of some changes.
@@ -29,7 +40,7 @@ struct Garbage {
     var events = ContentSum()
 
     mutating func add(_ change: Change) {
-        if change.isDeletion { events += .of(change.kv, sub: change.sub) }
+        if change.isDeletion { events += .of(change.event, sub: change.sub) }
         guard let version = change.replaced else { return }
         let sum = ContentSum.of(version, sub: change.replacedSub)
         if change.repeatsKey { events += sum } else { replaced += sum }

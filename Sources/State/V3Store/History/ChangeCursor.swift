@@ -24,7 +24,8 @@ package struct ChangeCursor: IteratorProtocol, Sequence, Sendable {
     package mutating func next() -> WatchEvent? {
         guard let change = nextChange() else { return nil }
         return WatchEvent(
-            kind: change.isDeletion ? .delete : .put, kv: change.kv, prevKv: prevKv(of: change))
+            kind: change.isDeletion ? .delete : .put, kv: change.event,
+            prevKv: prevKv(of: change))
     }
 
     mutating func nextChange() -> Change? {

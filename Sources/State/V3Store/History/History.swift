@@ -101,7 +101,7 @@ struct History {
             let change = log[position]
             if change.isDeletion { forget(change.kv, position) }
         }
-        if positions.upperBound > start { log.modify(positions) { $0.replaced = nil } }
+        if positions.upperBound > start { log.modify(positions) { $0.dropReplaced() } }
         swept = positions.upperBound
         return positions.count
     }

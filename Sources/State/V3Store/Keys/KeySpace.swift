@@ -6,6 +6,8 @@ struct KeySpace {
     private(set) var history = History()
     /// The sum of all records ever written.
     private var written = ContentSum()
+    /// A read of the newest keys sees no change from this position on. See `Moment`.
+    var horizonMax = Int.max
 
     var count: Int { tree.count }
 
@@ -20,8 +22,8 @@ struct KeySpace {
 
     /// Returns the horizon of a read at `revision`. A revision of 0 or less means the newest.
     func horizon(at revision: Int64) -> Int {
-        revision <= 0
-            ? history.end : history.position(after: max(revision, history.compactRevision))
+        guard revision > 0 else { return min(history.end, horizonMax) }
+        return history.position(after: max(revision, history.compactRevision))
     }
 
     func find(_ key: [UInt8], at revision: Int64 = 0) -> KeyValue? {
@@ -49,16 +51,33 @@ struct KeySpace {
     /// Makes the version that `make` returns for the present one the newest of `key`.
     ///
     /// - Parameter sum: that of the new version, if it is known.
-    mutating func write(
-        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, isDeletion: Bool,
-        sum: ContentSum? = nil, _ make: (KeyValue?) -> KeyValue
+    mutating func put(
+        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, sum: ContentSum? = nil,
+        _ make: (KeyValue?) -> KeyValue
     ) -> (old: KeyValue?, new: KeyValue) {
+        let (old, new) = write(key, main: main, sub: sub, isLive: true, make)
+        written += sum ?? .of(new, sub: sub)
+        return (old, new)
+    }
+
+    /// Returns the version that the deletion replaces.
+    mutating func delete(_ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32) -> KeyValue? {
+        let event = KeyValue(deletionOf: key, at: main)
+        written += .of(event, sub: sub)
+        return write(key, main: main, sub: sub, isLive: false) { $0 ?? event }.old
+    }
+
+    @inline(__always)
+    private mutating func write(
+        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, isLive: Bool,
+        _ make: (KeyValue?) -> KeyValue
+    ) -> (old: KeyValue?, new: KeyValue) {
+        assert(horizonMax == .max, "a view of an earlier moment is only read")
         let position = history.end
         let (old, new) = tree.update(key) {
-            Slot(make($0?.live), sub: sub, isLive: !isDeletion, at: position, replacing: $0)
+            Slot(make($0?.live), sub: sub, isLive: isLive, at: position, replacing: $0)
         }
         history.append(new, replacing: old, main: main)
-        written += sum ?? .of(new.kv, sub: sub)
         return (old?.live, new.kv)
     }
 

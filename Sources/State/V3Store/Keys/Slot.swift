@@ -2,6 +2,7 @@ internal import V3Model
 
 /// A key in the tree: its newest version, or its deletion until a compaction has reached that.
 struct Slot: TreeElement {
+    /// For a deletion only its key counts.
     let kv: KeyValue
     /// The position in the history of the change that wrote `kv`. It is -1 if `kv` was loaded from
     /// before the compacted revision.

@@ -22,8 +22,8 @@ package struct Record: Equatable, Sendable {
 
 /// Yields records in order of revision: first old versions of keys, and then changes.
 ///
-/// The first call of `next` sorts the old versions, which takes 24 bytes for each. So a cursor can
-/// be made on any thread, but should be read on one that may block.
+/// The first call of `next` sorts the old versions, which takes `MemoryCost.ordering` for each. So
+/// a cursor can be made on any thread, but should be read on one that may block.
 package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
     private struct OldVersion {
         let kv: KeyValue
@@ -36,13 +36,15 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
     private var oldVersions: [OldVersion] = []
     private var changes: ChangeCursor
     private let firstRevision: Int64
+    /// An array that grows would need three times its size. Pages that stay untouched cost nothing.
+    private let keyCountMax: Int
 
     /// Yields the versions at `keysRevision` that are below `firstRevision`, and then all changes
     /// from `firstRevision` on.
     init(_ view: RevisionView, keysAt keysRevision: Int64, changesFrom firstRevision: Int64) {
         if firstRevision > 1 { keys = view.space.keys(within: .all, at: keysRevision) }
         changes = view.changes(from: firstRevision)
-        self.firstRevision = firstRevision
+        (self.firstRevision, keyCountMax) = (firstRevision, view.keyCount + view.eventCount)
     }
 
     package mutating func next() -> Record? {
@@ -54,6 +56,7 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
 
     private mutating func sortOldVersions(of keys: KeyCursor) {
         var keys = keys
+        oldVersions.reserveCapacity(keyCountMax)
         while let version = keys.nextVersion() {
             let main = version.kv.modRevision
             guard main < firstRevision else { continue }

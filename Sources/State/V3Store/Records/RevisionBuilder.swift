@@ -81,14 +81,15 @@ package struct RevisionBuilder {
         guard hasKey else { return }
         record.kv.withKey { key in
             let isDeletion = record.isDeletion
-            let kv = isDeletion ? KeyValue(deletionOf: key, at: main) : record.kv
-            let sum = isDeletion ? .of(kv, sub: sub) : summary.sum
+            let (kv, sum) = (record.kv, summary.sum)
             let old =
-                main < compactRevision
-                ? view.space.loadCompacted(kv, sub: sub, isDeletion: isDeletion, sum: sum)
-                : view.space.write(key, main: main, sub: sub, isDeletion: isDeletion, sum: sum) {
-                    _ in kv
-                }.old
+                if main < compactRevision {
+                    view.space.loadCompacted(kv, sub: sub, isDeletion: isDeletion, sum: sum)
+                } else if isDeletion {
+                    view.space.delete(key, main: main, sub: sub)
+                } else {
+                    view.space.put(key, main: main, sub: sub, sum: sum) { _ in kv }.old
+                }
             let lease = summary.lease
             view.leaseTable.move(key, from: old?.lease ?? 0, to: isDeletion ? 0 : lease)
         }

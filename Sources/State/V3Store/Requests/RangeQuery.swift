@@ -59,7 +59,8 @@ struct RangeQuery {
         } else {
             // Without an order or a filter, etcd sorts only the first keys of the range.
             let candidatesCount = request.sortOrder == .none && !hasFilters ? limit + 1 : count
-            kvs = least(limit + 1, of: keys.prefix(candidatesCount).lazy.filter(passesFilters))
+            let candidates = keys.prefix(candidatesCount).lazy.filter(passesFilters)
+            kvs = least(limit + 1, of: candidates, countMax: candidatesCount)
         }
         let more = kvs.count > limit
         if more { kvs.removeLast() }
@@ -77,8 +78,10 @@ struct RangeQuery {
     }
 
     /// Returns the first `count` keys in the requested order. It holds about twice as many at most.
-    private func least(_ count: Int, of keys: some Sequence<KeyValue>) -> [KeyValue] {
+    private func least(_ count: Int, of keys: some Sequence<KeyValue>, countMax: Int) -> [KeyValue]
+    {
         var kept: [Candidate] = []
+        kept.reserveCapacity(min(2 * count, countMax))
         var worst: Candidate?
         for (rank, kv) in keys.enumerated() {
             let candidate = Candidate(kv: kv, number: kv.withFields(sortNumber), rank: rank)

@@ -3,7 +3,14 @@ internal import V3Model
 /// The changes of one command. They share one revision, which the first of them begins.
 struct Step {
     private let main: Int64
-    private var changesCount: UInt32 = 0
+    private(set) var changesCount: UInt32 = 0
+    /// The work so far, in the units of a `budget`: see `RevisionStore.apply`.
+    private(set) var work = 0
+
+    /// Copying or hashing so many bytes takes about as long as one deletion.
+    static let workBytes = 4 << 10
+    /// A cursor shares the tree, so it must be gone before a change. It collects so many keys.
+    private static let batchCount = 256
 
     /// - Parameter revision: the store's revision before the command.
     init(_ revision: Int64) { main = revision + 1 }
@@ -13,7 +20,7 @@ struct Step {
         let (main, sub) = (main, nextSub(in: &view))
         var leases: (old: Int64, new: Int64) = (0, 0)
         let old = request.key.withKey { key in
-            let (old, _) = view.space.write(key, main: main, sub: sub, isDeletion: false) { old in
+            let (old, new) = view.space.put(key, main: main, sub: sub) { old in
                 (old ?? KeyValue()).withFields { fields in
                     leases = (fields.lease, request.ignoreLease ? fields.lease : request.lease)
                     return request.value.withUnsafeBytes { value in
@@ -25,15 +32,16 @@ struct Step {
                 }
             }
             view.leaseTable.move(key, from: leases.old, to: leases.new)
+            work += (new.bytes.count + (old?.bytes.count ?? 0)) / Self.workBytes
             return old
         }
         return PutResponse(header: view.header, prevKv: request.prevKv ? old : nil)
     }
 
+    /// The range must have few keys.
     mutating func delete(_ request: DeleteRangeRequest, in view: inout RevisionView)
         -> DeleteRangeResponse
     {
-        // A cursor shares the tree, so it must be gone before the first change.
         let versions =
             request.range.isSingleKey
             ? view.find(request.key).map { [$0] } ?? [] : Array(view.keys(in: request.range, at: 0))
@@ -43,40 +51,63 @@ struct Step {
             prevKvs: request.prevKv ? versions : [])
     }
 
-    /// The key must exist.
-    mutating func delete(_ key: UnsafeRawBufferPointer, in view: inout RevisionView) {
-        let (main, sub) = (main, nextSub(in: &view))
-        let (old, _) = view.space.write(key, main: main, sub: sub, isDeletion: true) { _ in
-            KeyValue(deletionOf: key, at: main)
-        }
-        view.leaseTable.move(key, from: old?.lease ?? 0, to: 0)
+    /// Deletes keys until `work` has reached `workMax`. Returns whether none is left.
+    mutating func delete(_ range: KeyRange, in view: inout RevisionView, workMax: Int) -> Bool {
+        deleteAll(in: &view, workMax: workMax) { Array($0.keys(in: range, at: 0).prefix($1)) }
     }
 
-    /// Throws before the first change, or not at all.
+    /// As for a range. The lease ends after its last key.
+    mutating func revoke(_ id: Int64, in view: inout RevisionView, workMax: Int = .max) -> Bool {
+        let isDone = deleteAll(in: &view, workMax: workMax) {
+            Array($0.leaseTable.keys(of: id).prefix($1))
+        }
+        if isDone { view.leaseTable.remove(id) }
+        return isDone
+    }
+
+    private mutating func deleteAll(
+        in view: inout RevisionView, workMax: Int,
+        firstKeys: (borrowing RevisionView, _ count: Int) -> [some ContiguousKey]
+    ) -> Bool {
+        while true {
+            let batch = firstKeys(view, Self.batchCount)
+            for key in batch {
+                guard work < workMax else { return false }
+                key.withKey { delete($0, in: &view) }
+            }
+            if batch.count < Self.batchCount { return true }
+        }
+    }
+
+    private mutating func delete(_ key: UnsafeRawBufferPointer, in view: inout RevisionView) {
+        let sub = nextSub(in: &view)
+        let old = view.space.delete(key, main: main, sub: sub)
+        assert(old != nil, "only a key that exists is deleted")
+        view.leaseTable.move(key, from: old?.lease ?? 0, to: 0)
+        work += 1 + (old?.bytes.count ?? 0) / Self.workBytes
+    }
+
+    /// Runs a transaction that `isShort`. Throws before the first change, or not at all.
     mutating func run(_ request: TxnRequest, in view: inout RevisionView) throws(V3Error)
         -> TxnResponse
     {
-        var path = try TxnPath(request, in: view)
-        var response = run(request, along: &path, in: &view)
-        response.header = view.header
-        return response
+        let succeeded = request.compare.allSatisfy { $0.holdsForSingleKey(in: view) }
+        let operations = succeeded ? request.success : request.failure
+        try view.check(operations)
+        let responses = operations.map { run($0, in: &view) }
+        return TxnResponse(header: view.header, succeeded: succeeded, responses: responses)
     }
 
-    private mutating func run(
-        _ request: TxnRequest, along path: inout TxnPath, in view: inout RevisionView
-    ) -> TxnResponse {
-        let succeeded = path.nextOutcome()
-        let operations = succeeded ? request.success : request.failure
-        let responses = operations.map { operation -> ResponseOp in
-            switch operation {
-            case .empty: .empty
-            case .range(let range): .range(RangeQuery(range).response(in: view))
-            case .put(let request): .put(put(request, in: &view))
-            case .deleteRange(let request): .deleteRange(delete(request, in: &view))
-            case .txn(let nested): .txn(run(nested, along: &path, in: &view))
-            }
+    /// Runs an operation on one key, which has passed `RevisionView.check`.
+    mutating func run(_ operation: RequestOp, in view: inout RevisionView) -> ResponseOp {
+        switch operation {
+        case .range(let range): return .range(RangeQuery(range).response(in: view))
+        case .put(let request): return .put(put(request, in: &view))
+        case .deleteRange(let request): return .deleteRange(delete(request, in: &view))
+        case .txn: assertionFailure("`LongCommand` takes nested transactions apart")
+        case .empty: break
         }
-        return TxnResponse(succeeded: succeeded, responses: responses)
+        return .empty
     }
 
     private mutating func nextSub(in view: inout RevisionView) -> UInt32 {
@@ -93,20 +124,4 @@ extension KeyValue {
             key: key, createRevision: 0, modRevision: revision, version: 0,
             value: UnsafeRawBufferPointer(start: nil, count: 0), lease: 0)
     }
-}
-
-extension RevisionView {
-    func checkKey(of request: PutRequest) throws(V3Error) {
-        // The builder takes a record without a key for etcd's mark of a revision.
-        if request.key.isEmpty { throw .emptyKey }
-        if request.needsKey, find(request.key) == nil { throw .keyNotFound }
-    }
-
-    func checkLease(of request: PutRequest) throws(V3Error) {
-        if request.lease != 0, lease(request.lease) == nil { throw .leaseNotFound }
-    }
-}
-
-extension PutRequest {
-    var needsKey: Bool { ignoreValue || ignoreLease }
 }

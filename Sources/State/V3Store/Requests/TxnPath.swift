@@ -1,110 +1,70 @@
 internal import V3Model
 
-/// The branches that a transaction and its nested ones take. All compares see the store as it is
-/// before the first operation.
+/// Finds the branches that a transaction and its nested ones take, a part of the keys at a time.
+/// All compares see the store as it is before the first operation.
 struct TxnPath {
-    /// Most transactions have no nested one, and then need no allocation.
-    private var outer: Bool?
-    private var nested: ArraySlice<Bool> = []
+    /// Comparing so many keys takes about as long as one deletion.
+    private static let keysPerWork = 16
 
-    /// Throws etcd's refusal if an operation on the path cannot be done.
-    init(_ request: TxnRequest, in view: RevisionView) throws(V3Error) {
-        var check = Check()
-        let succeeded = request.compare.allSatisfy { $0.holds(in: view) }
-        outer = succeeded
-        try follow(succeeded ? request.success : request.failure, in: view, &check)
-        if let error = check.rangeError { throw error }
-        if check.hasPutThatNeedsKey { try checkDeletions(of: request) }
-    }
+    /// Whether the compares of each transaction hold, in the order of execution.
+    private(set) var outcomes: [Bool] = []
+    /// The operations on the path, without the transactions around them.
+    private(set) var operations: [RequestOp] = []
+    /// The operations that are not visited yet. The next one is the last.
+    private var unvisited: [RequestOp]
+    /// The compares that are known to hold in the transaction at the end of `unvisited`.
+    private var heldCount = 0
+    /// The keys that the next compare has not seen yet.
+    private var cursor: KeyCursor?
 
-    /// Returns whether the compares of the next transaction hold, in the order of execution.
-    mutating func nextOutcome() -> Bool { outer.take() ?? nested.popFirst() ?? false }
+    init(_ operations: [RequestOp]) { unvisited = operations.reversed() }
 
-    private struct Check {
-        /// etcd reports it only if all puts are valid.
-        var rangeError: V3Error?
-        var hasPutThatNeedsKey = false
-    }
-
-    private mutating func follow(
-        _ operations: [RequestOp], in view: RevisionView, _ check: inout Check
-    ) throws(V3Error) {
-        for operation in operations {
-            switch operation {
-            case .put(let request):
-                try view.checkKey(of: request)
-                try view.checkLease(of: request)
-                if request.needsKey { check.hasPutThatNeedsKey = true }
-            case .range(let request) where request.revision != 0 && check.rangeError == nil:
-                do { try view.checkIsKept(request.revision) } catch { check.rangeError = error }
-            case .txn(let request):
-                let succeeded = request.compare.allSatisfy { $0.holds(in: view) }
-                nested.append(succeeded)
-                try follow(succeeded ? request.success : request.failure, in: view, &check)
-            default:
-                break
+    /// Returns whether the path is complete. `view` must be the same in each call.
+    mutating func advance(in view: RevisionView, budget: inout Int) -> Bool {
+        while let operation = unvisited.last {
+            guard case .txn(let request) = operation else {
+                operations.append(unvisited.removeLast())
+                continue
             }
+            guard let succeeded = allHold(request.compare, in: view, &budget) else { return false }
+            unvisited.removeLast()
+            unvisited += (succeeded ? request.success : request.failure).reversed()
+            outcomes.append(succeeded)
+            heldCount = 0
         }
+        return true
     }
 
-    /// Refuses a put that keeps the value or lease of a key which the transaction has deleted by
-    /// then. etcd panics at such an entry, so its log may end with one.
-    private func checkDeletions(of request: TxnRequest) throws(V3Error) {
-        var (path, deleted) = (self, RangeSet())
-        func visit(_ request: TxnRequest) throws(V3Error) {
-            for operation in path.nextOutcome() ? request.success : request.failure {
-                switch operation {
-                case .deleteRange(let request): deleted.insert(request.range)
-                case .put(let request) where request.needsKey:
-                    if deleted.contains(request.key) { throw .keyNotFound }
-                case .txn(let nested): try visit(nested)
-                default: break
-                }
+    /// Returns nil if the budget ends first.
+    private mutating func allHold(
+        _ compares: [Compare], in view: RevisionView, _ budget: inout Int
+    ) -> Bool? {
+        while heldCount < compares.count {
+            guard let holds = holds(compares[heldCount], in: view, &budget) else { return nil }
+            guard holds else { return false }
+            heldCount += 1
+        }
+        return true
+    }
+
+    private mutating func holds(_ compare: Compare, in view: RevisionView, _ budget: inout Int)
+        -> Bool?
+    {
+        guard budget > 0 else { return nil }
+        budget -= 1
+        if compare.range.isSingleKey { return compare.holdsForSingleKey(in: view) }
+        var isFirst = cursor == nil
+        var keys = cursor.take() ?? view.keys(in: compare.range, at: 0)
+        let operandBytes = if case .value(let value) = compare.operand { value.count } else { 0 }
+        repeat {
+            for _ in 0..<Self.keysPerWork {
+                guard let kv = keys.next() else { return !isFirst || compare.holdsForMissingKey }
+                guard compare.holds(for: kv) else { return false }
+                isFirst = false
             }
-        }
-        try visit(request)
-    }
-}
-
-extension Compare {
-    fileprivate func holds(in view: RevisionView) -> Bool {
-        if range.isSingleKey { return view.find(key).map(holds(for:)) ?? holdsForMissingKey }
-        var keys = view.keys(in: range, at: 0)
-        guard let first = keys.next() else { return holdsForMissingKey }
-        return holds(for: first) && keys.allSatisfy(holds(for:))
-    }
-
-    private var holdsForMissingKey: Bool { target != .value && holds(for: KeyValue()) }
-
-    private func holds(for kv: KeyValue) -> Bool {
-        let order = kv.withFields(order)
-        return switch result {
-        case .equal: order == 0
-        case .notEqual: order != 0
-        case .greater: order > 0
-        case .less: order < 0
-        case .unknown: true
-        }
-    }
-
-    /// Returns a negative number, zero or a positive number if the target is less than, equal to or
-    /// greater than the operand.
-    private func order(of fields: KeyValue.Fields) -> Int {
-        func order(_ left: Int64, _ right: Int64) -> Int {
-            left < right ? -1 : left > right ? 1 : 0
-        }
-        return switch (target, operand) {
-        case (.value, .value(let value)): value.withKey { ByteOrder.compare(fields.value, $0) }
-        case (.value, _): fields.value.count
-        case (.version, .version(let number)): order(fields.version, number)
-        case (.version, _): order(fields.version, 0)
-        case (.create, .createRevision(let number)): order(fields.createRevision, number)
-        case (.create, _): order(fields.createRevision, 0)
-        case (.mod, .modRevision(let number)): order(fields.modRevision, number)
-        case (.mod, _): order(fields.modRevision, 0)
-        case (.lease, .lease(let number)): order(fields.lease, number)
-        case (.lease, _): order(fields.lease, 0)
-        case (.unknown, _): 0
-        }
+            budget -= 1 + Self.keysPerWork * operandBytes / Step.workBytes
+        } while budget > 0
+        cursor = keys
+        return nil
     }
 }

@@ -24,8 +24,8 @@ struct LeaseKeeper {
     /// The nanoseconds that this member has run since the start of the keeper.
     private var elapsed: Int64 = 0
     private var seenAt: Int64
-    /// The nanoseconds for which a deletion has held up the log.
-    private var deletingFor: Int64 = 0
+    /// The nanoseconds for which one command has held up the log.
+    private var heldUpFor: Int64 = 0
     /// The leases of earlier terms that may be missing in `deadlines`.
     private var inherited: AnyIterator<Int64>?
     /// The leases that the current pass for checkpoints has not visited.
@@ -46,12 +46,12 @@ struct LeaseKeeper {
     var time: Int64 { elapsed / 1_000_000 }
 
     /// Called at least once a tick. The clock leaves out the pauses of this member, because it
-    /// could not take keepalives then. Nor can it during a long deletion.
-    mutating func advance(now: Int64, isDeleting: Bool) {
+    /// could not take keepalives then. Nor can it during a long command.
+    mutating func advance(now: Int64, isLogHeldUp: Bool) {
         let gap = now - exchange(&seenAt, with: now)
         let pauseMax = timeouts.heartbeat + timeouts.election / 2
-        deletingFor = isDeleting ? deletingFor + gap : 0
-        guard deletingFor <= pauseMax else { return }
+        heldUpFor = isLogHeldUp ? heldUpFor + gap : 0
+        guard heldUpFor <= pauseMax else { return }
         elapsed += gap > pauseMax ? timeouts.heartbeat : gap
     }
 

@@ -1,0 +1,64 @@
+package import V3Model
+
+/// Upper estimates of the bytes that the store allocates for one key, without its name and value.
+package enum MemoryCost {
+    /// A version's object, its change in the history, and its share of a leaf that is half full.
+    package static let put = 80 + MemoryLayout<Change>.stride + leafShare
+    /// A lease, or a key's place in the index of its lease.
+    package static let lease = 96
+    /// A snapshot, a backup or a hash sorts the compacted keys by their revisions.
+    package static let ordering = 36
+    /// A range that is sorted holds its candidates, half of them again, and the result.
+    package static let sorting = 44
+    /// The change, and the copy of the leaf while readers or a snapshot keep the old one. That
+    /// snapshot has sorted the keys.
+    package static let deletion = MemoryLayout<Change>.stride + leafShare + ordering
+
+    private static let leafShare = 76
+}
+
+/// The most that a command can take, judged by one version of the store.
+package struct CommandCost: Equatable, Sendable {
+    /// The bytes that its puts and leases add, with the reserve for their deletion.
+    package var addedBytes = 0
+    package var deletedCount = 0
+
+    /// Both branches of a transaction count, because earlier commands can change its outcome.
+    package init(_ command: V3Command, in store: RevisionStore) {
+        switch command {
+        case .put(let request): add(request, store)
+        case .deleteRange(let request): add(request, store)
+        case .txn(let request): add(request, store)
+        case .leaseGrant: addedBytes = MemoryCost.lease
+        case .leaseRevoke(let request):
+            // The keys of a lease can each be in another leaf, which is five times their cost.
+            deletedCount = min(5 * store.view.keyCount(ofLease: request.id), store.keyCount)
+        case .compaction, .alarm, .leaseCheckpoint, .auth, .other: break
+        }
+    }
+
+    private mutating func add(_ request: PutRequest, _ store: RevisionStore) {
+        addedBytes += MemoryCost.put + MemoryCost.deletion + request.key.count + request.value.count
+        if request.lease != 0 { addedBytes += MemoryCost.lease + request.key.count }
+        if request.ignoreValue { addedBytes += store.view.find(request.key)?.bytes.count ?? 0 }
+    }
+
+    private mutating func add(_ request: DeleteRangeRequest, _ store: RevisionStore) {
+        let count = request.rangeEnd.isEmpty ? 1 : store.view.count(in: request.range, at: 0)
+        deletedCount = min(deletedCount + count, store.keyCount)
+    }
+
+    private mutating func add(_ request: TxnRequest, _ store: RevisionStore) {
+        for operation in request.success { add(operation, store) }
+        for operation in request.failure { add(operation, store) }
+    }
+
+    private mutating func add(_ operation: RequestOp, _ store: RevisionStore) {
+        switch operation {
+        case .put(let request): add(request, store)
+        case .deleteRange(let request): add(request, store)
+        case .txn(let request): add(request, store)
+        case .range, .empty: break
+        }
+    }
+}
