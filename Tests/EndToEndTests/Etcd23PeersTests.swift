@@ -147,7 +147,7 @@ import Testing
         defer { etcds.stop() }
         etcds.ignoreVersionRequests(2)
         let folder = try TemporaryFolder()
-        #expect(try start(etcds, folder).log.contains("did not tell their version"))
+        #expect(try start(etcds, folder).log.contains("asking again"))
     }
 
     /// While kvd installs a large snapshot, it must answer its leader's heartbeats, or it would

@@ -101,19 +101,18 @@ struct ClusterProbe {
             ])
     }
 
-    /// Asks until a member tells the cluster's version, or all have answered. The first attempt is
-    /// short, because it also waits for members that are down.
+    /// Asks until a member tells the cluster's version, which a new cluster may not have yet. The
+    /// first attempt is short, because it also waits for members that are down.
     private func versions(of hosts: [Member]) -> [MemberID: MemberVersions?] {
-        var versions: [MemberID: MemberVersions?] = [:]
-        for seconds: Int64 in [1, 3, 10] {
-            let peers = hosts.compactMap(Peer.init)
-            versions =
-                (try? client.fetchVersions(of: peers, timeout: .seconds(seconds)).wait()) ?? [:]
-            let answers = versions.values.compactMap { $0 }
-            if answers.count == peers.count || answers.contains(where: { $0.cluster != nil }) {
-                break
-            }
-            log.warning("some members did not tell their version within \(seconds) s")
+        let peers = hosts.compactMap(Peer.init)
+        func ask(seconds: Int64) -> [MemberID: MemberVersions?] {
+            (try? client.fetchVersions(of: peers, timeout: .seconds(seconds)).wait()) ?? [:]
+        }
+        var versions = ask(seconds: 1)
+        for seconds: Int64 in [3, 10, 10] where versions.values.allSatisfy({ $0?.cluster == nil }) {
+            log.warning("no member has told the cluster's version: asking again")
+            for _ in 0..<50 { StartupReservation.rest() }
+            versions = ask(seconds: seconds)
         }
         return versions
     }
