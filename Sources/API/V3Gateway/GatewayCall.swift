@@ -27,6 +27,7 @@ final class GatewayCall: Call, ForeignResponder {
     let metadata: CallMetadata
     let isEndless: Bool
     var mayCommit = false
+    var presence = CallerPresence()
     private(set) var isOpen = true
     var isReadingPaused = false {
         didSet { if oldValue, !isReadingPaused, requests != nil { response.requestTurn() } }
@@ -143,6 +144,7 @@ final class GatewayCall: Call, ForeignResponder {
 
     private func close() {
         (isOpen, requests) = (false, nil)
+        presence.callEnded()
         handler.take()?.ended()
     }
 
@@ -179,6 +181,8 @@ final class GatewayCall: Call, ForeignResponder {
         handler?.stop()
         if isEndless { finish(CallStatus(code: 14, message: "etcdserver: server stopped")) }
     }
+
+    func inputEnded(_ engine: EngineAccess) { presence.inputEnded(engine) }
 
     func abandon() {
         (queue, status) = ([], nil)

@@ -1,3 +1,4 @@
+package import ClientPort
 package import NIOCore
 
 /// The outcome of a call: one of gRPC's codes and a text for the user.
@@ -37,6 +38,7 @@ package protocol Call: AnyObject {
     var isShortOfMemory: Bool { get }
     /// Set once a write is proposed. A deadline then ends the call with code 14 and not 4.
     var mayCommit: Bool { get set }
+    var presence: CallerPresence { get set }
     /// While true, the handler receives no messages, and the client can send only a bounded amount.
     var isReadingPaused: Bool { get set }
 

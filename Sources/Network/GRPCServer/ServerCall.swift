@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import NIOCore
 internal import Platform
 
@@ -38,6 +39,7 @@ final class ServerCall: Call {
     /// The position in the session's list.
     var index = 0
     var mayCommit = false
+    var presence = CallerPresence()
     private(set) var isOpen = true
     private(set) var isWritable = true
     var isReadingPaused = false {
@@ -351,6 +353,7 @@ final class ServerCall: Call {
         counter.take()?.countEnd(code: status?.code ?? 1)
         let handler = handler
         (isOpen, isWritable, reader, incompleteSince) = (false, false, .none, nil)
+        presence.callEnded()
         handler?.ended()
     }
 }

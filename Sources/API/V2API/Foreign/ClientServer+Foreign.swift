@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import HTTPServer
 internal import Monitoring
 internal import NIOCore
@@ -38,7 +39,11 @@ extension ConnectionHandler {
 
     /// A client that closes its sending side during an endless response has hung up.
     func endForeignWithInput() {
-        guard let foreign, foreign.isEndless else { return }
+        guard let foreign else { return }
+        guard foreign.isEndless else {
+            foreign.responder?.inputEnded(loop.engine)
+            return
+        }
         foreign.abandon()
         close(.stream)
     }

@@ -43,6 +43,8 @@ package protocol ForeignResponder: AnyObject {
     func resume()
     /// The server stops.
     func stop()
+    /// The client has closed its sending side, and the response is not endless.
+    func inputEnded(_ engine: EngineAccess)
     /// The connection has closed before the end of the response.
     func abandon()
 }

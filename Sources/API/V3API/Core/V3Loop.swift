@@ -129,11 +129,12 @@ package final class V3Loop {
         submit(V3Entry(command, by: caller), for: .write(call, answer))
     }
 
+    /// - Parameter call: the command is dropped if this ends before a leader's log has it.
     func submit(
-        _ command: V3Command, by caller: Caller,
+        _ command: V3Command, by caller: Caller, for call: (any Call)?,
         then: @escaping (Result<V3Result, V3Error>) -> Void
     ) {
-        submit(V3Entry(command, by: caller), for: .result(then))
+        submit(V3Entry(command, by: caller), for: .result(call, then))
     }
 
     private func submit(_ entry: V3Entry, for waiter: Waiter) {
@@ -151,14 +152,23 @@ package final class V3Loop {
     }
 
     private func proposeWhenOn(_ proposal: Proposal, for waiter: Waiter) {
-        guard !view.takesWrites else {
-            return engine.propose(proposal, ticket: waiters.add(waiter))
-        }
+        guard !view.takesWrites else { return propose(proposal, for: waiter) }
         firstWrite.wait { [self] error in
             if let error { return waiter.receive(.failure(error)) }
-            engine.propose(proposal, ticket: waiters.add(waiter))
+            propose(proposal, for: waiter)
         }
     }
+
+    private func propose(_ proposal: Proposal, for waiter: Waiter) {
+        let call = waiter.call
+        if let call, isAbandoned(call) { return waiter.receive(.failure(V3Error(.abandoned))) }
+        let ticket = waiters.add(waiter)
+        engine.propose(proposal, ticket: ticket)
+        call?.presence.proposed(ticket, to: engine)
+    }
+
+    /// Whether the client has gone, so that no write of the call may be proposed.
+    func isAbandoned(_ call: any Call) -> Bool { !call.isOpen || call.presence.hasLeft(engine) }
 
     /// Switches v3 on if it is off. An error ends the call.
     func whenOn(for call: any Call, then: @escaping () -> Void) {

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import GRPCServer
 internal import MemberEngine
 internal import StateMachine
@@ -9,12 +10,22 @@ enum Waiter {
     typealias Answer = (any Call, CommandOutcome) throws(V3Error) -> Void
 
     case outcome((Outcome) -> Void)
-    case result((Result<V3Result, V3Error>) -> Void)
+    /// A write without a call is carried out even if its client has gone.
+    case result((any Call)?, (Result<V3Result, V3Error>) -> Void)
     /// Any error ends the call.
     case write(any Call, Answer)
 
+    var call: (any Call)? {
+        switch self {
+        case .outcome: nil
+        case .result(let call, _): call
+        case .write(let call, _): call
+        }
+    }
+
     func receive(_ outcome: Outcome) {
         if case .outcome(let then) = self { return then(outcome) }
+        call?.presence.answered()
         switch outcome {
         case .applied(.v3(let result), _): receive(result)
         case .applied(.v3Deferred(let result), _):
@@ -30,7 +41,7 @@ enum Waiter {
     func receive(_ result: Result<V3Result, V3Error>) {
         switch self {
         case .outcome: assertionFailure("it waits for no command")
-        case .result(let then): then(result)
+        case .result(_, let then): then(result)
         case .write(let call, let answer):
             call.attempt { () throws(V3Error) in try answer(call, .ready(result.get())) }
         }

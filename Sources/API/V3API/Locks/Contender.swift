@@ -79,7 +79,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         guard request.lease == 0 else { return enqueue() }
         self.request.lease = .random(in: 1 ... .max)
         let grant = LeaseGrantRequest(ttl: Self.defaultTTL, id: self.request.lease)
-        v3.submit(.leaseGrant(grant), by: caller) { [self] result in
+        v3.submit(.leaseGrant(grant), by: caller, for: call) { [self] result in
             if case .failure(let error) = result { return call.finish(error.ofLockService) }
             if call.isOpen { enqueue() }
         }
@@ -93,7 +93,8 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     func ended() {
         stopWatching()
         guard let createdAt = createdAt.take(), !isStopped else { return }
-        v3.submit(checking: TxnRequest(deleting: key, createdAt: createdAt), by: caller) { _ in }
+        let deletion = TxnRequest(deleting: key, createdAt: createdAt)
+        v3.submit(checking: deletion, by: caller, for: nil) { _ in }
     }
 
     // MARK: - Steps
@@ -107,7 +108,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
                 result: .notEqual, target: .value, key: key, operand: .value(value))
             txn.failure.append(.txn(TxnRequest(compare: [differs], success: [.put(put)])))
         }
-        v3.submit(checking: txn, by: caller) { [self] result in
+        v3.submit(checking: txn, by: caller, for: call) { [self] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response): didEnqueue(response)

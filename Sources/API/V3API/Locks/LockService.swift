@@ -83,7 +83,7 @@ final class LockService: V3Service {
         _ request: TxnRequest, by caller: Caller, for call: any Call, otherwise: V3Error? = nil
     ) {
         call.mayCommit = true
-        v3.submit(checking: request, by: caller) { [v3] result in
+        v3.submit(checking: request, by: caller, for: call) { [v3] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response):
@@ -97,13 +97,13 @@ final class LockService: V3Service {
 extension V3Loop {
     /// Checks the form of a transaction, and proposes it.
     func submit(
-        checking request: TxnRequest, by caller: Caller,
+        checking request: TxnRequest, by caller: Caller, for call: (any Call)?,
         then: @escaping (Result<TxnResponse, V3Error>) -> Void
     ) {
         do { try RequestCheck.check(request, operationsMax: .max) } catch {
             return then(.failure(error))
         }
-        submit(.txn(request), by: caller) { result in
+        submit(.txn(request), by: caller, for: call) { result in
             then(
                 result.flatMap {
                     if case .txn(let response) = $0 {

@@ -147,9 +147,11 @@ final class ClusterService: V3Service {
     }
 
     private func propose(_ change: ConfChange, for call: any Call, then: @escaping () -> Void) {
+        guard !v3.isAbandoned(call) else { return call.finish(V3Error(.abandoned)) }
         call.mayCommit = true
         let isPromotion = change.isPromotion
         let ticket = v3.ticket { outcome in
+            call.presence.answered()
             switch outcome {
             case .memberChange(_, .success): then()
             case .memberChange(_, .failure(let error)):
@@ -161,6 +163,7 @@ final class ClusterService: V3Service {
         }
         // A learner has no vote, and one that is promoted runs. Neither endangers the quorum.
         v3.engine.propose(change, isForced: change.isLearner || isPromotion, ticket: ticket)
+        call.presence.proposed(ticket, to: v3.engine)
     }
 }
 
