@@ -1,4 +1,5 @@
 import BlockingGRPC
+import Foundation
 import ProcessSupport
 import Testing
 import V3Model
@@ -29,6 +30,25 @@ import V3Model
             "/v3lockpb.Lock/Unlock", UnlockRequest(key: first.key))
         let last: LockResponse = try next(of: calls[3])
         #expect(last.key == Array("n/25".utf8) && last.header.revision == unlocked.header.revision)
+    }
+
+    /// The first member is paused, so it learns of the cancellation after the retry has the lock.
+    @Test func aCancelledCallDoesNotTakeTheLockFromItsRetry() throws {
+        let server = try KeysCluster(size: 3)
+        let (first, other, path) = (server.keys, try server.connect(1), "/v3lockpb.Lock/Lock")
+        let held: LockResponse = try other.grpc.call(path, LockRequest(name: Self.name))
+        let request = LockRequest(name: Self.name, lease: try first.grant(7))
+        let cancelled = try first.contend(path, request)
+        let member = try #require(server.cluster.members[0])
+        member.kill(SIGSTOP)
+        cancelled.cancel()
+        try waitUntil("a leader among the others") { (try? other.put("probe")) != nil }
+        let _: UnlockResponse = try other.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        let retry: LockResponse = try other.grpc.call(path, request)
+        member.kill(SIGCONT)
+        try waitUntil("a write behind the deletion") { (try? first.put("probe")) != nil }
+        #expect(try first.range(RangeRequest(key: retry.key)).count == 1)
     }
 
     @Test func aLockWithoutALeaseGetsOne() throws {

@@ -44,7 +44,11 @@ extension CampaignRequest: ContenderRequest {
 ///                                                          └── wait for the deletion of the
 ///                                                              youngest of them
 ///
-/// So a release wakes one contender. A call that its client gives up deletes its key.
+/// So a release wakes one contender.
+///
+/// A call that its client gives up deletes its key. That deletion can reach the log late, when a
+/// retry with the same lease holds the lock. So it requires an unchanged key, and a call that has
+/// found its key writes it again before it responds.
 final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     /// The TTL in seconds of the lease for a request without one, as in etcd.
     private static var defaultTTL: Int64 { 60 }
@@ -53,16 +57,21 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private let call: any Call
     private let v3: V3Loop
     private let hub: WatchHub
+    private let holders: RecentHolders
     private var request = Request()
     private var caller = Caller()
     /// The create revision of the key while it stands in the queue.
     private var createdAt: Int64?
+    /// The key's last change, as far as this call knows.
+    private var modifiedAt: Int64 = 0
+    /// Whether an earlier call made that change.
+    private var isInherited = false
     private var hasWaited = false
     private var isStopped = false
     private var watchers: [Watcher] = []
 
-    init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub) {
-        (self.call, self.v3, self.hub) = (call, v3, hub)
+    init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub, _ holders: RecentHolders) {
+        (self.call, self.v3, self.hub, self.holders) = (call, v3, hub, holders)
     }
 
     private var queue: LockQueue { LockQueue(name: request.name) }
@@ -92,8 +101,10 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     func ended() {
         stopWatching()
-        guard let createdAt = createdAt.take(), !isStopped else { return }
-        let deletion = TxnRequest(deleting: key, createdAt: createdAt)
+        guard createdAt.take() != nil, !isStopped else { return }
+        let deletion = TxnRequest(
+            compare: [Compare(target: .mod, key: key, operand: .modRevision(modifiedAt))],
+            success: [.deleteRange(DeleteRangeRequest(key: key))])
         v3.submit(checking: deletion, by: caller, for: nil) { _ in }
     }
 
@@ -119,8 +130,12 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private func didEnqueue(_ response: TxnResponse) {
         call.mayCommit = false
         var revision = response.header.revision
+        (modifiedAt, isInherited) = (revision, false)
         if case .range(let existing) = response.responses.first, let kv = existing.kvs.first {
             revision = kv.createRevision
+            isInherited = true
+            if case .txn(let update) = response.responses.last { isInherited = !update.succeeded }
+            if isInherited { modifiedAt = kv.modRevision }
         }
         // An earlier call may hold the lock with this key. Only a key that waits may be deleted.
         if response.succeeded { createdAt = revision }
@@ -145,6 +160,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     /// After a wait this member may be behind, and the key's lease may have ended meanwhile.
     private func respond(createdAt revision: Int64, at storeRevision: Int64) {
+        guard !isInherited || holders.contains(revision) else { return claim(createdAt: revision) }
         guard !hasWaited else {
             return v3.read(isSerializable: false, for: call) { [self] view in
                 guard view.keys.find(key)?.createRevision == revision else { return finishLost() }
@@ -153,8 +169,25 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
             }
         }
         createdAt = nil
+        holders.insert(revision)
         let header = v3.header(revision: storeRevision)
         call.reply(request.response(header: header, key: key, createdAt: revision))
+    }
+
+    /// Writes the key again, so that no earlier call can delete it.
+    private func claim(createdAt revision: Int64) {
+        let put = PutRequest(key: key, ignoreValue: true, ignoreLease: true)
+        let txn = TxnRequest(if: key, createdAt: revision, then: .put(put))
+        v3.submit(checking: txn, by: caller, for: call) { [self] result in
+            switch result {
+            case .failure(let error): call.finish(error.ofLockService)
+            case .success(let response) where response.succeeded:
+                (modifiedAt, isInherited) = (response.header.revision, false)
+                if exchange(&hasWaited, with: false) { createdAt = revision }
+                if call.isOpen { respond(createdAt: revision, at: modifiedAt) } else { ended() }
+            case .success: if hasWaited { finishLost() } else { enqueue() }
+            }
+        }
     }
 
     private func finishLost() {

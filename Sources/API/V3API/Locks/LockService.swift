@@ -12,6 +12,7 @@ internal import V3Store
 final class LockService: V3Service {
     private unowned let v3: V3Loop
     private let hub: WatchHub
+    private let holders = RecentHolders()
 
     init(_ v3: V3Loop) {
         self.v3 = v3
@@ -20,12 +21,12 @@ final class LockService: V3Service {
 
     var methods: [String: Method] {
         [
-            "/v3lockpb.Lock/Lock": v3.serverStream(isUnary: true) { [unowned v3, hub] in
-                Contender<LockRequest>($0, v3, hub)
+            "/v3lockpb.Lock/Lock": v3.serverStream(isUnary: true) { [unowned self] in
+                Contender<LockRequest>($0, v3, hub, holders)
             },
             "/v3lockpb.Lock/Unlock": v3.unary(unlock),
-            "/v3electionpb.Election/Campaign": v3.serverStream(isUnary: true) { [unowned v3, hub] in
-                Contender<CampaignRequest>($0, v3, hub)
+            "/v3electionpb.Election/Campaign": v3.serverStream(isUnary: true) { [unowned self] in
+                Contender<CampaignRequest>($0, v3, hub, holders)
             },
             "/v3electionpb.Election/Proclaim": v3.unary(proclaim),
             "/v3electionpb.Election/Leader": v3.unary(leader),
