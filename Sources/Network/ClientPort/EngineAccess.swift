@@ -52,6 +52,14 @@ package final class EngineAccess {
         }
     }
 
+    /// See `MemberState.historyNumber`.
+    package var historyNumber: UInt64 {
+        switch location {
+        case .local(let engine): engine.state.historyNumber
+        case .remote(let remote): remote.state.historyNumber
+        }
+    }
+
     package var appliedAt: AppliedAt {
         switch location {
         case .local(let engine): engine.appliedAt

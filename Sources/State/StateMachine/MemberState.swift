@@ -3,6 +3,7 @@ package import V2Store
 import ProtoWire
 package import RaftModel
 import V3Model
+import V3Store
 
 /// The state machine of a member. To be used by one thread. See `StateMachine`.
 package final class MemberState {
@@ -25,6 +26,9 @@ package final class MemberState {
     package var removalBudget = Int.max
     /// Whether the entry after `appliedIndex` is begun: see `Applied.unfinished`.
     package private(set) var isWithinEntry = false
+    /// Changes when the state is replaced by one that does not continue it. Revisions from before
+    /// mean nothing then.
+    package private(set) var historyNumber: UInt64 = 0
     private var endedWatches: [WatcherID] = []
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
@@ -104,6 +108,9 @@ package final class MemberState {
 
     /// Moves the events for watchers since the last call into `changes`.
     package func moveChanges(into changes: inout StateChanges) {
+        if changes.historyNumber != historyNumber {
+            (changes.v3Keys, changes.historyNumber) = ([], historyNumber)
+        }
         v3.moveChanges(into: &changes)
         if v2Store.hasNotifications { changes.v2Notifications += v2Store.takeNotifications() }
         guard !endedWatches.isEmpty else { return }
@@ -360,6 +367,7 @@ package final class MemberState {
     ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
+        if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
         v3.restore(image.v3)
         (appliedIndex, appliedTerm) = (image.index, image.term)
         isWithinEntry = false

@@ -37,7 +37,10 @@ final class LockService: V3Service {
         ]
     }
 
-    func deliver(_ changes: StateChanges) { hub.deliver(changes.v3Keys) }
+    func deliver(_ changes: StateChanges) { hub.deliver(changes) }
+
+    /// A repair delivers no keys if it has switched v3 off.
+    func tick(now: Int64) { hub.followRepair() }
 
     private func unlock(
         _ call: any Call, _ request: UnlockRequest, _ caller: Caller

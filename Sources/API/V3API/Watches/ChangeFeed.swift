@@ -26,6 +26,8 @@ final class ChangeFeed {
     /// An event adds this to the size of a round, and a match adds 1.
     private static let eventSize = 32
 
+    /// The `MemberState.historyNumber` to which its revisions belong.
+    let historyNumber: UInt64
     /// The first revision of the next round, or of the one that is being collected.
     private(set) var position: Int64
     /// Every watcher was handed all its events up to this revision.
@@ -35,7 +37,9 @@ final class ChangeFeed {
     /// The watchers that have a batch. Some may have left.
     private var matched = Deque<Watcher>()
 
-    init(position: Int64) { (self.position, completed) = (position, position - 1) }
+    init(position: Int64, historyNumber: UInt64) {
+        (self.position, completed, self.historyNumber) = (position, position - 1, historyNumber)
+    }
 
     var isEmpty: Bool { index.isEmpty }
     var isCollecting: Bool { scan != nil }
@@ -61,12 +65,12 @@ final class ChangeFeed {
         matched.removeAll()
     }
 
-    /// Removes all watchers, which then know their next revision. Call it between rounds.
+    /// Removes all watchers, which then know their next revision if it is called between rounds.
     func dissolve() -> [Watcher] {
         let watchers = index.elements
         index.removeAll()
         for watcher in watchers {
-            (watcher.feed, watcher.next) = (nil, max(watcher.next, position))
+            (watcher.feed, watcher.batch, watcher.next) = (nil, nil, max(watcher.next, position))
         }
         return watchers
     }

@@ -33,6 +33,9 @@ struct StreamProgress {
     /// No later answer may have a lower revision.
     mutating func require(_ revision: Int64) { lowestAnswer = max(lowestAnswer, revision) }
 
+    /// A repair can take the store back to `revision`.
+    mutating func limit(to revision: Int64) { lowestAnswer = min(lowestAnswer, revision) }
+
     func canAnswer(with revision: Int64) -> Bool { revision >= lowestAnswer }
 
     /// Returns whether a watcher starts after `revision`, which never decreases.

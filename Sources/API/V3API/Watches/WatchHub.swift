@@ -22,6 +22,9 @@ final class Backlog {
 ///
 /// No event waits in a queue. So a slow client costs no memory, until a compaction ends its watch.
 /// All work is done in turns, between which the event loop serves its sockets.
+///
+/// A repair replaces the history. All watchers then end as after a compaction, because their
+/// clients have to read anew. After any other end a client would resume at its old revision.
 final class WatchHub {
     private struct CatchUp {
         let feed: ChangeFeed
@@ -35,7 +38,7 @@ final class WatchHub {
 
     private let loop: ClientLoop
     private let newest: () -> RevisionView
-    private let live = ChangeFeed(position: 1)
+    private var live: ChangeFeed
     /// The versions that the live feed has yet to read. Each but the last precedes a compaction.
     private var versions = Deque<RevisionView>()
     private var catchUps = Deque<CatchUp>()
@@ -47,6 +50,7 @@ final class WatchHub {
     /// - Parameter newest: gives the store. It may be ahead of the deliveries, but not behind.
     init(_ loop: ClientLoop, newest: @escaping () -> RevisionView) {
         (self.loop, self.newest) = (loop, newest)
+        live = ChangeFeed(position: 1, historyNumber: loop.engine.historyNumber)
     }
 
     /// The live watchers were handed all their events up to this revision.
@@ -61,6 +65,7 @@ final class WatchHub {
 
     /// The receiver gets nothing before this returns.
     func add(_ watcher: Watcher) {
+        followRepair()
         serial += 1
         watcher.serial = serial
         guard watcher.next < firstLiveRevision() else { return live.add(watcher) }
@@ -91,6 +96,16 @@ final class WatchHub {
         scheduleTurn()
     }
 
+    /// Starts a new live feed if the history was replaced. Feeds of the old history end their
+    /// watchers in their next turn.
+    func followRepair() {
+        let number = loop.engine.historyNumber
+        guard number != live.historyNumber else { return }
+        for watcher in live.dissolve() { putBehind(watcher) }
+        live = ChangeFeed(position: 1, historyNumber: number)
+        skipLive(through: newest().revision)
+    }
+
     private func firstLiveRevision() -> Int64 {
         if live.isEmpty { skipLive(through: newest().revision) }
         return live.firstUnread
@@ -103,7 +118,9 @@ final class WatchHub {
 
     private func putBehind(_ watcher: Watcher) {
         let backlog = watcher.receiver.backlog
-        let feed = backlog.forming ?? ChangeFeed(position: watcher.next)
+        if backlog.forming?.historyNumber != live.historyNumber { backlog.forming = nil }
+        let feed =
+            backlog.forming ?? ChangeFeed(position: watcher.next, historyNumber: live.historyNumber)
         if backlog.forming == nil {
             backlog.forming = feed
             catchUps.append(CatchUp(feed: feed, receiver: watcher.receiver))
@@ -116,10 +133,10 @@ final class WatchHub {
 
     // MARK: - Turns
 
-    /// - Parameter views: the version before each compaction, and then the newest.
-    func deliver(_ views: [RevisionView]) {
-        guard !views.isEmpty, !live.isEmpty else { return }
-        for view in views {
+    func deliver(_ changes: StateChanges) {
+        followRepair()
+        guard changes.historyNumber == live.historyNumber, !live.isEmpty else { return }
+        for view in changes.v3Keys {
             let isCovered = versions.last?.compactRevision == view.compactRevision
             if isCovered || view.compactRevision < live.position { _ = versions.popLast() }
             if versions.count == Self.versionsMax { versions.removeFirst() }
@@ -139,6 +156,7 @@ final class WatchHub {
     /// A turn grows with the time that the event loop spent on other work. So watchers keep up with
     /// any rate of writes, and those that are behind take a fifth of a busy loop.
     private func runTurn() {
+        followRepair()
         let waited = scheduledAt.take().map { MachineClock.monotonicNanoseconds - $0 } ?? 0
         runLive(nanoseconds: Self.liveTurnNanoseconds.nearest(to: waited))
         var turn = Turn(nanoseconds: Self.catchUpTurnNanoseconds.nearest(to: waited / 4))
@@ -199,6 +217,10 @@ final class WatchHub {
     /// Continues a round of watchers that are behind. Returns whether they need another turn.
     private func run(_ catchUp: CatchUp, _ turn: inout Turn) -> Bool {
         let (feed, receiver) = (catchUp.feed, catchUp.receiver)
+        guard feed.historyNumber == live.historyNumber else {
+            lose(feed.dissolve(), of: receiver, compactRevision: newest().revision)
+            return false
+        }
         if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp) }
         feed.collect(during: &turn)
         while !turn.isOver, !feed.isBetweenRounds, receiver.isWritable {
@@ -226,11 +248,13 @@ final class WatchHub {
         let (feed, backlog, view) = (catchUp.feed, catchUp.receiver.backlog, newest())
         if backlog.forming === feed { backlog.forming = nil }
         let lost = feed.skipCompacted(below: view.compactRevision)
-        backlog.watchersCount -= lost.count
-        for watcher in lost {
-            catchUp.receiver.lose(watcher, compactRevision: view.compactRevision)
-        }
+        lose(lost, of: catchUp.receiver, compactRevision: view.compactRevision)
         if !feed.isEmpty { feed.beginRound(in: view) }
+    }
+
+    private func lose(_ lost: [Watcher], of receiver: any WatchReceiver, compactRevision: Int64) {
+        receiver.backlog.watchersCount -= lost.count
+        for watcher in lost { receiver.lose(watcher, compactRevision: compactRevision) }
     }
 }
 

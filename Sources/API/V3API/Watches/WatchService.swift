@@ -20,5 +20,8 @@ final class WatchService: V3Service {
         ]
     }
 
-    func deliver(_ changes: StateChanges) { hub.deliver(changes.v3Keys) }
+    func deliver(_ changes: StateChanges) { hub.deliver(changes) }
+
+    /// A repair delivers no keys if it has switched v3 off.
+    func tick(now: Int64) { hub.followRepair() }
 }

@@ -172,6 +172,7 @@ final class WatchStream: CallHandler, WatchReceiver {
 
     func lose(_ watcher: Watcher, compactRevision: Int64) {
         lostCount += 1
+        progress.limit(to: v3.view.keys.revision)
         call.send(
             WatchResponse(
                 header: v3.header(revision: 0), watchID: watcher.id, canceled: true,

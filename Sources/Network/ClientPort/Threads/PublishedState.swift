@@ -9,6 +9,7 @@ internal import Synchronization
 struct PublishedState: Sendable {
     var view: ReadView
     var history: HistoryBounds
+    var historyNumber: UInt64
     var appliedAt: AppliedAt
     var isReadable: Bool
     var standing: Standing
@@ -25,6 +26,7 @@ struct PublishedState: Sendable {
         engine.advance(monotonic: now, wall: WallClock.unixNanoseconds)
         view = engine.state.readView
         history = engine.state.historyBounds
+        historyNumber = engine.state.historyNumber
         appliedAt = engine.appliedAt
         (isReadable, standing) = (engine.isReadable, engine.standing)
         clockOffset = engine.clusterTime &- now

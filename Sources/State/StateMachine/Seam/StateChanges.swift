@@ -14,6 +14,8 @@ package struct StateChanges: Sendable {
     /// The v3 keys before each compaction of the turn, and then at its end. Empty if no revision
     /// was added. Watchers read their events from these.
     package var v3Keys: [RevisionView] = []
+    /// The `MemberState.historyNumber` of `v3Keys`.
+    package var historyNumber: UInt64 = 0
 
     package init() {}
 

@@ -12,6 +12,7 @@ package struct WaitingChanges: Sendable {
     private static let deliveryBytes = 256
 
     private var versions: [RevisionView] = []
+    private var historyNumber: UInt64 = 0
     private var eventBytes = 0
     private var oldestIndex = UInt64.max
 
@@ -20,6 +21,7 @@ package struct WaitingChanges: Sendable {
     /// Takes the v3 keys out of `changes`, and measures its v2 events.
     package init(taking changes: inout StateChanges) {
         swap(&versions, &changes.v3Keys)
+        historyNumber = changes.historyNumber
         guard let first = changes.v2Notifications.first else { return }
         oldestIndex = first.event.index
         eventBytes = Self.deliveryBytes
@@ -40,8 +42,10 @@ package struct WaitingChanges: Sendable {
         eventBytes += later.eventBytes
         oldestIndex = min(oldestIndex, later.oldestIndex)
         var needless = WaitingChanges()
-        guard !versions.isEmpty else {
-            versions = later.versions
+        guard !later.versions.isEmpty else { return needless }
+        guard !versions.isEmpty, historyNumber == later.historyNumber else {
+            needless.versions = exchange(&versions, with: later.versions)
+            historyNumber = later.historyNumber
             return needless
         }
         for version in later.versions {
@@ -64,7 +68,9 @@ package struct WaitingChanges: Sendable {
     }
 
     /// Puts the v3 keys into the changes of the last delivery.
-    package func complete(_ changes: inout StateChanges) { changes.v3Keys = versions }
+    package func complete(_ changes: inout StateChanges) {
+        (changes.v3Keys, changes.historyNumber) = (versions, historyNumber)
+    }
 }
 
 extension MemberState {

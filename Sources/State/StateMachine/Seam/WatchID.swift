@@ -30,7 +30,9 @@ internal import V2Store
 extension StateChanges {
     /// Appends each change to the element of its watch's thread, and keeps the order.
     package func distribute(to threads: inout [StateChanges]) {
-        if !v3Keys.isEmpty { for thread in threads.indices { threads[thread].v3Keys = v3Keys } }
+        for thread in threads.indices where !v3Keys.isEmpty {
+            (threads[thread].v3Keys, threads[thread].historyNumber) = (v3Keys, historyNumber)
+        }
         for notification in v2Notifications {
             let thread = WatchID(rawValue: notification.watcher.rawValue).thread
             threads[thread].v2Notifications.append(notification)

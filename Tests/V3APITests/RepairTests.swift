@@ -1,0 +1,60 @@
+import BlockingGRPC
+import BlockingHTTP
+import Foundation
+import ProcessSupport
+import Processes
+import Testing
+import V3Model
+
+@Suite(.serialized) struct RepairTests {
+    /// Returns a cluster whose last member has another history, at a much higher revision.
+    private func clusterWithOddMember(_ flags: [String]) throws -> KvdCluster {
+        let source = try KeysCluster()
+        try source.keys.put("k")
+        let timing = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+        let cluster = try KvdCluster(size: 3, extra: timing + ["--verify-every", "100"] + flags)
+        let backup = cluster.folder.path("backup.ksnap")
+        try Data(source.cluster.client(0).request("GET", "/v2/admin/backup").body)
+            .write(to: URL(fileURLWithPath: backup))
+        let peers = cluster.peerPorts.enumerated().map { "m\($0 + 1)=http://127.0.0.1:\($1)" }
+        for n in 1...3 {
+            let words = [
+                "restore", backup, "--to", cluster.folder.path("m\(n).etcd"), "--name", "m\(n)",
+                "--initial-cluster", peers.joined(separator: ","),
+            ]
+            let bump = n == 3 ? ["--bump-revision", "1000000", "--mark-compacted"] : []
+            _ = try Invocation(built: "kvd-dump", words + bump).output()
+        }
+        for n in 0..<2 { try cluster.start(n) }
+        try cluster.waitReady()
+        try cluster.start(2)
+        try cluster.waitReady()
+        return cluster
+    }
+
+    @Test(arguments: ["0", "2"])
+    func aRepairEndsTheWatchesOfBothAPIs(threads: String) throws {
+        let cluster = try clusterWithOddMember(["--client-threads", threads])
+        let (good, odd) = (try KeysClient(cluster, 0), try KeysClient(cluster, 2))
+        let (watches, v2) = (try odd.watches(), try cluster.client(2))
+        try #require(try watches.create(WatchCreateRequest(key: [1])).header.revision > 1_000_000)
+        try v2.send("GET", "/v2/keys/idle?wait=true&stream=true")
+        let head = try v2.head()
+        try waitUntil("the repair", within: .seconds(30)) {
+            let revision = try (0..<20).map { _ in try good.put("k") }.max()
+            return (try? odd.range(RangeRequest(key: [1])))?.header.revision == revision
+        }
+        let end = try watches.next()
+        #expect(end.canceled && (1..<1_000_000).contains(end.compactRevision))
+        #expect(String(decoding: try v2.body(of: head), as: UTF8.self).contains("401"))
+
+        // The same stream serves the new history.
+        try watches.cancel(0)
+        #expect(try watches.next().canceled)
+        try watches.create(WatchCreateRequest(prefix: "k"))
+        let revision = try good.put("k")
+        #expect(try watches.events(1).map(\.kv.modRevision) == [revision])
+        try watches.requestProgress()
+        #expect(try watches.next().header.revision == revision)
+    }
+}
