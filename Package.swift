@@ -205,7 +205,7 @@ let swiftTargets: [Target] = [
             nioHTTP, nioPosix, nioSSL,
         ]),
 
-    module("Sources/Programs/CommandSupport", ["TextFormats"]),
+    module("Sources/Programs/CommandSupport", ["TextFormats", "V3Model"]),
     module(
         "Sources/Programs/Daemon",
         [

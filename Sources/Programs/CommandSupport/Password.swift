@@ -1,5 +1,6 @@
 internal import Foundation
 internal import Glibc
+internal import V3Model
 
 /// Asks for a password on the terminal, and disables echo with `stty`.
 package enum Password {
@@ -47,7 +48,7 @@ package enum Password {
     }
 
     private static func trimmed(_ line: ArraySlice<UInt8>) -> String {
-        String(decoding: line, as: UTF8.self)
+        String(exactBytes: line)
             .trimmingCharacters(in: .whitespaces.union(CharacterSet(charactersIn: "\r\u{FEFF}")))
     }
 

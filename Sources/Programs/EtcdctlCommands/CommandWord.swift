@@ -1,3 +1,5 @@
+internal import V3Model
+
 /// A command-line argument as raw bytes, so that a value with invalid UTF-8 is stored unchanged.
 package struct CommandWord: Equatable, Sendable, ExpressibleByStringLiteral {
     package let bytes: [UInt8]
@@ -7,4 +9,7 @@ package struct CommandWord: Equatable, Sendable, ExpressibleByStringLiteral {
     package init(stringLiteral text: String) { self.init(text) }
 
     package var text: String { String(decoding: bytes, as: UTF8.self) }
+
+    /// For names and passwords, which keep bytes that are not UTF-8.
+    package var exactText: String { String(exactBytes: bytes) }
 }

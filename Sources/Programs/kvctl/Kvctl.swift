@@ -18,10 +18,20 @@ enum Kvctl {
             if EtcdctlCommands.isSelected(byProgram: program) {
                 await EtcdctlCommands.run(words, program: program)
             } else {
-                await KvctlCommands.run(words.map(\.text))
+                await KvctlCommands.run(texts(of: words))
             }
         Console.finish()
         exit(code)
+    }
+
+    /// Names and passwords keep their bytes.
+    private static func texts(of words: [CommandWord]) -> [String] {
+        let options = ["-u", "--user", "--other-user"]
+        let isAboutUsers = words.contains("user") || words.contains("role")
+        return zip([""] + words, words).map { previous, word in
+            let isName = options.contains { previous.text == $0 || word.text.hasPrefix($0) }
+            return isAboutUsers || isName ? word.exactText : word.text
+        }
     }
 
     /// The command line as bytes, because `CommandLine.arguments` replaces invalid UTF-8.

@@ -34,6 +34,9 @@ package struct AuthError: Error, Equatable, Sendable {
     // MARK: The request
 
     package static let notJSON = AuthError(request: "Invalid JSON in request body.")
+    /// JSON would turn the other bytes into one character, so that the password opens nothing.
+    package static let notUTF8 = AuthError(
+        request: "Invalid JSON in request body: names and passwords must be UTF-8.")
     package static let bodyTooLarge = AuthError(request: "http: request body too large")
     package static let userNameDiffers = AuthError(
         request: "User JSON name does not match the name in the URL")

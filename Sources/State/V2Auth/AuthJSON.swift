@@ -162,6 +162,7 @@ extension Role {
 
 extension UserRequest {
     package init(body: [UInt8]) throws(AuthError) {
+        guard String(validating: body, as: UTF8.self) != nil else { throw .notUTF8 }
         do throws(JSONError) {
             let value = try AuthJSON.requestObject(body)
             name = Array(try value.string("user").utf8)

@@ -54,7 +54,7 @@ struct ChangeRules {
         let name = Name(request.name)
         guard !request.name.isEmpty else { throw .userNameEmpty }
         guard accounts.users[name] == nil else { throw .userExists }
-        let user = User(name: Array(request.name.utf8), options: request.options ?? .init())
+        let user = User(name: request.name.exactBytes, options: request.options ?? .init())
         var account = Account(user, passwordIndex: index)
         if account.hasPassword {
             account.user.password = try hash(request.password, request.hashedPassword, of: name)
@@ -86,9 +86,9 @@ struct ChangeRules {
     ///   - hashed: a bcrypt hash in base64.
     private func hash(_ clear: String, _ hashed: String, of name: Name) throws(V3Error) -> [UInt8] {
         if hashed.isEmpty, !clear.isEmpty {
-            let salt = UInt128(Accounts.hash(Array(name.text.utf8))) << 64 | UInt128(index)
+            let salt = UInt128(Accounts.hash(name.text.exactBytes)) << 64 | UInt128(index)
             // No password matches an empty hash.
-            return PasswordHash.make(Array(clear.utf8), salt: salt) ?? []
+            return PasswordHash.make(clear.exactBytes, salt: salt) ?? []
         }
         guard let hash = Base64Text.standard.decode(hashed.utf8) else { throw .userHasNoPassword }
         return hash
@@ -122,7 +122,7 @@ struct ChangeRules {
     private func addRole(_ name: Name, _ accounts: Accounts) throws(V3Error) -> Change {
         guard !name.text.isEmpty else { throw .roleNameEmpty }
         guard accounts.roles[name] == nil else { throw .roleExists }
-        return .role(name, Role(name: Array(name.text.utf8)))
+        return .role(name, Role(name: name.text.exactBytes))
     }
 
     private func deleteRole(_ name: Name, _ accounts: Accounts) throws(V3Error) -> Change {

@@ -1,3 +1,5 @@
+internal import V3Model
+
 /// The users, roles and permissions of the v3 API, as a value without I/O.
 ///
 ///     AuthCommand ─▶ UserTable.apply ─┬─ Accounts   users and roles; a role has the KeyCover
@@ -21,12 +23,12 @@ struct Name: Hashable, Comparable, Sendable {
     let text: String
 
     init(_ text: String) { self.text = text }
-    init(_ bytes: [UInt8]) { text = String(decoding: bytes, as: UTF8.self) }
+    init(_ bytes: [UInt8]) { text = String(exactBytes: bytes) }
 
     static func == (one: Name, other: Name) -> Bool { one.text.utf8.elementsEqual(other.text.utf8) }
 
     static func < (one: Name, other: Name) -> Bool {
-        one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
+        one.text.exactBytes.lexicographicallyPrecedes(other.text.exactBytes)
     }
 
     func hash(into hasher: inout Hasher) {

@@ -13,6 +13,8 @@ package struct WireToJSON {
         /// Go's `encoding/json` on etcd's structs, as etcdctl prints them. Numbers and enumerations
         /// are bare numbers, and the answer to an operation is within `Response`.
         case goStructs
+        /// As `gateway`, but a text keeps bytes that are not UTF-8, which kvd's gateway passes on.
+        case request
     }
 
     private struct OpenMessage {
@@ -101,7 +103,11 @@ package struct WireToJSON {
         case .string:
             let text = try reader.bytes(of: tag)
             begin(field, in: &json)
-            json.append(jsonString: text)
+            if style == .request {
+                json.append(exactJSONString: text)
+            } else {
+                json.append(jsonString: text)
+            }
         default:
             let value = try reader.varint(of: tag)
             begin(field, in: &json)
@@ -132,15 +138,15 @@ package struct WireToJSON {
 
     private func append(_ value: UInt64, as kind: JSONSchema.Kind, to json: inout [UInt8]) {
         func quoted(_ text: some Sequence<UInt8>) {
-            if style == .gateway { json.append("\"") }
+            if style != .goStructs { json.append("\"") }
             json += text
-            if style == .gateway { json.append("\"") }
+            if style != .goStructs { json.append("\"") }
         }
         switch kind {
         case .bool: json += (value == 0 ? "false" : "true").utf8
         case .int64: quoted(String(Int64(bitPattern: value)).utf8)
         case .uint64: quoted(String(value).utf8)
-        case .enumeration(let names) where value < names.count && style == .gateway:
+        case .enumeration(let names) where value < names.count && style != .goStructs:
             quoted(names[Int(value)])
         case .enumeration: json += String(Int32(truncatingIfNeeded: value)).utf8
         default: json += String(UInt32(truncatingIfNeeded: value)).utf8
@@ -150,6 +156,19 @@ package struct WireToJSON {
 
 extension [UInt8] {
     fileprivate mutating func append(_ symbol: Unicode.Scalar) { append(UInt8(ascii: symbol)) }
+
+    /// Appends `text` in quotes. All bytes beyond ASCII stand as they are.
+    fileprivate mutating func append(exactJSONString text: UnsafeRawBufferPointer) {
+        var buffer = EscapedText()
+        for (offset, byte) in text.enumerated() {
+            guard byte < 0x80 else {
+                buffer.append(byte)
+                continue
+            }
+            JSONEscaping.write(UnsafeRawBufferPointer(rebasing: text[offset...offset]), to: &buffer)
+        }
+        self += [UInt8(ascii: "\"")] + buffer.bytes + [UInt8(ascii: "\"")]
+    }
 
     /// Appends `text` in quotes, with escapes.
     package mutating func append(jsonString text: UnsafeRawBufferPointer) {

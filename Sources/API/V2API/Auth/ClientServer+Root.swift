@@ -49,7 +49,7 @@ extension ClientServer {
         -> RootCheck
     {
         func root(_ name: [UInt8]) -> User? {
-            let name = String(decoding: name, as: UTF8.self)
+            let name = String(exactBytes: name)
             let isRoot = (try? users.authorizeRoot(Caller(timeless: name))) != nil
             return isRoot ? users.user(name) : nil
         }

@@ -140,7 +140,7 @@ final class AuthService: V3Service {
 
     private static func users(_: EmptyMessage, _ query: Query) throws(V3Error) -> some WireMessage {
         try query.users.authorizeRoot(query.caller)
-        let names = query.users.users.map { String(decoding: $0.name, as: UTF8.self) }
+        let names = query.users.users.map { String(exactBytes: $0.name) }
         return AuthUserListResponse(header: query.header, users: names)
     }
 
@@ -154,7 +154,7 @@ final class AuthService: V3Service {
 
     private static func roles(_: EmptyMessage, _ query: Query) throws(V3Error) -> some WireMessage {
         try query.users.authorizeRoot(query.caller)
-        let names = query.users.roles.map { String(decoding: $0.name, as: UTF8.self) }
+        let names = query.users.roles.map { String(exactBytes: $0.name) }
         return AuthRoleListResponse(header: query.header, roles: names)
     }
 }

@@ -52,7 +52,7 @@ final class Callers {
         guard users.isEnabled, let name = metadata.commonName, !name.isEmpty else {
             return Caller()
         }
-        return Caller(timeless: name)
+        return Caller(timeless: String(exactBytes: name.utf8))
     }
 
     private func caller(of token: String, _ users: UserTable) -> Caller? {
@@ -72,7 +72,7 @@ final class Callers {
     private func identify(
         _ credentials: BasicCredentials, _ users: UserTable, _ then: @escaping Completion
     ) {
-        let name = String(decoding: credentials.name, as: UTF8.self)
+        let name = String(exactBytes: credentials.name)
         // With this revision, a change of the password during the check refuses the call.
         let caller = Caller(username: name, authRevision: users.revision)
         passwords.check(credentials, against: users.user(name)?.password) { verdict in

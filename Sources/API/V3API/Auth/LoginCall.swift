@@ -20,7 +20,7 @@ struct LoginCall {
 
     func start() {
         let credentials = BasicCredentials(
-            name: Array(request.name.utf8), password: Array(request.password.utf8))
+            name: request.name.exactBytes, password: request.password.exactBytes)
         v3.read(isSerializable: false, for: call) { view throws(V3Error) in
             guard view.users.isEnabled else { return logInAsRootOfV2(credentials) }
             let user = view.users.user(request.name)

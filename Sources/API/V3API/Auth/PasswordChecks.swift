@@ -47,7 +47,7 @@ final class PasswordChecks {
         let unfit = V3Error.invalidArgument("a password must not contain a zero byte")
         guard !password.utf8.contains(0) else { return then(.failure(unfit)) }
         let (number, report) = nextReport()
-        guard checker.hash(Array(password.utf8), done: { report(.hash($0)) }) else {
+        guard checker.hash(password.exactBytes, done: { report(.hash($0)) }) else {
             return then(.failure(.tooManyRequests))
         }
         waiting[number] = { outcome in

@@ -15,7 +15,9 @@ struct V3Call {
     /// nil for the configured one.
     var timeout: Duration?
 
-    init(_ path: String, _ request: some WireMessage) { (self.path, json) = (path, request.json()) }
+    init(_ path: String, _ request: some WireMessage) {
+        (self.path, json) = (path, request.json(.request))
+    }
 }
 
 /// The token of a client's user. All members honour it.

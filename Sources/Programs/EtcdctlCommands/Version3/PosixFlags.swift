@@ -55,7 +55,7 @@ struct PosixFlags: Sendable {
             else {
                 throw Etcdctl3Error("flag needs an argument: \(token.written)")
             }
-            try add(CommandWord(bytes: value).text, to: flag, source: token.written)
+            try add(CommandWord(bytes: value).exactText, to: flag, source: token.written)
         }
     }
 

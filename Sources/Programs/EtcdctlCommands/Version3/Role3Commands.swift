@@ -6,17 +6,17 @@ enum Role3Commands {
 
     static let all = [
         Etcdctl3Command("role add ROLE", "adds a role") { context in
-            let role = context.arguments[0].text
+            let role = context.arguments[0].exactText
             try await context.change(
                 "auth/role/add", AuthRoleAddRequest(name: role), "Role \(role) created")
         },
         Etcdctl3Command("role delete ROLE", "deletes a role") { context in
-            let role = context.arguments[0].text
+            let role = context.arguments[0].exactText
             try await context.change(
                 "auth/role/delete", AuthRoleDeleteRequest(role: role), "Role \(role) deleted")
         },
         Etcdctl3Command("role get ROLE", "prints a role's permissions") { context in
-            try await show(context.arguments[0].text, of: context.cluster(), context.output)
+            try await show(context.arguments[0].exactText, of: context.cluster(), context.output)
         },
         Etcdctl3Command("role list", "lists the roles") { context in
             let list: AuthRoleListResponse = try await context.cluster().read(
@@ -43,7 +43,7 @@ enum Role3Commands {
     }
 
     private static func grant(_ context: Etcdctl3Context) async throws {
-        let (role, word) = (context.arguments[0].text, context.arguments[1].text)
+        let (role, word) = (context.arguments[0].exactText, context.arguments[1].exactText)
         let accesses: [Permission.Access] = [.read, .write, .readWrite]
         guard let access = accesses.first(where: { $0.name == word.uppercased() }) else {
             throw Etcdctl3Error.usage("invalid permission type: \(word)")
@@ -56,7 +56,7 @@ enum Role3Commands {
     }
 
     private static func revoke(_ context: Etcdctl3Context) async throws {
-        let (role, range) = (context.arguments[0].text, try range(context, at: 1))
+        let (role, range) = (context.arguments[0].exactText, try range(context, at: 1))
         let named = text(KeyRange(key: context.arguments[1].bytes, end: range.end))
         try await context.change(
             "auth/role/revoke",

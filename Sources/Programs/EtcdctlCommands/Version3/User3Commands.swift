@@ -16,7 +16,7 @@ enum User3Commands {
                 GoFlag("no-password", usage: "the user is known only by the name in a certificate"),
             ], add),
         Etcdctl3Command("user delete NAME", "deletes a user") { context in
-            let name = context.arguments[0].text
+            let name = context.arguments[0].exactText
             try await context.change(
                 "auth/user/delete", AuthUserDeleteRequest(name: name), "User \(name) deleted")
         },
@@ -34,19 +34,19 @@ enum User3Commands {
         },
         Etcdctl3Command("user passwd NAME", "changes a user's password", flags: [interactive]) {
             context in
-            let name = context.arguments[0].text
+            let name = context.arguments[0].exactText
             let request = AuthUserChangePasswordRequest(
                 name: name, password: try newPassword(of: name, context))
             try await context.change("auth/user/changepw", request, "Password updated")
         },
         Etcdctl3Command("user grant-role NAME ROLE", "gives a role to a user") { context in
-            let (name, role) = (context.arguments[0].text, context.arguments[1].text)
+            let (name, role) = (context.arguments[0].exactText, context.arguments[1].exactText)
             try await context.change(
                 "auth/user/grant", AuthUserGrantRoleRequest(user: name, role: role),
                 "Role \(role) is granted to user \(name)")
         },
         Etcdctl3Command("user revoke-role NAME ROLE", "takes a role from a user") { context in
-            let (name, role) = (context.arguments[0].text, context.arguments[1].text)
+            let (name, role) = (context.arguments[0].exactText, context.arguments[1].exactText)
             try await context.change(
                 "auth/user/revoke", AuthUserRevokeRoleRequest(name: name, role: role),
                 "Role \(role) is revoked from user \(name)")
@@ -61,7 +61,7 @@ enum User3Commands {
     ]
 
     private static func add(_ context: Etcdctl3Context) async throws {
-        let (flags, word) = (context.flags, context.arguments[0].text)
+        let (flags, word) = (context.flags, context.arguments[0].exactText)
         var request = AuthUserAddRequest(
             name: word, options: UserAddOptions(noPassword: flags.bool("no-password")))
         if !flags.bool("no-password") {
@@ -92,7 +92,7 @@ enum User3Commands {
     }
 
     private static func get(_ context: Etcdctl3Context) async throws {
-        let (name, cluster) = (context.arguments[0].text, try context.cluster())
+        let (name, cluster) = (context.arguments[0].exactText, try context.cluster())
         let user: AuthUserGetResponse = try await cluster.read(
             "auth/user/get", AuthUserGetRequest(name: name))
         guard context.flags.bool("detail") else {

@@ -67,11 +67,14 @@ extension String: WireValue {
     package static var kind: MessageSchema.Kind { .string }
     package static var isVarint: Bool { false }
     package static func read(from coder: inout FieldCoder) -> String? {
-        coder.readBytes().map { String(decoding: $0, as: UTF8.self) }
+        coder.readBytes().map { String(exactBytes: $0) }
     }
 
     package var isOmitted: Bool { isEmpty }
     package func add(to coder: inout FieldCoder, number: Int) {
+        guard !utf8.contains(Self.standInLead) else {
+            return exactBytes.add(to: &coder, number: number)
+        }
         var text = self
         text.withUTF8 { coder.addBytes(number, UnsafeRawBufferPointer($0)) }
     }
