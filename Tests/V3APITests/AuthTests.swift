@@ -272,7 +272,6 @@ private func basic(_ credentials: String) -> String {
             let error = #expect(throws: V3Error.self) { try client.enableAuth() }
             #expect(error?.code == 7)
         }
-        try client.write("/open")
         #expect(throws: V3Error.authNotEnabled) { try client.logIn("root", "wrong") }
         try client.logIn("root", "v2")
         try client.enableAuth()

@@ -41,6 +41,8 @@ package struct ClientServerConfiguration: Sendable {
 
     /// Without it, the routes of etcd's v2 API answer 404. See `Endpoint.isOfV2`.
     package var servesV2 = true
+    /// Whether `--enable-v2` is given. Then v3 auth does not close keys that were never used.
+    package var opensUnusedKeys = false
 
     /// Serves further paths.
     package var foreignAPI: (any ForeignAPI)?

@@ -63,6 +63,7 @@ extension ServerConfiguration {
         port.webPage = webPage
         port.hasCommonNamesForV2 = etcd3Sign != nil
         port.servesV2 = servesV2
+        port.opensUnusedKeys = setFlags.contains("enable-v2")
         if clientTLS.isCertificateDemandedByFlag {
             port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }

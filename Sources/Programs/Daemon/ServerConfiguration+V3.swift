@@ -11,6 +11,8 @@ extension ServerConfiguration {
         settings.requestBytesMax = v3Limits.requestBytesMax
         settings.operationsMax = v3Limits.operationsMax
         (settings.watchersMax, settings.progressInterval) = (watchersMax, v3Limits.progressInterval)
+        settings.isServed = servesV3
+        settings.opensUnusedKeys = setFlags.contains("enable-v3")
         return settings
     }
 

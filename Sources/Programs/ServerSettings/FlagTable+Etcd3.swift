@@ -9,7 +9,12 @@ extension FlagTable {
         .init(
             "enable-v2", .boolean, default: "true", .etcd3, since: "3.2",
             "Serves the keys, users, members and statistics of the v2 API. On the data dir of an "
-                + "etcd 3 with v3 auth, the default is false."),
+                + "etcd 3 with v3 auth, the default is false. If it is not set, v2 keys that were "
+                + "never used are closed while v3 has auth."),
+        .init(
+            "enable-v3", .boolean, default: "true", .own, since: "kvd 0.1",
+            "Serves the v3 API. If it is not set, v3 keys that were never used are closed while v2 "
+                + "has auth, and a discovery service has no v3 API."),
         .init(
             "v2-deprecation", .text, default: "not-yet", .etcd3, since: "3.5",
             "Each stage after not-yet is enable-v2=false. No stage deletes v2 keys."),

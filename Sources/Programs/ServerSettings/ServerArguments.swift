@@ -77,6 +77,7 @@ struct ServerArguments: ParsableArguments {
     @Option var cipherSuites: String = ""
 
     @Option var enableV2: Bool
+    @Option var enableV3: Bool
     @Option var enableGrpcGateway: Bool
     @Option var maxTxnOps: UInt64
     @Option var v2Deprecation: String = ""

@@ -9,6 +9,11 @@ extension ServerConfiguration {
         findings.add(
             certificateFindings(peerTLS, prefix: "peer-", proxy.mode == .off ? listenPeerURLs : []))
         findings.warnings += trustedCANotes
+        if !servesV3, proxy.mode != .off {
+            findings.refuse(
+                "\(spelling("enable-v3")) cannot keep callers out: a proxy passes /v3/ on",
+                advice: "Remove the flag here, and set it on the members.")
+        }
         if (peerTLS.callingCertificateFile == nil) != (peerTLS.callingKeyFile == nil) {
             let flags = ["peer-client-cert-file", "peer-client-key-file"].map(spelling)
             findings.faults.append(

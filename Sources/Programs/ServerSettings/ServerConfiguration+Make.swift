@@ -59,6 +59,8 @@ extension ServerConfiguration {
         historyBytesMax = Int(clamping: arguments.historyBytes)
         requestBytesMax = Int(clamping: arguments.maxRequestBytes)
         servesV2 = arguments.enableV2 && ["", "not-yet"].contains(arguments.v2Deprecation)
+        servesV3 =
+            arguments.enableV3 && (role != .discoveryService || setFlags.contains("enable-v3"))
         v3Limits = V3Limits(arguments, setFlags: setFlags)
         servesGateway = arguments.enableGrpcGateway
         keyBytesMax = Int(clamping: arguments.maxKeyBytes)

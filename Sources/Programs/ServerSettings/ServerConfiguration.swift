@@ -44,6 +44,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var historyBytesMax: Int
     /// `--enable-v2` and `--v2-deprecation`
     package var servesV2 = true
+    /// `--enable-v3`
+    package var servesV3 = true
     package var v3Limits = V3Limits()
     /// `--enable-grpc-gateway`
     package var servesGateway = true

@@ -29,12 +29,14 @@ package final class MemberState {
     /// Changes when the state is replaced by one that does not continue it. Revisions from before
     /// mean nothing then.
     package private(set) var historyNumber: UInt64 = 0
+    /// See `ReadView.isV2Used`.
+    private var isV2Used = false
     private var endedWatches: [WatcherID] = []
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
 
     package var readView: ReadView {
-        ReadView(v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision)
+        ReadView(v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision, isV2Used: isV2Used)
     }
 
     /// See `ReadView.storeIndex`.
@@ -202,6 +204,9 @@ package final class MemberState {
             let now = clusterTime(monotonic: monotonic, wall: wall)
             if case .event(let event) = try v2Store.apply(command, now: now) {
                 outcome.result = .v2Event(event)
+                if !isV2Used, command.method != .quorumGet {
+                    isV2Used = !view.path.isOutsideClientNamespace
+                }
             }
         } catch {
             outcome.result = .v2Error(error)
@@ -368,6 +373,7 @@ package final class MemberState {
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
+        isV2Used = isV2Used || v2Store.hasTracesOfClients
         v3.restore(image.v3)
         (appliedIndex, appliedTerm) = (image.index, image.term)
         isWithinEntry = false

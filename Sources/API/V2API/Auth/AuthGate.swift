@@ -15,7 +15,7 @@ struct AuthGate {
         case unreadable(AuthError)
     }
 
-    /// The revision at which auth is known to be off.
+    /// The revision at which auth is known to be off, and the keys to be open.
     var openRevision = UInt64.max
     /// The revision of `mode` and `directory`.
     var revision = UInt64.max

@@ -22,7 +22,7 @@ extension ClientServer {
         let access = AuthDirectory.KeyAccess(
             key: key, isWrite: !keys.method.isRead, isRecursive: keys.isRecursive)
         do throws(AuthRefusal) {
-            return try check(request, ticket) { identity throws(AuthError) in
+            let instead = try check(request, ticket) { identity throws(AuthError) in
                 guard try gate.directory.allows(identity, access, engine.tree) else {
                     return false
                 }
@@ -32,6 +32,7 @@ extension ClientServer {
                 }
                 return true
             }
+            return instead ?? checkUnusedKeys(request, ticket: ticket)
         } catch {
             return .answer(keysAnswer(to: error))
         }
@@ -74,7 +75,7 @@ extension ClientServer {
         refreshGate()
         switch gate.mode {
         case .off:
-            if !isAlone { gate.openRevision = gate.revision }
+            if !isAlone, !areUnusedKeysClosed { gate.openRevision = gate.revision }
             return nil
         case .unreadable(let fault): throw .unreadable(fault)
         case .on: break

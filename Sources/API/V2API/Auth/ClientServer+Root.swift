@@ -45,6 +45,29 @@ extension ClientServer {
         return .answer(message(text: text, Answer(.unauthorized, .json)))
     }
 
+    /// Whether v3 auth closes the v2 keys. It does until they are used or get auth of their own, so
+    /// that a cluster which v3 auth protects has no open door.
+    var areUnusedKeysClosed: Bool {
+        guard case .off = gate.mode, !configuration.opensUnusedKeys else { return false }
+        let view = engine.view
+        return view.v3.users.isEnabled && !view.isV2Used
+    }
+
+    /// For requests of keys that v2 auth has let pass.
+    func checkUnusedKeys(_ request: ClientRequest, ticket: Ticket) -> Handling? {
+        guard areUnusedKeysClosed else { return nil }
+        switch checkRoot(of: engine.view.v3.users, request, ticket) {
+        case .isRoot: return nil
+        case .waits: return .waitsForCheck
+        case .busy: return .answer(keysAnswer(to: .mustWait(seconds: 1)))
+        case .isNotRoot:
+            let cause =
+                "v3 auth is on, and v2 has never had a key. Use the v3 API, write a key with the "
+                + "password of v3's root, or start the members with --enable-v2"
+            return .answer(keysError(.unauthorized, cause: cause, index: 0))
+        }
+    }
+
     private func checkRoot(of users: UserTable, _ request: ClientRequest, _ ticket: Ticket)
         -> RootCheck
     {

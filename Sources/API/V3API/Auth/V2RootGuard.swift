@@ -10,7 +10,7 @@ internal import V3Model
 ///
 /// While v2 auth is on and v3 auth is off, the calls that change the cluster or v3's users need
 /// v2's root. Otherwise any client could remove a member, or make itself the root of v3 and take a
-/// backup.
+/// backup. `KeySpaceGuard` does the same for v3's keys.
 struct V2RootGuard {
     unowned let v3: V3Loop
 
@@ -30,7 +30,7 @@ struct V2RootGuard {
 
     /// Returns the methods, with the check in front of those that need it.
     func guarding(_ methods: [String: Method]) -> [String: Method] {
-        var methods = methods
+        var methods = KeySpaceGuard(self).guarding(methods)
         for case (let path, .unary(let serve)) in methods where Self.isGuarded(path) {
             let isAlarm = path.hasSuffix("/Alarm")
             methods[path] = .unary { call, bytes in
@@ -40,21 +40,25 @@ struct V2RootGuard {
                     return serve(call, bytes)
                 }
                 let request = Array(bytes)
-                admit(call) { request.withUnsafeBytes { serve(call, $0) } }
+                admit(call, else: Self.refusal) { request.withUnsafeBytes { serve(call, $0) } }
             }
         }
         return methods
     }
 
-    private func admit(_ call: any Call, then: @escaping () -> Void) {
-        v3.read(isSerializable: true, for: call) { view throws(V3Error) in
-            guard !view.users.isEnabled, isV2AuthOn else { return then() }
+    /// Whether v2's root guards the v3 API.
+    var isInForce: Bool { !v3.view.users.isEnabled && isV2AuthOn }
+
+    /// Calls `then` if the guard is not in force, or if the call has the password of v2's root.
+    func admit(_ call: any Call, else refusal: V3Error, then: @escaping () -> Void) {
+        v3.read(isSerializable: true, for: call) { _ throws(V3Error) in
+            guard isInForce else { return then() }
             guard let credentials = call.metadata.token.flatMap(BasicCredentials.init) else {
-                throw Self.refusal
+                throw refusal
             }
             check(credentials) { verdict in
                 guard verdict != .right else { return then() }
-                call.finish(verdict == .busy ? .tooManyRequests : Self.refusal)
+                call.finish(verdict == .busy ? .tooManyRequests : refusal)
             }
         }
     }

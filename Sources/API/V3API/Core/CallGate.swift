@@ -90,26 +90,3 @@ struct CallGate {
         }
     }
 }
-
-/// Stands in for the handler of a stream until the gate opens. The requests wait in the transport.
-private final class HeldStream: CallHandler {
-    private let call: any Call
-    private var handler: (any CallHandler)?
-
-    init(_ call: any Call) {
-        self.call = call
-        call.isReadingPaused = true
-    }
-
-    func start(_ handler: any CallHandler) {
-        guard call.isOpen else { return handler.ended() }
-        self.handler = handler
-        call.isReadingPaused = false
-    }
-
-    func receive(_ message: UnsafeRawBufferPointer) { handler?.receive(message) }
-    func requestsEnded() { handler?.requestsEnded() }
-    func becameWritable() { handler?.becameWritable() }
-    func stop() { if let handler { handler.stop() } else { call.finish(V3Error.stopped) } }
-    func ended() { handler.take()?.ended() }
-}

@@ -3,6 +3,10 @@ package import V3Identity
 
 /// The flags that concern the v3 API.
 package struct V3Settings: Sendable {
+    /// `--enable-v3`
+    package var isServed = true
+    /// Whether `--enable-v3` is given. Then v2 auth does not close keys that were never used.
+    package var opensUnusedKeys = false
     /// `--max-request-bytes`: the size of a write's entry in the log.
     package var requestBytesMax = 3 << 19
     /// `--max-txn-ops`

@@ -6,6 +6,8 @@ package struct ReadView: Sendable {
     package let v3: V3View
     /// Changes when users, roles or the auth switch may have changed.
     package let authRevision: UInt64
+    /// Whether clients have written v2 keys, which may all be gone by now.
+    package let isV2Used: Bool
 
     /// The position that a client names in order to read no older state.
     package var storeIndex: UInt64 { v2Tree.index }

@@ -1,0 +1,79 @@
+internal import GRPCServer
+internal import StateMachine
+internal import V3Model
+internal import V3Store
+
+/// Closes the v3 key space, so that a cluster which v2 auth protects does not gain an open door.
+///
+///     --enable-v3   keys, watches, leases and locks
+///     false         are refused, as are all other calls
+///     not set       need v2's root while `V2RootGuard` is in force and the key space is unused
+///     true          are open
+///
+/// The first key or lease opens it for all callers.
+final class KeySpaceGuard {
+    private static let services = [
+        "/etcdserverpb.KV/", "/etcdserverpb.Watch/", "/etcdserverpb.Lease/", "/v3lockpb.",
+        "/v3electionpb.",
+    ]
+    private static let off = V3Error(code: 12, message: "the v3 API is off (--enable-v3)")
+    private static let closed = V3Error(
+        code: 7,
+        message: "etcdserver: permission denied: auth of the v2 API is on, and v3 has never had "
+            + "a key. Write one with the password of v2's root (etcdctl --user root), switch v3 "
+            + "auth on, or start the members with --enable-v3")
+
+    private let root: V2RootGuard
+    /// Spares the calls of a key space in use all further checks.
+    private var wasUsed = false
+
+    init(_ root: V2RootGuard) { self.root = root }
+
+    /// Returns the methods, with the check in front of those that need it.
+    func guarding(_ methods: [String: Method]) -> [String: Method] {
+        let settings = root.v3.member.settings
+        guard settings.isServed else { return methods.mapValues(Self.refusing) }
+        guard !settings.opensUnusedKeys else { return methods }
+        var methods = methods
+        for (path, method) in methods where Self.services.contains(where: path.hasPrefix) {
+            // Health checks read a key, and take only etcd's text as a sign of life.
+            methods[path] = guarding(
+                method, with: path.hasSuffix("/Range") ? .permissionDenied : Self.closed)
+        }
+        return methods
+    }
+
+    private static func refusing(_ method: Method) -> Method {
+        guard case .streaming = method else { return .unary { call, _ in call.finish(off) } }
+        return .streaming { call in
+            let stream = HeldStream(call)
+            call.finish(off)
+            return stream
+        }
+    }
+
+    private func guarding(_ method: Method, with refusal: V3Error) -> Method {
+        switch method {
+        case .unary(let serve):
+            .unary { [self] call, bytes in
+                guard !isOpen else { return serve(call, bytes) }
+                let request = Array(bytes)
+                root.admit(call, else: refusal) { request.withUnsafeBytes { serve(call, $0) } }
+            }
+        case .streaming(let open):
+            .streaming { [self] call in
+                guard !isOpen else { return open(call) }
+                let stream = HeldStream(call)
+                root.admit(call, else: refusal) { if call.isOpen { stream.start(open(call)) } }
+                return stream
+            }
+        }
+    }
+
+    private var isOpen: Bool {
+        if wasUsed { return true }
+        let keys = root.v3.view.keys
+        wasUsed = keys.revision > 1 || keys.leaseCount > 0
+        return wasUsed || !root.isInForce
+    }
+}
