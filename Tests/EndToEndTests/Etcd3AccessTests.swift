@@ -100,6 +100,31 @@ import Testing
         #expect(try status("\(proxy)/version", own, ["--tls-max", "1.2"]) == 0)
     }
 
+    @Test func theCertificateOfAProxyIsNoUser() throws {
+        let member = try start(["--enable-v2", "--client-cert-auth", "--bcrypt-cost", "4"])
+        let root = try authority.issue("root")
+        let front = try start(
+            ["--peer-client-cert-file", root.certificate, "--peer-client-key-file", root.key],
+            isProxy: true)
+        defer { withExtendedLifetime((member, front)) {} }
+        let user = #"{"name":"root","user":"root","role":"root","password":"r"}"#
+        for (method, path) in [
+            ("POST", "v3/auth/user/add"), ("POST", "v3/auth/user/grant"),
+            ("POST", "v3/auth/enable"), ("PUT", "v2/auth/users/root"), ("PUT", "v2/auth/enable"),
+            ("DELETE", "v2/auth/roles/guest"),
+        ] {
+            try #require(try status("\(client)/\(path)", root, ["-X", method, "-d", user]) < 300)
+        }
+        for (path, more) in [
+            ("v3/kv/range", ["-d", #"{"key":"YQ=="}"#]), ("v2/keys/", []), ("v2/admin/backup", []),
+        ] {
+            #expect(try status("\(client)/\(path)", root, more) == 200, "\(path)")
+            let hiding = ["-H", "Connection: via, x-forwarded-for"]
+            #expect(try status("\(proxy)/\(path)", own, more + hiding) / 100 == 4, "\(path)")
+            #expect(try status("\(proxy)/\(path)", own, more + ["-u", "root:r"]) == 200, "\(path)")
+        }
+    }
+
     @Test func aPeersCertificateMustBeForItsAddress() throws {
         let elsewhere = try authority.issue("elsewhere", names: "IP:127.0.0.9")
         try running(try start(["--enable-v2"])) {

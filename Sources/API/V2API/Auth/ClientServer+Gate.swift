@@ -38,10 +38,17 @@ extension ClientServer {
         }
     }
 
-    /// Returns the user that the common name of the connection's certificate names, if any.
-    private func certificateHolder(_ ticket: Ticket) throws(AuthError) -> AuthDirectory.Identity? {
-        guard configuration.hasCommonNamesForV2, configuration.commonName != nil,
-            let name = connection(of: ticket)?.commonName,
+    /// Returns the common name in the caller's own certificate, if it may stand for a user.
+    func commonName(of request: ClientRequest, _ ticket: Ticket) -> [UInt8]? {
+        guard configuration.commonName != nil, !request.isForwarded else { return nil }
+        return connection(of: ticket)?.commonName
+    }
+
+    /// Returns the user that the common name names, if any.
+    private func certificateHolder(
+        _ request: ClientRequest, _ ticket: Ticket
+    ) throws(AuthError) -> AuthDirectory.Identity? {
+        guard configuration.hasCommonNamesForV2, let name = commonName(of: request, ticket),
             let user = try gate.directory.user(name, engine.tree)
         else { return nil }
         return .user(name, hash: user.value.passwordHash)
@@ -100,7 +107,7 @@ extension ClientServer {
     ) throws(AuthRefusal) -> AuthDirectory.Identity? {
         let header = request.head.headers.first(name: "Authorization") ?? ""
         if header.isEmpty {
-            do throws(AuthError) { return try certificateHolder(ticket) ?? .guest } catch {
+            do throws(AuthError) { return try certificateHolder(request, ticket) ?? .guest } catch {
                 throw .unreadable(error)
             }
         }

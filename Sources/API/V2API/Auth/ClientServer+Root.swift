@@ -8,6 +8,7 @@ internal import NIOHTTP1
 internal import Passwords
 internal import Platform
 internal import StateMachine
+internal import V2Store
 internal import V3Auth
 internal import V3Model
 
@@ -77,7 +78,7 @@ extension ClientServer {
             return isRoot ? users.user(name) : nil
         }
         guard let header = request.head.headers.first(name: "Authorization") else {
-            return connection(of: ticket)?.commonName.flatMap(root) == nil ? .isNotRoot : .isRoot
+            return commonName(of: request, ticket).flatMap(root) == nil ? .isNotRoot : .isRoot
         }
         guard let credentials = BasicCredentials(header: header),
             let hash = root(credentials.name)?.password

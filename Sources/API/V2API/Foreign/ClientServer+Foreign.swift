@@ -32,7 +32,8 @@ extension ConnectionHandler {
             ForeignRequest(
                 path: path, headers: request.head.headers,
                 body: request.isBodyTooLarge ? nil : request.body ?? ByteBuffer(),
-                isBodyRefused: request.isBodyRefused, secureChannel: isSecure ? channel : nil),
+                isBodyRefused: request.isBodyRefused,
+                secureChannel: isSecure && !request.isForwarded ? channel : nil),
             response)
         if order.hasInputEnded { endForeignWithInput() }
     }

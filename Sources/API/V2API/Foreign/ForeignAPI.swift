@@ -29,7 +29,7 @@ package struct ForeignRequest {
     package var body: ByteBuffer?
     /// Whether the body was dropped for want of memory.
     package var isBodyRefused: Bool
-    /// The connection's channel if it has TLS.
+    /// The caller's own connection, if it has TLS. nil behind a proxy.
     package var secureChannel: (any Channel)?
 }
 
