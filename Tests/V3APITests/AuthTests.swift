@@ -186,6 +186,32 @@ private func basic(_ credentials: String) -> String {
         #expect(throws: V3Error.invalidAuthToken) { try watcher.read("/app/a") }
     }
 
+    /// The member gets the login from the leader, long after the token has expired.
+    @Test(arguments: [SIGKILL, SIGSTOP])
+    func aMemberThatCatchesUpRevivesNoToken(after signal: Int32) throws {
+        let flags = ["--auth-token-ttl", "1"]
+        let (cluster, clients) = try start(3, flags)
+        try waitUntil("the first write, which needs all") { (try? clients[0].write("a")) != nil }
+        try clients[0].enableAuth()
+        cluster.members[2]?.kill(signal)
+        try waitUntil("a login without that member") { (try? clients[0].logIn("app")) != nil }
+        let token = clients[0].metadata["token"]
+        try waitUntil("the token ends") {
+            Thread.sleep(forTimeInterval: 1.5)
+            return (try? clients[0].read("/app/a")) == nil
+        }
+        cluster.members[2]?.kill(SIGCONT)
+        if signal == SIGKILL { try cluster.start(2, adding: Self.quick + flags) }
+        try cluster.waitReady()
+        let client = try GRPCClient(port: cluster.clientPorts[2])
+        client.metadata["token"] = token
+        #expect(throws: V3Error.invalidAuthToken) { try client.read("/app/a") }
+        try waitUntil("it honours a new token of another member") {
+            client.metadata["token"] = try? clients[0].logIn("app")
+            return (try? client.read("/app/a")) != nil
+        }
+    }
+
     @Test func aWebTokenIsBoundToTheRevisionOfTheUsers() throws {
         let folder = try TemporaryFolder()
         let keys = try TestAuthority("ca", in: folder.path("ca")).issue("jwt", isRSA: true)

@@ -29,7 +29,7 @@ private let second: Int64 = 1_000_000_000
 
     @Test mutating func aTokenLivesOnAfterEachUse() throws {
         let beforeStart = try logIn(at: 7)
-        authenticator.sample(appliedIndex: 7, now: 0)
+        authenticator.caughtUp(appliedIndex: 7)
         let (used, unused) = (try logIn(at: 8), try logIn(at: 9))
         authenticator.sample(appliedIndex: 9, now: second)
         #expect(!isValid(beforeStart, at: 1))
@@ -40,6 +40,7 @@ private let second: Int64 = 1_000_000_000
     }
 
     @Test mutating func neitherTheLogNorAnotherIndexMakesAToken() throws {
+        authenticator.caughtUp(appliedIndex: 0)
         let (one, other) = (try logIn(at: 8), try logIn(at: 9))
         let proof = try #require(users.login(at: 8)).proof
         for text in ["\(proof).8", "\(proof.prefix(16)).8", "\(one.prefix(16)).9", "", ".8"] {
@@ -49,6 +50,7 @@ private let second: Int64 = 1_000_000_000
     }
 
     @Test mutating func aTokenInUseOutlivesManyLoginsButNotASnapshot() throws {
+        authenticator.caughtUp(appliedIndex: 0)
         let (used, unused) = (try logIn(at: 1), try logIn(at: 2))
         #expect(isValid(used, at: 0))
         for index: UInt64 in 3..<70_000 {
@@ -62,6 +64,7 @@ private let second: Int64 = 1_000_000_000
     }
 
     @Test mutating func aRememberedTokenEndsWithItsPassword() throws {
+        authenticator.caughtUp(appliedIndex: 0)
         let token = try logIn(at: 8)
         var verifier = TokenVerifier(authenticator)
         let caller = verifier.caller(of: token, in: users, now: 0, unixSeconds: 0)

@@ -1,5 +1,6 @@
 package import Passwords
 internal import Synchronization
+package import V3Auth
 
 /// The settings and the state that all event loops need to identify callers.
 package final class Authenticator: Sendable {
@@ -32,7 +33,20 @@ package final class Authenticator: Sendable {
 
     package var takesPasswords: Bool { if case .off = tokens { false } else { true } }
 
-    /// To be called before the first client is served, and then regularly while auth is on.
+    /// The member has applied all that the cluster had committed at its start, or when it fell
+    /// behind. It honours the logins after this index.
+    package func caughtUp(appliedIndex: UInt64) {
+        ages.withLock { $0.caughtUp(appliedIndex: appliedIndex) }
+    }
+
+    /// The member has had no leader for a whole lifetime, so it may have missed logins that have
+    /// expired.
+    package func fellBehind() { ages.withLock { $0.fellBehind() } }
+
+    /// This member has given out the token of a login, so it knows its age.
+    package func issued(_ login: Login, now: Int64) { ages.withLock { $0.renew(login, at: now) } }
+
+    /// To be called regularly while auth is on.
     ///
     /// - Parameter now: monotonic nanoseconds.
     package func sample(appliedIndex: UInt64, now: Int64) {

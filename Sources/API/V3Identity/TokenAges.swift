@@ -6,12 +6,13 @@ internal import V3Auth
 /// counts for itself, from the moment at which it applied the login.
 ///
 /// The log has no times, so the member notes its applied index now and then. Times are monotonic
-/// nanoseconds.
+/// nanoseconds. A login that the member applies while it catches up may be of any age, and counts
+/// as expired.
 struct TokenAges: Sendable {
     private static let samplesCountMax: Int64 = 64
 
     private let lifetime: Int64
-    /// Logins up to this index are too old, unless they were used. nil before the first sample.
+    /// Logins up to this index are too old, unless they were used. nil while the member is behind.
     private var oldThrough: UInt64?
     private var samples: Deque<(time: Int64, index: UInt64)> = []
     /// A token in use keeps its login here, however many newer ones the table takes.
@@ -19,10 +20,12 @@ struct TokenAges: Sendable {
 
     init(lifetime: Int64) { self.lifetime = lifetime }
 
-    /// The first call ends all tokens from before the member's start.
+    mutating func fellBehind() { (oldThrough, samples) = (nil, []) }
+
+    mutating func caughtUp(appliedIndex: UInt64) { oldThrough = oldThrough ?? appliedIndex }
+
     mutating func sample(appliedIndex: UInt64, now: Int64) {
-        let known = samples.last?.index ?? oldThrough ?? appliedIndex
-        oldThrough = oldThrough ?? appliedIndex
+        guard let known = samples.last?.index ?? oldThrough else { return }
         dropOldSamples(now: now)
         guard appliedIndex > known else { return }
         if let last = samples.last, now - last.time < lifetime / Self.samplesCountMax { return }
@@ -35,7 +38,7 @@ struct TokenAges: Sendable {
         if let last = lastUses[index] {
             return now - last.time < lifetime ? users.unlessVoid(last.login) : nil
         }
-        return index > oldThrough ?? 0 ? users.login(at: index) : nil
+        return index > oldThrough ?? .max ? users.login(at: index) : nil
     }
 
     /// The login's lifetime begins anew at `time`.

@@ -92,7 +92,12 @@ final class Server: Sendable {
                 loop.execute { running.value.node.engine.memoryMeasured(use) }
             }
             try serve(reservation.ports, security, running, loop)
-            loop.execute { running.value.node.oncePublished { ReadyLines.write(configuration) } }
+            loop.execute { [authenticator = security.authenticator] in
+                running.value.node.oncePublished {
+                    authenticator.caughtUp(appliedIndex: running.value.node.engine.appliedIndex)
+                    ReadyLines.write(configuration)
+                }
+            }
             security.watchFiles(on: loop)
             let scrubber = try startScrubbing(configuration, running, loop)
             return Server(

@@ -1,28 +1,17 @@
-internal import ClientPort
 internal import GRPCServer
-internal import MemberEngine
-internal import Platform
 internal import StateMachine
 internal import V3Auth
-internal import V3Identity
 internal import V3Model
 internal import V3Store
 
 /// `etcdserverpb.Auth`. Only changes and logins go into the log, and no password does.
 final class AuthService: V3Service {
     private unowned let v3: V3Loop
+    private let clock: TokenClock
 
-    init(_ v3: V3Loop) {
-        self.v3 = v3
-        sampleIndex(now: MachineClock.monotonicNanoseconds)
-    }
+    init(_ v3: V3Loop) { (self.v3, clock) = (v3, TokenClock(v3)) }
 
-    func tick(now: Int64) { if v3.view.users.isEnabled { sampleIndex(now: now) } }
-
-    private func sampleIndex(now: Int64) {
-        let index = v3.engine.appliedAt.raftIndex
-        v3.member.settings.authenticator.sample(appliedIndex: index, now: now)
-    }
+    func tick(now: Int64) { clock.tick(now: now) }
 
     var methods: [String: Method] {
         let methods = [

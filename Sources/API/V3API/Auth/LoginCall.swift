@@ -61,6 +61,7 @@ struct LoginCall {
                 throw .authFailed
             }
             token.index = login.index
+            authenticator.issued(login, now: MachineClock.monotonicNanoseconds)
             answer(token: token.text)
         }
     }
