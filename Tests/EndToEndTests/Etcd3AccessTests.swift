@@ -90,6 +90,53 @@ import Testing
         }
     }
 
+    @Test func aMemberThatJoinsLearnsTheSignAndKeepsIt() throws {
+        try bench.unpack("v3.4.23-v2")
+        let first = try start(["--force-new-cluster"])
+        let urls = try FreePorts.take(2).map { "https://127.0.0.1:\($0)" }
+        let listing = try Invocation([
+            "/usr/bin/curl", "-s", "--cacert", authority.certificate, "--cert", own.certificate,
+            "--key", own.key, "\(client)/v2/members",
+        ]).output()
+        let id = try #require(listing.firstMatch(of: /"id":"(\w+)"/)).1
+        for (method, path, url) in [("PUT", "/\(id)", peer), ("POST", "", urls[1])] {
+            let body = ["-H", "Content-Type: application/json", "-d", #"{"peerURLs":["\#(url)"]}"#]
+            try #require(
+                try status("\(client)/v2/members\(path)", own, ["-X", method] + body) < 300)
+        }
+        for _ in 0..<2 {
+            let second = try KvdProcess(
+                arguments: first.arguments.dropLast() + [
+                    "--name", "m2", "--data-dir", bench.folder.path("second"),
+                    "--listen-client-urls", urls[0], "--advertise-client-urls", urls[0],
+                    "--listen-peer-urls", urls[1], "--initial-advertise-peer-urls", urls[1],
+                    "--initial-cluster", "m1=\(peer),m2=\(urls[1])",
+                    "--initial-cluster-state", "existing",
+                ], clientPort: 0, logPath: bench.folder.path("second.log"))
+            try waitUntil("its start; its log:\n\(second.log)") {
+                try status("\(urls[0])/version", own) == 200
+            }
+            try running(second) {
+                let seen = try urls.map { try status("\($0)/version", nil) }
+                #expect(seen == [0, 0])
+            }
+            // The second start has only its own data dir to go by.
+            first.kill(SIGKILL)
+        }
+    }
+
+    @Test func aRestoredMemberHasTheSignOfItsSource() throws {
+        try bench.unpack("v3.4.23-v2")
+        let (data, old) = (bench.folder.path("data"), bench.folder.path("old"))
+        try FileManager.default.moveItem(atPath: data, toPath: old)
+        try Invocation([
+            ProcessSupport.executable("kvd-dump").path, "restore", old, "--to", data, "--name",
+            "m1",
+            "--initial-cluster", "m1=\(peer)",
+        ]).output()
+        try running(try start()) { try expect([0, 0], nil) }
+    }
+
     @Test func aProxyFollowsEtcd3Too() throws {
         let member = try start()
         let front = try start(["--logger", "zap", "--tls-min-version", "TLS1.3"], isProxy: true)

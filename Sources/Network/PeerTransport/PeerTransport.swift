@@ -401,6 +401,7 @@ extension PeerTransport {
         var filled = fill(
             answer, "application/json", MemberJSON.peerList(delegate?.members ?? []))
         filled.response.headers.append((PeerHeader.cluster, "\(configuration.cluster)"))
+        if configuration.isFormerEtcd3 { filled.response.headers.append(PeerHeader.formerEtcd3) }
         return filled
     }
 

@@ -58,22 +58,25 @@ package final class PortSecurity: Sendable {
 
     // MARK: - Reloading
 
+    /// Uses these files and rules for new connections, unless it throws. Blocks.
+    package func load(_ files: TLSFiles) throws(TLSErrors) {
+        let stamps = files.all.map(FileStamp.init)
+        state.withLock { $0.stamps = stamps }
+        let new = try Credentials(files)
+        state.withLock { ($0.credentials, $0.checkedAt) = (new, Self.unixSeconds()) }
+    }
+
     /// Reads the files again, even if they look unchanged. Blocks.
     package func reload() {
-        let stamps = files.all.map(FileStamp.init)
         do throws(TLSErrors) {
-            let new = try Credentials(files)
-            state.withLock { state in
-                (state.credentials, state.stamps) = (new, stamps)
-                state.checkedAt = Self.unixSeconds()
-            }
+            try load(files)
+            let new = credentials
             let leaf = new.own.first.map {
                 ": \($0.description); valid until \(TLSError.date($0.notAfter))"
             }
             logger.notice("took up new certificate files\(leaf ?? "")")
             logDates(of: new)
         } catch {
-            state.withLock { $0.stamps = stamps }
             for fault in error.list {
                 logger.error("\(fault) The files read before stay in use until then")
             }

@@ -11,6 +11,7 @@
 ///     ProxyPlace
 ///     MemberStartup              starts a new member, or the member in the data dir
 ///     FirstMembers               finds the members of a new cluster: flags, discovery or DNS
+///     ClusterOrigin              learns and remembers that the cluster was an etcd 3
 ///     ClusterProbe               asks other members before the first start
 ///     RunningMember, ServerIO   run a member's `MemberDriver` on an event loop
 ///     ServerSecurity             certificates of both ports
@@ -77,9 +78,7 @@ package enum Daemon {
         let reason = ProxyReason.find(&configuration, machine, &notes)
         write(notes)
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
-        if reason == nil, let sign = Etcd3DataDirectory.sign(in: configuration.dataDirectory) {
-            configuration.followEtcd3(sign: sign)
-        }
+        if reason == nil { ClusterOrigin.recall(&configuration) }
         var findings = configuration.findings(machine)
         findings.add(logProblems)
         if configuration.memoryBytesMax == nil, access("/proc/self/cgroup", R_OK) != 0 {

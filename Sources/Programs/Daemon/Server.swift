@@ -75,12 +75,13 @@ final class Server: Sendable {
     /// Opens the data dir, and starts everything. Blocks until clients are served.
     static func start(
         _ reservation: StartupReservation, _ directory: DataDirectoryReservation<PosixStorage>,
-        _ configuration: ServerConfiguration, _ security: ServerSecurity,
-        _ manager: ServiceManager?
+        _ asked: ServerConfiguration, _ security: ServerSecurity, _ manager: ServiceManager?
     ) throws(StartError) -> Server {
         let loop = reservation.group.next()
         let (start, hosts) = try MemberStartup.run(
-            directory, configuration, ClusterProbe(eventLoop: loop, security: security.transport))
+            directory, asked, ClusterProbe(eventLoop: loop, security: security.transport))
+        let configuration = try ClusterOrigin.learn(
+            asked, security, cluster: start.identity.clusterID, hosts: hosts, on: loop)
         warnOfUnsyncedNames(start.directory)
         let seed = Seed(
             configuration: configuration, start: start, hosts: hosts.compactMap(Peer.init),
@@ -234,6 +235,7 @@ final class Server: Sendable {
             peerURLs: configuration.advertisedPeerURLs,
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
+        transport.isFormerEtcd3 = ClusterOrigin.isEtcd3(configuration)
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)

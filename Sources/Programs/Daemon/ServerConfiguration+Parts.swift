@@ -61,7 +61,7 @@ extension ServerConfiguration {
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
-        port.hasCommonNamesForV2 = etcd3Sign != nil
+        port.hasCommonNamesForV2 = hasCommonNamesForV2
         port.servesV2 = servesV2
         port.opensUnusedKeys = setFlags.contains("enable-v2")
         if clientTLS.isCertificateDemandedByFlag {

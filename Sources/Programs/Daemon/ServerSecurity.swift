@@ -213,6 +213,19 @@ struct ServerSecurity: Sendable {
 
     // MARK: - New files
 
+    /// Applies rules for callers that have changed since the files were read. Blocks.
+    func admitCallers(as configuration: ServerConfiguration) throws(StartError) {
+        for (port, settings) in [(client, configuration.clientTLS), (peer, configuration.peerTLS)] {
+            guard let port, !port.files.isSelfSigned else { continue }
+            var files = port.files
+            files.requiresClientCertificate = settings.requiresClientCertificate
+            if files.port == .peer { files.checksCallerAddress = configuration.checksPeerAddresses }
+            do throws(TLSErrors) { try port.load(files) } catch {
+                throw StartError(notes: error.list.map(Self.fault).flatMap(\.notes))
+            }
+        }
+    }
+
     func reload() {
         for security in all { security.reload() }
     }

@@ -1,5 +1,6 @@
 internal import Addresses
 import Cluster
+import EtcdFiles
 import V2Store
 import Platform
 import RaftModel
@@ -196,6 +197,12 @@ package struct Restoration {
 
     // MARK: The data dir
 
+    private func isFromEtcd3(_ storage: some FileStorage) -> Bool {
+        [source, EtcdDatabase.path(in: source)].contains {
+            DatabaseContents.recognizes($0, storage: storage)
+        } || Etcd3Origin(source, storage: storage).isNoted
+    }
+
     private func write(
         _ image: StateImage, _ header: SnapshotHeader, _ storage: some FileStorage,
         _ progress: Progress
@@ -211,6 +218,11 @@ package struct Restoration {
             throw DumpError(
                 "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
                     + "directory that is not there yet.")
+        }
+        if isFromEtcd3(storage) {
+            try DumpError.catching { () throws(StorageError) in
+                try Etcd3Origin(target, storage: storage).note()
+            }
         }
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)

@@ -9,8 +9,12 @@ internal import Addresses
 extension ServerConfiguration {
     /// Applies the rules of etcd 3. The first sign counts.
     ///
-    /// - Parameter sign: the flag or file that only an etcd 3 has.
-    package mutating func followEtcd3(sign: String) {
+    /// - Parameters:
+    ///   - sign: the flag or file that only an etcd 3 has.
+    ///   - isInherited: the sign comes from another member. It then only keeps callers out, and
+    ///     gives no certificate the rights of a user.
+    package mutating func followEtcd3(sign: String, isInherited: Bool = false) {
+        if !isInherited { hasCommonNamesForV2 = true }
         guard etcd3Sign == nil else { return }
         etcd3Sign = sign
         clientTLS.isCertificateDemandedByCA = true
@@ -22,6 +26,14 @@ extension ServerConfiguration {
 
     /// As `checksPeerAddresses`, for the client port.
     package var checksClientAddresses: Bool { etcd3Sign != nil && proxy.mode != .off }
+
+    /// Whether a port with TLS has a trusted CA, so that a sign would change who may connect.
+    package var dependsOnEtcd3Sign: Bool {
+        etcd3Sign == nil
+            && [clientTLS, peerTLS].contains {
+                $0.certificateFile != nil && !$0.trustedCAFiles.isEmpty
+            }
+    }
 
     /// The first flag that is set and that etcd 2.3 does not have, but etcd 3 has.
     var flagOfEtcd3: String? {
@@ -41,7 +53,7 @@ extension ServerConfiguration {
     }
 
     /// Returns a line for each port with a trusted CA alone, as its meaning depends on the sign.
-    var trustedCANotes: [ConfigurationNote] {
+    package var trustedCANotes: [ConfigurationNote] {
         let peerURLs = proxy.mode == .off ? listenPeerURLs : []
         return [("", clientTLS, listenClientURLs), ("peer-", peerTLS, peerURLs)].compactMap {
             prefix, tls, urls in
@@ -60,7 +72,7 @@ extension ServerConfiguration {
             return ConfigurationNote(
                 .notice,
                 "\(authority) demands a certificate from every caller, as in etcd 3.4 and later, "
-                    + "because \(etcd3Sign) is of etcd 3")
+                    + "because \(etcd3Sign) is a sign of etcd 3")
         }
     }
 }

@@ -95,6 +95,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var tokens = TokenSettings()
     /// The flag or file that shows that kvd replaces an etcd 3, or nil. See `followEtcd3`.
     package internal(set) var etcd3Sign: String?
+    /// Whether the common name in a certificate is a user of the v2 API, as in etcd 3.
+    package internal(set) var hasCommonNamesForV2 = false
     var skipsPeerAddressCheck: Bool
 
     /// The IP address that calls to peers come from, or nil to let the routes decide.
