@@ -15,7 +15,7 @@ import PeerTransport
 ///
 /// Blocks the starting thread. Only the HTTP client uses the event loop.
 struct ClusterProbe {
-    private let client: PeerClient
+    let client: PeerClient
     private let eventLoop: any EventLoop
     private let log = Logger(label: "etcdserver")
 

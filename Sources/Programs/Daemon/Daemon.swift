@@ -10,6 +10,7 @@
 ///     ProxyReason, ProxyHost,    run a proxy instead of a member
 ///     ProxyPlace
 ///     MemberStartup              starts a new member, or the member in the data dir
+///     ForcedStart                passes over a --force-new-cluster that was forgotten
 ///     FirstMembers               finds the members of a new cluster: flags, discovery or DNS
 ///     ClusterOrigin              learns and remembers that the cluster was an etcd 3
 ///     ClusterProbe               asks other members before the first start

@@ -26,6 +26,9 @@ struct LiveProblems {
     /// The syncs of about the last minute.
     private(set) var recentSyncs: DurationHistogram?
 
+    /// Whether the member was started with `--force-new-cluster`.
+    var hasForceFlag = false
+
     init(dataDirectory: String, walPath: String, heartbeat: Duration) {
         (self.dataDirectory, self.walPath, self.heartbeat) = (dataDirectory, walPath, heartbeat)
     }
@@ -110,6 +113,13 @@ struct LiveProblems {
 
     func peers(_ others: [(id: MemberID, name: String, statistics: PeerStatistics)]) -> [Problem] {
         var found: [Problem] = []
+        if hasForceFlag, !others.isEmpty {
+            found.append(
+                Problem(
+                    "force-new-cluster", "this member runs with --force-new-cluster beside others",
+                    help: "remove the flag and restart it: until then a new cluster cannot be "
+                        + "forced from it, and an older kvd would drop the others"))
+        }
         for (id, name, statistics) in others {
             if statistics.isMissing(for: .seconds(1)) {
                 found.append(

@@ -163,11 +163,12 @@ final class Server: Sendable {
         }
         let backups = LiveBackups(engine)
         monitor.backupProvider = backups
+        var problems = LiveProblems(
+            dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
+            heartbeat: configuration.heartbeatInterval)
+        problems.hasForceFlag = configuration.forcesNewCluster
         let metrics = LiveMetrics(
-            engine, writer, node.io.statistics, node.io.turnTimes, peers,
-            LiveProblems(
-                dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
-                heartbeat: configuration.heartbeatInterval),
+            engine, writer, node.io.statistics, node.io.turnTimes, peers, problems,
             storagePaths: [start.directory.walPath, start.directory.snapPath])
         monitor.reporter = metrics
         let parts = ServerIO.Parts(

@@ -2,7 +2,7 @@ package import Cluster
 import StateRecovery
 import RaftModel
 import StateMachine
-import Storage
+package import Storage
 package import StorageIO
 
 /// The state that a start would load from a member's files. Changes nothing and takes no lock.
@@ -26,6 +26,11 @@ package struct StartPreview {
         let lastIndex = source.tail.last?.index ?? source.state.appliedIndex
         lostIndex = mark?.lostIndex(of: source.metadata.memberID, logEndingAt: lastIndex)
     }
+
+    package var identity: WALMetadata { source.metadata }
+
+    /// As of the committed entries.
+    package var membership: Membership { source.state.membership }
 
     /// The other members, as of the committed entries.
     package var peers: [Member] {

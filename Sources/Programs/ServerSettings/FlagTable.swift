@@ -182,7 +182,8 @@ enum FlagTable {
             "Levels of single packages, such as etcdserver=DEBUG,raft=WARNING."),
         .init(
             "force-new-cluster", .boolean, default: "false", .unsafe,
-            "Restarts from this member's data as a cluster of one. Drops all other members."),
+            "Restarts from this member's data as a cluster of one. Drops all other members, "
+                + "unless they make a quorum or the last start had this flag, too."),
         .init(
             "enable-pprof",
             .withoutEffect(isBoolean: true, why: "its pages profile Go programs; use perf for kvd"),

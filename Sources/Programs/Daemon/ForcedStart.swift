@@ -1,0 +1,84 @@
+import Addresses
+import Cluster
+import DataDirTools
+import Logging
+import NIOCore
+import PeerTransport
+import RaftModel
+import ServerSettings
+import Storage
+import StorageIO
+
+/// Decides whether `--force-new-cluster` takes effect. A flag that was forgotten in a unit must not
+/// drop the members that were added since. It has no effect if there are other members, and
+///
+/// - the last start at this place had the flag, too, which `member/FORCED` shows; or
+/// - enough of the others answer to make a quorum with this one.
+///
+/// A copy of a data dir at another place is not that member, so the flag works on it.
+struct ForcedStart {
+    private let configuration: ServerConfiguration
+    private let storage = PosixStorage()
+
+    init(_ configuration: ServerConfiguration) { self.configuration = configuration }
+
+    private var notePath: String { "\(configuration.dataDirectory)/member/FORCED" }
+    private var ownURLs: [String] { configuration.advertisedPeerURLs.map(\.description) }
+    /// The content of the note.
+    private var place: [UInt8] {
+        Array((ownURLs + [configuration.dataDirectory, ""]).joined(separator: "\n").utf8)
+    }
+
+    private var isNoted: Bool { (try? storage.open(notePath, for: .reading).readAll()) == place }
+
+    /// Logs why the flag has no effect. Blocks.
+    func takesEffect(asking client: PeerClient) -> Bool {
+        guard configuration.forcesNewCluster else { return false }
+        guard let objection = objection(client) else { return true }
+        Logger(label: "etcdmain").error(
+            """
+            --force-new-cluster has no effect: \(objection). Remove the flag. To drop the other \
+            members nevertheless, stop them, remove \(notePath), and start again
+            """)
+        return false
+    }
+
+    /// Notes for the next start whether this one had the flag.
+    func remember() throws(StorageError) {
+        if configuration.forcesNewCluster {
+            guard !isNoted else { return }
+            let file = try storage.open(notePath, for: .replacing)
+            try file.write(place, at: 0)
+            try file.sync()
+        } else {
+            guard try storage.kind(of: notePath) != nil else { return }
+            try storage.remove(notePath)
+        }
+        try storage.syncDirectory(parentPath(of: notePath))
+    }
+
+    private func objection(_ client: PeerClient) -> String? {
+        let preview = try? StartPreview(
+            configuration.dataDirectory, walPath: configuration.walPath, importsEtcdData: false,
+            storage: storage)
+        guard preview?.peers.isEmpty != true else { return nil }
+        if isNoted { return "the last start had it, too" }
+        guard let preview,
+            preview.membership[preview.identity.memberID]?.peerURLs.contains(
+                where: ownURLs.contains) == true
+        else {
+            return nil
+        }
+        let voters = preview.membership.members.filter { $0.id != preview.identity.memberID }
+        let answers = voters.compactMap(Peer.init).map {
+            client.fetchMembers(from: $0.urls, timeout: .seconds(3))
+        }
+        let running = answers.count { answer in
+            guard let (cluster, members) = try? answer.wait() else { return false }
+            return cluster == preview.identity.clusterID
+                && members.contains { $0.id == preview.identity.memberID }
+        }
+        guard running > 0, 2 * (running + 1) > voters.count + 1 else { return nil }
+        return "the cluster has a quorum, as \(running) of the \(voters.count) other members answer"
+    }
+}
