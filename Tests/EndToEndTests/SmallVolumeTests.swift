@@ -7,7 +7,7 @@ import Testing
 /// kvd on a volume that is smaller than two full segments, and on one that becomes full.
 @Suite(.serialized) struct SmallVolumeTests {
     private func start(
-        on disk: SmallDisk, _ folder: TemporaryFolder, ports: [Int]
+        on disk: SmallDisk, _ folder: TemporaryFolder, ports: [Int], flags: [String] = []
     ) throws -> KvdProcess {
         let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
         return try KvdProcess(
@@ -16,7 +16,14 @@ import Testing
                 client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
                 "--heartbeat-interval", "20", "--election-timeout", "200",
-            ], clientPort: ports[0], logPath: folder.path("kvd.log"))
+            ] + flags, clientPort: ports[0], logPath: folder.path("kvd.log"))
+    }
+
+    /// Returns a form with 200 KB that do not compress.
+    private func value() throws -> String {
+        let random = try #require(FileHandle(forReadingAtPath: "/dev/urandom"))
+        defer { try? random.close() }
+        return "value=" + random.readData(ofLength: 150_000).base64EncodedString()
     }
 
     /// The volume becomes full. kvd is restarted on it, and then some space is freed.
@@ -31,12 +38,6 @@ import Testing
         #expect(try health() == 200)
         try disk.fill()
         #expect(try health() == 200)
-        // Random values, which do not compress.
-        let letters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-        func value() -> String {
-            let bytes = (0..<200_000).map { _ in letters[Int.random(in: 0..<64)] }
-            return "value=" + String(decoding: bytes, as: UTF8.self)
-        }
         var written = 0
         try waitUntil("a full disk") {
             let put = try client.request("PUT", "/v2/keys/k/\(written)", form: value())
@@ -75,5 +76,48 @@ import Testing
             if put.status < 300 { written += 1 }
             return written == 400
         }
+    }
+
+    /// Overwrites one of 40 keys. With their history they take about 10 MB.
+    private func churn(_ number: Int, _ client: HTTPConnection) throws -> HTTPResponse {
+        try client.request("PUT", "/v2/keys/k\(number % 40)", form: value())
+    }
+
+    /// Five snapshots and their log do not fit, nor does the log that the flags allow for one.
+    @Test(arguments: ["10", "1000000"]) func churnIsNeverRefused(snapshotCount: String) throws {
+        let folder = try TemporaryFolder()
+        guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
+        let ports = try FreePorts.take(2)
+        let flags = ["--history-bytes", "1000000", "--snapshot-count", snapshotCount]
+        let kvd = try start(on: disk, folder, ports: ports, flags: flags)
+        try kvd.waitReady()
+        let client = try HTTPConnection(port: ports[0])
+        for number in 0..<400 {
+            let put = try churn(number, client)
+            try #require(put.status < 300, "write \(number): \(put.text) \(kvd.log)")
+        }
+    }
+
+    @Test func aStartFreesAVolumeThatOldSnapshotsHaveFilled() throws {
+        let folder = try TemporaryFolder()
+        guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
+        let ports = try FreePorts.take(2)
+        let flags = ["--history-bytes", "1000000", "--snapshot-count", "10"]
+        var kvd = try start(
+            on: disk, folder, ports: ports, flags: flags + ["--max-snapshots", "0"])
+        try kvd.waitReady()
+        var (client, written) = (try HTTPConnection(port: ports[0]), 0)
+        try waitUntil("a full disk", within: .seconds(60)) {
+            written += 1
+            return try churn(written, client).status >= 500
+        }
+        kvd.kill(SIGKILL)
+        kvd.wait()
+        try disk.fill()
+        kvd = try start(on: disk, folder, ports: ports, flags: flags)
+        try kvd.waitReady()
+        client = try HTTPConnection(port: ports[0])
+        try waitUntil("a write: \(kvd.log)") { try churn(0, client).status < 300 }
+        #expect(try client.request("GET", "/v2/keys/k39").status == 200)
     }
 }

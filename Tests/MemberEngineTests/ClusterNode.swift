@@ -210,6 +210,8 @@ extension ClusterNode: MemberIO {
 
     func releaseLog(through index: UInt64) { releasedIndex = index }
 
+    func setSpacePressure(_ pressure: SpacePressure) {}
+
     func run<Result: Sendable>(
         _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void
     ) {

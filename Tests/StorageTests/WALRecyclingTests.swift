@@ -378,6 +378,27 @@ import Testing
         #expect(try fixture.storage.list(LogFixture.directory).allSatisfy { !$0.hasSuffix("tmp") })
     }
 
+    @Test func keepsNoReleasedFileUnderPressure() throws {
+        let (fixture, wal) = try severalSegments { _ in }
+        wal.release(through: wal.lastIndex)
+        if let job = wal.nextRelease() { wal.released(job.run()) }
+        #expect(try names(fixture).count == 5 && wal.recycled.count == 2)
+        wal.setSpacePressure(.short)
+        if let job = wal.nextRelease() { wal.released(job.run()) }
+        #expect(try fixture.storage.list(LogFixture.directory) == [wal.segment.description])
+    }
+
+    @Test func aFailingArchiveGivesWayOnATightVolume() throws {
+        let (fixture, wal) = try severalSegments { $0.archiveDirectory = "/archive" }
+        wal.release(through: wal.lastIndex)
+        wal.setSpacePressure(.tight)
+        #expect(wal.nextRelease() == nil, "an archive that works gets the segments first")
+        let archiving = try #require(wal.nextArchiving())
+        wal.archived(.failure(ArchiveError(.anotherLogs, file: "/archive")), by: archiving)
+        if let job = wal.nextRelease() { wal.released(job.run()) }
+        #expect(try names(fixture) == [wal.segment])
+    }
+
     @Test func keepsFewRecycledFiles() throws {
         let (fixture, wal) = try severalSegments { $0.segmentFilesMax = 1 }
         wal.release(through: wal.lastIndex)

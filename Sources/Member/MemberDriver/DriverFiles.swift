@@ -31,6 +31,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         incoming = IncomingSnapshots(snapshots, identity.clusterID)
     }
 
+    var keepsAllSnapshots: Bool { snapshotsMax == 0 }
     var isStopping: Bool { stopFlag.withLock { $0 } }
 
     /// Breaks off a snapshot that is being written, which can take a minute. The next start has the
@@ -39,11 +40,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     // MARK: To the disk
 
-    /// Writes `image`, reads it back, and then removes old snapshots. On a full disk it replaces
-    /// all older snapshots.
-    func save(
-        _ image: StateImage, createdAt: Int64, isDiskFull: Bool
-    ) throws(SnapshotError) -> SavedSnapshot {
+    /// Writes `image`, reads it back, and then removes old snapshots.
+    func save(_ image: StateImage, createdAt: Int64) throws(SnapshotError) -> SavedSnapshot {
         let started = MachineClock.monotonicNanoseconds
         let outcome = try write(image, createdAt: createdAt, urgency)
         var saved = SavedSnapshot(
@@ -52,12 +50,11 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
             nanoseconds: MachineClock.monotonicNanoseconds - started,
             marshallingNanoseconds: outcome.marshallingNanoseconds)
         do throws(StorageError) {
-            // 0 keeps all.
-            let count = isDiskFull ? min(snapshotsMax, 1) : snapshotsMax
-            saved.purgedPaths = try snapshots.purge(keeping: count, upTo: image.index)
+            saved.purgedPaths = try snapshots.purge(keeping: snapshotsMax, upTo: image.index)
                 .map(snapshots.path)
         } catch {
-            saved.purgeError = error
+            // A `VolumeSweep` may have removed the same file.
+            if !error.isMissing { saved.purgeError = error }
         }
         incoming.forget(upTo: image.index)
         saved.oldestIndex = (try? snapshots.list())?.map(\.index).min()

@@ -81,7 +81,8 @@ extension MemberDriver {
         }
         guard holds.hasWaitingRelease else { return }
         let offered = offers.values.lazy.map(\.file.metadata.index).min()
-        if let index = holds.nextRelease(offered: offered, isDiskFull: engine.isDiskFull) {
+        let isFull = engine.isDiskFull || volume.pressure == .tight
+        if let index = holds.nextRelease(offered: offered, isDiskFull: isFull) {
             io.releaseLog(through: index)
         }
     }

@@ -14,12 +14,11 @@ extension MemberDriver {
 
     func save(_ image: StateImage) {
         let (files, createdAt, index) = (files, io.clocks.wall, image.index)
-        let isDiskFull = engine.isDiskFull
         files.urgency.reset()
         // Only the job holds the image. Freeing the old versions of many keys takes 50 ms and more.
         io.run(.saveSnapshot) { () -> Result<SavedSnapshot, SnapshotError> in
             do throws(SnapshotError) {
-                return .success(try files.save(image, createdAt: createdAt, isDiskFull: isDiskFull))
+                return .success(try files.save(image, createdAt: createdAt))
             } catch {
                 return .failure(error)
             }
@@ -51,6 +50,7 @@ extension MemberDriver {
             nameInLog(saved.metadata)
             engine.snapshotSaved(index: index, stateBytes: saved.stateBytes)
             allowRelease(after: saved)
+            volume.hasSnapshotFailed = false
             send(waiting)
         case .failure where files.isStopping:
             log.info("the snapshot at index \(index) is broken off, because this member stops")
@@ -59,8 +59,10 @@ extension MemberDriver {
             io.note(.snapshotFailed(error))
             engine.snapshotFailed(index: index, isReadBack: error.isFailedReadBack)
             for wanted in waiting { engine.reportSnapshot(wanted.member, succeeded: false) }
+            volume.hasSnapshotFailed = error.isOutOfSpace
             if engine.isDiskFull { makeSpaceLater() }
         }
+        sweepVolume()
         needsTurn()
     }
 
@@ -169,7 +171,11 @@ extension MemberDriver {
         guard engine.isLeader else { return offers.removeAll() }
         let (listed, now) = (engine.membership.listed, io.clocks.monotonic)
         let kept = offers.filter { id, offer in
-            listed.contains { $0.id == id } && !offer.isForgotten(now: now)
+            // An open file keeps its space after it is purged.
+            let isInTheWay =
+                volume.pressure == .tight && offer.failedAt != nil
+                && offer.file.metadata.index < engine.snapshotIndex
+            return listed.contains { $0.id == id } && !offer.isForgotten(now: now) && !isInTheWay
         }
         if kept.count < offers.count { offers = kept }
     }

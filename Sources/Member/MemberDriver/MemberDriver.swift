@@ -36,7 +36,7 @@ package final class MemberDriver<IO: MemberIO> {
     private var submittedSequence: UInt64 = 0
     /// When this batch is durable, a leader's snapshot has replaced the state. A damaged state is
     /// repaired then.
-    private var restoringSequence: UInt64?
+    private(set) var restoringSequence: UInt64?
     /// The last index written to `AppliedIndexFile`, or being written.
     private var notedIndex: UInt64 = 0
     private var isNotingIndex = false
@@ -51,6 +51,7 @@ package final class MemberDriver<IO: MemberIO> {
     var offers: [MemberID: SnapshotOffer<IO.Disk>] = [:]
     var feeds = DiskFeeds<IO.Disk>()
     var holds = LogHolds()
+    var volume = VolumeWatch()
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
 
@@ -98,6 +99,7 @@ package final class MemberDriver<IO: MemberIO> {
         // Further members may follow as the end of the log is applied.
         peersChanged()
         recoverPartialSnapshot()
+        sweepVolume()
         needsTurn()
     }
 
@@ -109,6 +111,7 @@ package final class MemberDriver<IO: MemberIO> {
         if !offers.isEmpty { withdrawOffers() }
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         releaseLog()
+        sweepVolumeIfDue()
         engine.tick()
         lookForEtcd3()
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
@@ -141,6 +144,7 @@ package final class MemberDriver<IO: MemberIO> {
         advance()
         engine.diskBecame(full: isFull)
         if isFull { engine.wantSnapshot(always: true) }
+        sweepVolume()
         needsTurn()
     }
 

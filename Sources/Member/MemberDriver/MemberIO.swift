@@ -28,6 +28,9 @@ package protocol MemberIO: AnyObject {
     /// No snapshot and no follower needs the log up to `index` any more.
     func releaseLog(through index: UInt64)
 
+    /// Tells the log how much it may keep of what is released.
+    func setSpacePressure(_ pressure: SpacePressure)
+
     /// Runs `job` where it can block, after all earlier jobs, and then calls `then` with its result
     /// on the driver's thread. Frees `job` on the thread that ran it, because what it holds can be
     /// large.
@@ -87,7 +90,7 @@ package enum FileJob: Sendable {
     case findSnapshot
     case takeSnapshot
     case writeNote
-    /// Can run before earlier jobs of other kinds.
+    /// Also sweeps the volume. Can run before earlier jobs of other kinds.
     case noteAppliedIndex
     /// Reads entries for a follower. Can run before earlier jobs of other kinds.
     case readLog

@@ -623,6 +623,14 @@ extension Engine {
     /// The log's writer reports a full disk, or that there is space again.
     package func diskBecame(full isFull: Bool) { disk.became(full: isFull, &raft) }
 
+    /// Takes a measurement of the volume.
+    ///
+    /// - Parameter roomBytes: how far the log can grow beside the next snapshot, whose file has up
+    ///   to `snapshotBytes`; nil if unknown.
+    package func spaceMeasured(roomBytes: Int?, snapshotBytes: Int) {
+        snapshots.measured(roomBytes: roomBytes, snapshotBytes: snapshotBytes)
+    }
+
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
         state.historyBytesMax = memory.measured(use, now: now)

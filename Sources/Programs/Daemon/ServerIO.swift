@@ -75,6 +75,8 @@ final class ServerIO: MemberIO {
 
     func releaseLog(through index: UInt64) { parts?.writer.release(through: index) }
 
+    func setSpacePressure(_ pressure: SpacePressure) { parts?.writer.setSpacePressure(pressure) }
+
     func run<Result: Sendable>(
         _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void
     ) {

@@ -23,6 +23,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
         var isStopping = false
         var isDead = false
         var releasedIndex: UInt64 = 0
+        var spacePressure = SpacePressure.none
         /// Whether there is work other than batches.
         var hasUpdates = false
         var outcomes: [SegmentWorker<IO>.Outcome] = []
@@ -82,6 +83,11 @@ public final class LogWriter<IO: FileStorage>: Sendable {
             queue.releasedIndex = index
             queue.hasUpdates = true
         }
+    }
+
+    /// See `WAL.setSpacePressure`.
+    package func setSpacePressure(_ pressure: SpacePressure) {
+        queue.withLockAndWake { ($0.spacePressure, $0.hasUpdates) = (pressure, true) }
     }
 
     /// Approximate size of the batches that are not durable yet.

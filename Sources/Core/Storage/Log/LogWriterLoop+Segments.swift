@@ -34,12 +34,13 @@ extension LogWriterLoop {
 
     /// Processes the results of finished jobs, and the released index.
     func processUpdates() {
-        let (outcomes, released) = writer.queue.withLock { queue in
+        let (outcomes, released, pressure) = writer.queue.withLock { queue in
             queue.hasUpdates = false
             defer { queue.outcomes = [] }
-            return (queue.outcomes, queue.releasedIndex)
+            return (queue.outcomes, queue.releasedIndex, queue.spacePressure)
         }
         wal.release(through: released)
+        wal.setSpacePressure(pressure)
         for outcome in outcomes { handle(outcome) }
     }
 
@@ -113,8 +114,9 @@ extension LogWriterLoop {
             writer.onEvent(
                 .archiveFailed(
                     "segment \(gone.segment) was released and is not in \(archive): more than "
-                        + "\(WAL<IO>.unarchivedMax) were waiting. Make that directory writable; "
-                        + "no moment after it can be restored without a newer snapshot."))
+                        + "\(WAL<IO>.unarchivedMax) were waiting, or the disk was nearly full. "
+                        + "Make that directory writable; no moment after it can be restored "
+                        + "without a newer snapshot."))
         }
     }
 

@@ -17,6 +17,8 @@ public struct SegmentRelease<IO: FileStorage>: Sendable {
     let directory: String
     /// Oldest first.
     let segments: [WALSegmentName]
+    /// Files that were kept for reuse, and go, too.
+    let spares: [String]
     /// How many files may be kept for reuse.
     let recycledMax: Int
     let segmentBytes: Int
@@ -24,6 +26,8 @@ public struct SegmentRelease<IO: FileStorage>: Sendable {
     public func run() -> Outcome {
         var outcome = Outcome()
         var recycledCount = 0
+        // The next start removes a file that stays.
+        for path in spares { try? storage.remove(path) }
         do throws(StorageError) {
             for segment in segments {
                 let path = "\(directory)/\(segment)"

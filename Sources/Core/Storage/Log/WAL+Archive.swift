@@ -34,12 +34,15 @@ extension WAL {
     ) {
         isArchiving = false
         mayRelease = true
-        if case .success = result { archivedEnd = done.segment.sequence + 1 }
+        isArchiveFailing = (try? result.get()) == nil
+        if !isArchiveFailing { archivedEnd = done.segment.sequence + 1 }
     }
 
     /// Returns how many of the `count` oldest segments the archive allows to release.
     func archivedCount(ofOldest count: Int) -> Int {
-        guard options.archiveDirectory != nil else { return count }
+        guard options.archiveDirectory != nil, !isArchiveFailing || spacePressure < .tight else {
+            return count
+        }
         let done = closed.prefix(count).prefix { $0.sequence < archivedEnd }.count
         return max(done, count - Self.unarchivedMax)
     }

@@ -15,18 +15,27 @@ extension WAL {
         mayRelease = true
     }
 
+    /// Under pressure the log keeps no released segment, as on a disk that is nearly full.
+    package func setSpacePressure(_ pressure: SpacePressure) {
+        guard pressure != spacePressure else { return }
+        (spacePressure, mayRelease) = (pressure, true)
+    }
+
+    private var keepsReleased: Bool { !isShortOfSpace && spacePressure == .none }
+
     /// Returns the segments to release now, or nil. Pass the job's result to `released(_:)`; until
     /// then this returns nil.
     public func nextRelease() -> SegmentRelease<IO>? {
         guard mayRelease, !isReleasing, isOpen else { return nil }
         mayRelease = false
         let count = releasableCount
-        guard count > 0 else { return nil }
+        let spares = spacePressure == .none ? [] : exchange(&recycled, with: [])
+        guard count > 0 || !spares.isEmpty else { return nil }
         isReleasing = true
         return SegmentRelease(
             storage: storage, directory: directory, segments: Array(closed.prefix(count)),
-            recycledMax: isShortOfSpace
-                ? 0 : max(0, options.recycledSegmentsMax - recycled.count),
+            spares: spares,
+            recycledMax: keepsReleased ? max(0, options.recycledSegmentsMax - recycled.count) : 0,
             segmentBytes: options.segmentBytes)
     }
 
@@ -36,6 +45,8 @@ extension WAL {
             closed.starts(with: outcome.gone.map(\.segment)), "released what was not the oldest")
         closed.removeFirst(outcome.gone.count)
         recycled += outcome.gone.compactMap(\.recycledPath)
+        // The pressure may have risen during the job.
+        if spacePressure != .none, !recycled.isEmpty { mayRelease = true }
     }
 
     private var releasableCount: Int {
@@ -47,7 +58,7 @@ extension WAL {
 
     private func bounded(_ count: Int) -> Int {
         guard options.segmentFilesMax > 0 else { return 0 }
-        let keptCount = isShortOfSpace ? 1 : options.segmentFilesMax
+        let keptCount = keepsReleased ? options.segmentFilesMax : 1
         return archivedCount(ofOldest: min(count, max(0, closed.count + 1 - keptCount)))
     }
 }

@@ -72,10 +72,13 @@ public final class WAL<IO: FileStorage> {
     var isReleasing = false
     /// Whether the disk has too little space for segments of full size.
     var isShortOfSpace = false
+    /// Set by the owner, which knows what its snapshots need.
+    var spacePressure = SpacePressure.none
 
     /// Segments before this number are archived, or were released unarchived.
     var archivedEnd: UInt64 = 0
     var isArchiving = false
+    var isArchiveFailing = false
 
     var reserve = ReserveState.missing
     /// Called when a call fails on a full disk and the log stays open.

@@ -66,6 +66,15 @@ public struct SnapshotDirectory<IO: FileStorage>: Sendable {
         try storage.syncDirectory(path)
     }
 
+    /// Removes the snapshots that were set aside as damaged, and returns their paths.
+    package func removeBroken() throws(StorageError) -> [String] {
+        let paths = try storage.list(path).filter { $0.hasSuffix(".broken") }.map {
+            "\(path)/\($0)"
+        }
+        for path in paths { try storage.remove(path) }
+        return paths
+    }
+
     /// Removes unfinished files that cannot be continued.
     public func removeTemporaries() throws(StorageError) {
         let kept = try partial()?.fileName

@@ -14,6 +14,10 @@ import StateMachine
 ///     last snapshot            next one begins                       limit
 ///     │◀──────── due ────────▶│◀─────────────── room ───────────────▶│
 ///                             │◀─── logBytes ───▶│    debt = logBytes / room
+///
+/// A small volume comes first. A snapshot is due when the log has taken half of the space that the
+/// snapshot leaves to it, and its room is half of the rest. The other half is for the segments
+/// that are allocated ahead, and for entries that are on their way.
 struct SnapshotPolicy: Equatable, Sendable {
     /// The counts at the beginning of a snapshot.
     struct Begun: Equatable, Sendable {
@@ -24,6 +28,8 @@ struct SnapshotPolicy: Equatable, Sendable {
 
     /// The bytes that an entry takes in the log beside its data, with its share of a batch's.
     static let entryOverheadBytes = 64
+    /// Writes get this much room beside a snapshot even on a full volume.
+    private static let roomBytesMin = 1 << 20
 
     /// `--snapshot-count`.
     var entriesMin: UInt64 = 10_000
@@ -39,6 +45,10 @@ struct SnapshotPolicy: Equatable, Sendable {
     /// The uncompressed size of the last snapshot, or 0.
     private(set) var lastStateBytes = 0
     private var lastKeyBytes = 0
+    /// The value of `logBytes` that leaves just the space for the next snapshot; nil if unknown.
+    private var logBytesFitting: Int?
+    /// With less log than this, a snapshot frees too little for its cost.
+    private var logBytesWorthFreeing = 0
 
     mutating func applied(entryBytes: Int) {
         entries += 1
@@ -55,12 +65,26 @@ struct SnapshotPolicy: Equatable, Sendable {
     private var stateBytes: Int { max(0, lastStateBytes + keyBytes - lastKeyBytes) }
 
     var isDue: Bool {
-        (entries >= entriesMin || logBytes >= logBytesMax)
-            && logBytes >= min(stateBytes, 2 * lastStateBytes)
+        let isLogLong = entries >= entriesMin || logBytes >= logBytesMax
+        return (isLogLong && logBytes >= min(stateBytes, 2 * lastStateBytes)) || isVolumeFilling
+    }
+
+    private var isVolumeFilling: Bool {
+        logBytesFitting.map { logBytes >= max($0 / 2, logBytesWorthFreeing) } ?? false
+    }
+
+    /// Whether the next snapshot still fits, but will not for long.
+    var isRunningOutOfSpace: Bool { isVolumeFilling && logBytes < logBytesFitting ?? 0 }
+
+    /// See `Engine.spaceMeasured`.
+    mutating func measured(roomBytes: Int?, snapshotBytes: Int) {
+        logBytesFitting = roomBytes.map { logBytes + min($0, .max / 2) }
+        logBytesWorthFreeing = max(snapshotBytes / 16, Self.roomBytesMin)
     }
 
     /// A snapshot was begun, and later entries count for the next one.
     mutating func begin() -> Begun {
+        logBytesFitting = logBytesFitting.map { [logBytes] in $0 - logBytes }
         defer { (entries, logBytes) = (0, 0) }
         return Begun(entries: entries, logBytes: logBytes, keyBytes: keyBytes)
     }
@@ -71,19 +95,21 @@ struct SnapshotPolicy: Equatable, Sendable {
     /// It still gets some room, so that writes do not stop for all of its time.
     func debt(since begun: Begun) -> Double {
         let room = max(stateBytes + slackBytes - begun.logBytes, slackBytes / 2, 1)
-        return Double(logBytes) / Double(room)
+        let space = logBytesFitting.map { max($0 / 2, Self.roomBytesMin) } ?? .max
+        return Double(logBytes) / Double(min(room, space))
     }
 
     mutating func failed(_ begun: Begun) {
         entries += begun.entries
         logBytes += begun.logBytes
+        logBytesFitting = nil
     }
 
     /// The state was loaded from, or saved in, a snapshot of this uncompressed size.
     ///
     /// - Parameter keyBytes: the `MemberState.keyBytes` of the snapshot's state.
     mutating func saved(stateBytes: Int, keyBytes: Int = 0) {
-        (lastStateBytes, lastKeyBytes) = (stateBytes, keyBytes)
+        (lastStateBytes, lastKeyBytes, logBytesFitting) = (stateBytes, keyBytes, nil)
     }
 
     /// The state was replaced by a leader's snapshot.

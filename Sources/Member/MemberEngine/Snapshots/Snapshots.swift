@@ -12,6 +12,8 @@ import StateMachine
 ///                                                          the snapshot before the batch's entries
 struct Snapshots {
     private static let retryInterval: Int64 = 30_000_000_000
+    /// The log must not take the space of the next attempt meanwhile.
+    private static let urgentRetryInterval: Int64 = 1_000_000_000
 
     /// The index of the newest durable snapshot, or 0.
     private(set) var index: UInt64
@@ -20,8 +22,8 @@ struct Snapshots {
     /// The share of the snapshot that is saved, from 0 to 1.
     var progress = 0.0
     private var isWanted = false
-    /// Monotonic nanoseconds.
-    private var retryAt: Int64 = 0
+    /// The last failure, in monotonic nanoseconds.
+    private var failedAt: Int64?
     /// The last snapshot differed from the state when it was read back.
     private var hasFailedReadBack = false
     private var accepted: (snapshot: ReceivedSnapshot, repairsState: Bool)?
@@ -44,6 +46,18 @@ struct Snapshots {
     /// The uncompressed size of the snapshot at `index`.
     var stateBytes: Int { policy.lastStateBytes }
 
+    // MARK: Space
+
+    /// The log after the snapshot at `index`.
+    var unsavedLogBytes: Int { policy.logBytes + (saving?.begun.logBytes ?? 0) }
+
+    /// The second half of `progress` is the reading back.
+    var writtenShare: Double { saving == nil ? 0 : min(1, 2 * progress) }
+
+    mutating func measured(roomBytes: Int?, snapshotBytes: Int) {
+        policy.measured(roomBytes: roomBytes, snapshotBytes: snapshotBytes)
+    }
+
     // MARK: Saving
 
     mutating func applied(entryBytes: Int) { policy.applied(entryBytes: entryBytes) }
@@ -59,10 +73,15 @@ struct Snapshots {
     mutating func begin(applied: UInt64, keyBytes: Int = 0, now: Int64) -> Bool {
         policy.keyBytes = keyBytes
         guard saving == nil, applied > 0,
-            isWanted || (applied > index && policy.isDue && now >= retryAt)
+            isWanted || (applied > index && policy.isDue && mayRetry(now: now))
         else { return false }
         (saving, isWanted, progress) = ((applied, policy.begin()), false, 0)
         return true
+    }
+
+    private func mayRetry(now: Int64) -> Bool {
+        let pause = policy.isRunningOutOfSpace ? Self.urgentRetryInterval : Self.retryInterval
+        return failedAt.map { now >= $0 + pause } ?? true
     }
 
     /// See `SnapshotPolicy.debt`. nil unless a snapshot is being saved.
@@ -89,7 +108,7 @@ struct Snapshots {
         guard let saving, saving.index == index else { return }
         self.saving = nil
         policy.failed(saving.begun)
-        retryAt = now + Self.retryInterval
+        failedAt = now
         if isReadBack, !hasFailedReadBack { isWanted = true }
         hasFailedReadBack = isReadBack
     }

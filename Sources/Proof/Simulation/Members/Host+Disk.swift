@@ -193,6 +193,11 @@ extension Host {
 
     // MARK: A full disk
 
+    func setSpacePressure(_ pressure: SpacePressure) {
+        process?.wal.setSpacePressure(pressure)
+        startJobs()
+    }
+
     func ranOutOfSpace() {
         guard let process, !process.isOutOfSpace else { return }
         process.isOutOfSpace = true

@@ -1,0 +1,72 @@
+import RaftModel
+import Storage
+import StorageIO
+import Testing
+
+@testable import MemberDriver
+@testable import MemberEngine
+
+/// The state has 1000 bytes, and so has each of the snapshots at the indices 10 to 50.
+@Suite struct VolumeTests {
+    private let storage = SimulatedStorage(seed: 1)
+    private let directory: DataDirectory<SimulatedStorage>
+
+    init() throws {
+        directory = try DataDirectory.open("/data", storage: storage)
+        for index in stride(from: 10 as UInt64, through: 50, by: 10) {
+            add("\(SnapshotName(term: 1, index: index, format: .kvd))")
+        }
+    }
+
+    private func add(_ name: String) {
+        let bytes = [UInt8](repeating: 1, count: 1000)
+        storage.replaceContents(of: "\(directory.snapPath)/\(name)", with: bytes)
+    }
+
+    private func sweep(
+        free: Int, safeIndex: UInt64 = 50, snapshotsMax: Int = 5
+    ) -> VolumeSweep<SimulatedStorage>.Outcome {
+        storage.capacityBytes = storage.usedBytes + free
+        let identity = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(1))
+        return VolumeSweep(
+            files: DriverFiles(directory, identity: identity, snapshotsMax: snapshotsMax),
+            demand: SpaceDemand(stateBytes: 1000, logBytes: 0, logBytesMax: 8000, writtenShare: 0),
+            safeIndex: safeIndex, isFull: false
+        ).run()
+    }
+
+    @Test(arguments: [(9000, nil), (7500, 30), (0, 50)] as [(Int, UInt64?)])
+    func theOldestSnapshotsGoUntilThereIsRoom(free: Int, oldest: UInt64?) {
+        #expect(sweep(free: free).oldestIndex == oldest)
+    }
+
+    @Test func aSnapshotThatTheLogLacksReplacesNoOther() {
+        #expect(sweep(free: 0, safeIndex: 45).oldestIndex == 40)
+    }
+
+    @Test func theFlagThatKeepsAllSnapshotsHolds() {
+        #expect(sweep(free: 0, snapshotsMax: 0).removedPaths == [])
+    }
+
+    /// An unreadable database may have had auth on.
+    @Test func etcdsImportedDatabaseGoesLastAndLeavesItsSign() {
+        for name in ["db.imported", "db.unused"] { add(name) }
+        _ = sweep(free: 0)
+        #expect(directory.etcdDatabases == [.imported, .unused])
+        _ = sweep(free: 0)
+        #expect(directory.etcdDatabases == [.unused, .emptiedWithAuth])
+        #expect(storage.contents(of: "\(directory.snapPath)/db.emptied-auth") == [])
+    }
+
+    @Test func aSnapshotBeginsAndEndsBeforeTheLogTakesItsSpace() {
+        var policy = SnapshotPolicy()
+        policy.measured(roomBytes: 40 << 20, snapshotBytes: 10 << 20)
+        policy.applied(entryBytes: 19 << 20)
+        #expect(!policy.isDue)
+        policy.applied(entryBytes: 1 << 20)
+        #expect(policy.isDue)
+        let begun = policy.begin()
+        policy.applied(entryBytes: 10 << 20)
+        #expect(policy.debt(since: begun) == 1)
+    }
+}
