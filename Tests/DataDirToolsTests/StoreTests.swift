@@ -103,6 +103,23 @@ import Testing
         #expect(verified.text.contains("\(name): DAMAGED: "))
     }
 
+    /// The archive was switched on late, so it lacks the first segments.
+    @Test func readsAPurgedSnapshotFromTheArchive() throws {
+        let member = try MemberFixture(segmentBytes: 16 << 10)
+        let archive = "\(member.directory.path)/archive"
+        for second in 1...30 { try member.fill(10, second: Int64(second)) }
+        try member.makeSnapshot()
+        #expect(try member.snapshots.archive(at: nil, to: archive) != nil)
+        try member.fill(10, second: 31)
+        let (index, hash) = (member.lastIndex, Self.hash(member.state))
+        try member.fill(10, second: 32)
+        try member.makeSnapshot()
+        #expect(try member.snapshots.archive(at: nil, to: archive) == nil)
+        _ = try member.snapshots.purge(keeping: 1)
+        try member.storage.remove("\(member.walPath)/\(WALSegmentName(sequence: 0, firstIndex: 0))")
+        #expect(try member.store(.index(index), archive: archive).lines[0].contains("hash \(hash)"))
+    }
+
     @Test func readsReleasedSegmentsFromTheArchive() throws {
         let member = try MemberFixture(segmentBytes: 16 << 10)
         var hashes: [UInt64: String] = [:]

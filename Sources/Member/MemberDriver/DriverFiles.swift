@@ -16,6 +16,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     package let identity: WALMetadata
     /// Sets the speed of the snapshot that `save` writes.
     let urgency = SnapshotUrgency()
+    /// `--wal-archive`
+    let archivePath: String?
     /// 0 keeps all.
     private let snapshotsMax: Int
     private let pacing: SnapshotPacing
@@ -23,10 +25,10 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     package init(
         _ directory: DataDirectory<Disk>, identity: WALMetadata, snapshotsMax: Int,
-        pacing: SnapshotPacing = SnapshotPacing()
+        archivePath: String? = nil, pacing: SnapshotPacing = SnapshotPacing()
     ) {
         (self.directory, self.identity) = (directory, identity)
-        (self.snapshotsMax, self.pacing) = (snapshotsMax, pacing)
+        (self.snapshotsMax, self.archivePath, self.pacing) = (snapshotsMax, archivePath, pacing)
         snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         incoming = IncomingSnapshots(snapshots, identity.clusterID)
     }

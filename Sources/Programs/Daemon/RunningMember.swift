@@ -32,7 +32,7 @@ final class RunningMember {
         (self.eventLoop, self.report, self.onStop) = (eventLoop, report, onStop)
         files = DriverFiles(
             start.directory, identity: start.identity, snapshotsMax: snapshotFilesMax,
-            pacing: workers.pacing)
+            archivePath: start.wal.archiveDirectory, pacing: workers.pacing)
         io = ServerIO(eventLoop: eventLoop, workers: workers, onStop: onStop)
         driver = MemberDriver(start, engine: engine, files: files, io: io)
         io.driver = driver

@@ -22,6 +22,8 @@ struct StateSource {
         var isStrict = false
         /// If false, the dir of an etcd 3 yields only its v2 state.
         var importsEtcdData = true
+        /// A directory with further snapshots.
+        var archive: String?
     }
 
     /// - Parameters:
@@ -40,6 +42,8 @@ struct StateSource {
             throw DumpError("\(archive) is no directory. Give --archive what --wal-archive was.")
         }
         let archived = ArchivedLog(files.walPath, archive: archive, storage: storage)
+        var options = options
+        options.archive = archive
         return try load(files, options, archived, progress)
     }
 
@@ -64,12 +68,12 @@ struct StateSource {
         _ files: MemberFiles, _ options: Options, _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         for _ in 0..<MemberFiles.attemptsMax {
-            let snapshots = try snapshots(files, options.target, storage)
+            let snapshots = try snapshots(files, options, storage)
             do throws(DumpError) {
                 return try replay(files, from: snapshots, options, storage, progress)
             } catch {
                 // A running server may have released segments since.
-                guard try self.snapshots(files, options.target, storage) != snapshots else {
+                guard try self.snapshots(files, options, storage) != snapshots else {
                     throw error
                 }
             }
@@ -107,12 +111,19 @@ struct StateSource {
         preconditionFailure("every log contains the empty state")
     }
 
-    /// Returns the paths of the snapshots that are not after `target`, newest first.
+    /// Returns the paths of the snapshots that are not after the target, newest first.
     private static func snapshots(
-        _ files: MemberFiles, _ target: RestorePoint, _ storage: some FileStorage
+        _ files: MemberFiles, _ options: Options, _ storage: some FileStorage
     ) throws(DumpError) -> [String] {
-        let (directory, names) = try files.snapshots(storage)
-        return names.filter { isBefore(target, $0, directory) }.map { directory.path(of: $0) }
+        var places = [try files.snapshots(storage)]
+        if let archive = options.archive {
+            let directory = SnapshotDirectory(archive, storage: storage)
+            let names = try DumpError.catching { () throws(StorageError) in try directory.list() }
+            places.append((directory, names))
+        }
+        return places.flatMap { directory, names in
+            names.filter { isBefore(options.target, $0, directory) }.map { directory.path(of: $0) }
+        }
     }
 
     private static func isBefore(

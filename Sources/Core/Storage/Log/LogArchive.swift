@@ -5,6 +5,7 @@ public import StorageIO
 ///
 ///     DIR/<sequence>-<firstIndex>.wal.lz4         one LZ4 frame; `lz4 -d` restores the segment
 ///     DIR/<sequence>-<firstIndex>.wal.lz4.tmp     being written
+///     DIR/<term>-<index>.ksnap                    a snapshot that the segments continue
 ///
 /// With a snapshot and the segments after it, the store of any later time can be restored.
 /// `ArchivedLog` reads them. Each member needs a directory of its own: a segment of the same name

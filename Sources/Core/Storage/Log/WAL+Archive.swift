@@ -17,6 +17,8 @@ extension WAL {
     /// The limit on released segments that wait for a failing archive. More would fill the disk.
     static var unarchivedMax: Int { 16 }
 
+    package var archiveDirectory: String? { options.archiveDirectory }
+
     /// Returns the next segment to archive, or nil. Pass the job's result to `archived(_:by:)`;
     /// until then this returns nil.
     public func nextArchiving() -> SegmentArchiving<IO>? {
