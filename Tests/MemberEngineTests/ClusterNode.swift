@@ -116,6 +116,12 @@ final class ClusterNode {
         }
     }
 
+    /// Replaces the disk by a backup, as `kvd-dump restore` does.
+    func restore(_ image: StateImage) {
+        (snapshot, entries) = (image, [])
+        hardState = HardState(term: image.term, vote: .none, commit: image.index)
+    }
+
     /// - Parameter logWrittenAt: the time of the log's files.
     func restart(logWrittenAt: Int64? = nil) {
         hardState.commit = min(hardState.commit, lastIndex)

@@ -70,6 +70,8 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case unknownCommand(index: UInt64, problem: String)
     /// See `EtcdAdoption`.
     case etcdDataAbandoned(index: UInt64)
+    /// The leader's log differs from the entries that this member has applied, up to this index.
+    case otherHistory(leader: MemberID, index: UInt64)
     /// A majority runs etcd 3, and takes writes without this member.
     case majorityRunsEtcd3
 
@@ -82,6 +84,12 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
         case .majorityRunsEtcd3:
             "a majority of the members runs etcd 3, and goes on without this member. "
                 + ClusterVersion.etcd3Refusal
+        case .otherHistory(let leader, let index):
+            """
+            this member has applied entries up to \(index) that leader \(leader) does not have, \
+            as when members are restored from different backups. Restore all members from one \
+            backup, or remove this member and add it again with an empty data dir
+            """
         case .etcdDataAbandoned(let index):
             """
             this member has the v3 data of an etcd 3, but at entry \(index) its cluster went on \

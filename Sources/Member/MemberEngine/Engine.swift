@@ -148,6 +148,7 @@ extension Engine {
         askForTime()
         performDuties()
         promoteLearner()
+        yieldToLeadersHash()
         let standing = standing
         for command in v3.tick(&raft, state, standing: standing, now: now, into: &effects) {
             proposals.add(.v3(command), now: now)
@@ -270,7 +271,8 @@ extension Engine {
     private func performDuties() {
         if state.v3.awaitsAdoption { proposeAdoption() }
         if publication.isDue, leader != .none, isMember {
-            proposals.add(publication.begin(configuration), owner: .publication, now: now)
+            proposals.add(
+                publication.begin(configuration, membership), owner: .publication, now: now)
         }
         let isLeading = isEstablishedLeader
         if isLeading { syncIfDue() }
@@ -509,7 +511,13 @@ extension Engine {
             case _ where QuestionBatch.isCarried(by: message):
                 v3.receive(message, raft, into: &effects)
                 continue
-            case .append: counters.received(message, now: now)
+            case .append:
+                counters.received(message, now: now)
+                if message.term >= term,
+                    message.contradicts(committed: appliedIndex, term: state.appliedTerm)
+                {
+                    return stopServing(.otherHistory(leader: message.from, index: appliedIndex))
+                }
             case .readIndex: recordClientRequest(of: message.from)
             case .readIndexResponse: readTime(in: message)
             case .voteResponse, .heartbeatResponse:
@@ -799,6 +807,7 @@ extension Engine {
         case .publication:
             publication.applied()
             clusterLog.writePublication()
+            proposeHash(.inquiry(by: memberID, isFirstStart: publication.isFirst))
         case .memberChange(let ticket, let kind):
             switch Learners.step(after: command.note, of: kind) {
             case .answer(let result): answer(ticket, kind, result)
@@ -815,9 +824,11 @@ extension Engine {
         switch note {
         case .synced(let time):
             if !isLeader { followerClock.synced(time, &state.clock, term: term, now: now) }
+        case .hashReported(let report) where report.isInquiry:
+            compareAtStart(isFirst: report.isInquiryOfFirstStart)
         case .hashReported(let report): compareHash(report)
         // The members have read different files, so they compare their states at once.
-        case .etcdDataAdopted: reportHash(at: appliedIndex)
+        case .etcdDataAdopted: compareAtStart(isFirst: true)
         case .leaseChanged(let id): v3.leaseChanged(id, raft, state, now: now)
         case .learner(let id, .success(let effect)):
             updateMembership()
@@ -887,12 +898,37 @@ extension Engine {
         if every > 0, index % every == 0, !state.v3.awaitsAdoption { reportHash(at: index) }
     }
 
-    private func reportHash(at index: UInt64) {
+    private func compareAtStart(isFirst: Bool) {
+        guard !state.v3.awaitsAdoption else { return }
+        // A member that replays the starts of earlier terms has nothing to add to them.
+        reportHash(
+            at: appliedIndex, yieldingAt: isFirst ? now + 2 * timeouts.election : nil,
+            isOpen: state.appliedTerm == term)
+    }
+
+    private func reportHash(at index: UInt64, yieldingAt: Int64? = nil, isOpen: Bool = true) {
         guard configuration.verifyEntryCount > 0, membership.members.count > 1 else { return }
         let report = HashReport(member: memberID, index: index, hash: state.contentHash)
-        hashes.record(own: report.hash, at: index)
-        // etcd 2.3 would take the report for a SYNC, and has no hash to compare.
-        if allMembersAreKvd { proposals.add(.reportHash(report), now: now) }
+        hashes.record(own: report.hash, at: index, yieldingAt: yieldingAt)
+        if isOpen { proposeHash(report) }
+    }
+
+    /// etcd 2.3 takes a report for a SYNC, and has no hash. So only a majority of kvds compares.
+    private func proposeHash(_ report: HashReport) {
+        let voters = membership.ids
+        guard configuration.verifyEntryCount > 0, voters.count > 1,
+            voters.count(where: { $0 == memberID || raft.isKvd($0) }) > voters.count / 2
+        else { return }
+        proposals.add(.reportHash(report), now: now)
+    }
+
+    private func yieldToLeadersHash() {
+        let next = now + 2 * timeouts.election
+        guard !needsStateTransfer,
+            let (index, hash) = hashes.yield(to: leader, now: now, next: next)
+        else { return }
+        log.error("no majority agrees on the store after entry \(index): the leader's counts")
+        proposeHash(HashReport(member: memberID, index: index, hash: hash))
     }
 
     private func compareHash(_ report: HashReport) {

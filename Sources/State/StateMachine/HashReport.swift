@@ -17,6 +17,15 @@ package struct HashReport: Equatable, Sendable {
         (self.member, self.index, self.hash) = (member, index, hash)
     }
 
+    /// Returns the report for index 0, by which a member that has started asks all members for
+    /// their hashes after this entry. An older kvd has no hash for that index, and ignores it.
+    package static func inquiry(by member: MemberID, isFirstStart: Bool) -> HashReport {
+        HashReport(member: member, index: 0, hash: isFirstStart ? 1 : 0)
+    }
+
+    package var isInquiry: Bool { index == 0 }
+    package var isInquiryOfFirstStart: Bool { isInquiry && hash == 1 }
+
     private static let prefix = Array("/hash/\(ContentHash.version)/".utf8)
 
     /// Returns nil if the command is no report, or has another version of the hash.

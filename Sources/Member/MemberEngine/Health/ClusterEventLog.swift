@@ -65,8 +65,9 @@ struct ClusterEventLog {
             log.critical(
                 """
                 the store of this member hashes to \(own) after entry \(index), but that \
-                of a majority to \(theirs): faulty memory or a faulty disk has changed \
-                it. This member answers nothing until it has the leader's
+                of a majority to \(theirs): it was restored from another backup, or \
+                faulty memory or a faulty disk has changed it. This member answers nothing \
+                until it has the leader's
                 """)
         }
     }

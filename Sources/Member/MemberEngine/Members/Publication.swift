@@ -11,12 +11,18 @@ struct Publication {
 
     private var state = State.due
 
+    /// Whether the cluster had no client URLs of this member before.
+    private(set) var isFirst = false
+
     var isDue: Bool { state == .due }
     var isApplied: Bool { state == .applied }
 
-    mutating func begin(_ configuration: EngineConfiguration) -> ClusterCommand {
+    mutating func begin(_ configuration: EngineConfiguration, _ membership: Membership)
+        -> ClusterCommand
+    {
         assert(isDue, "one proposal at a time")
         state = .proposed
+        isFirst = isFirst || membership.enrolled(configuration.member)?.clientURLs.isEmpty == true
         return .publish(configuration.member, configuration.attributes)
     }
 

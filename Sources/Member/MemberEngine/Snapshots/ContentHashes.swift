@@ -2,10 +2,14 @@ import RaftModel
 
 /// Compares the members' stores by their hashes at the same entries.
 ///
-/// At regular indices, each kvd member reports the hash of its store through the log, so that all
-/// members see all reports in the same order. Members that applied the same entries have the same
-/// store. If one differs from a majority, its memory or disk has changed data, or it has a bug that
-/// the others do not have.
+/// At regular indices and at each start of a member, each kvd reports the hash of its store through
+/// the log, so that all members see all reports in the same order. Members that applied the same
+/// entries have the same store. If one differs from a majority, it was restored from another
+/// backup, its memory or disk has changed data, or it has a bug that the others do not have.
+///
+/// Members that were each restored from another backup have no majority. So in the round of a
+/// member's first start, a follower that differs from the leader reports again after a while, with
+/// the leader's hash. The log then decides as in any round.
 struct ContentHashes: Sendable {
     enum Verdict: Equatable, Sendable {
         /// This member agrees with a majority, or there are too few reports yet.
@@ -20,6 +24,8 @@ struct ContentHashes: Sendable {
         var own: UInt64?
         var reports: [MemberID: UInt64] = [:]
         var isSettled = false
+        /// When to side with the leader, on the monotonic clock; nil for never.
+        var yieldsAt: Int64?
     }
 
     /// The number of rounds kept. Reports for older ones are ignored.
@@ -27,8 +33,25 @@ struct ContentHashes: Sendable {
     private var rounds: [(index: UInt64, round: Round)] = []
 
     /// Records the hash of this member's store after entry `index`.
-    mutating func record(own hash: UInt64, at index: UInt64) {
-        withRound(at: index) { $0.own = hash }
+    ///
+    /// - Parameter yieldingAt: the time from which the leader's store counts if no majority agrees.
+    mutating func record(own hash: UInt64, at index: UInt64, yieldingAt: Int64? = nil) {
+        withRound(at: index) { ($0.own, $0.yieldsAt) = (hash, yieldingAt) }
+    }
+
+    /// Returns a hash of the leader that this member is to report as its own. The report can get
+    /// lost, so it is due again at `next`.
+    mutating func yield(
+        to leader: MemberID, now: Int64, next: Int64
+    ) -> (index: UInt64, hash: UInt64)? {
+        for (position, (index, round)) in rounds.enumerated() where !round.isSettled {
+            guard let due = round.yieldsAt, due <= now, let hash = round.reports[leader],
+                hash != round.own
+            else { continue }
+            rounds[position].round.yieldsAt = next
+            return (index, hash)
+        }
+        return nil
     }
 
     mutating func removeAll() { rounds.removeAll() }
@@ -48,7 +71,9 @@ struct ContentHashes: Sendable {
                 guard agreed != own else { return .fine }
                 return .differs(index: index, own: own, theirs: agreed)
             }
-            guard counted.count == voters.count, voters.count > 1 else { return .fine }
+            guard counted.count == voters.count, voters.count > 1, round.yieldsAt == nil else {
+                return .fine
+            }
             round.isSettled = true
             return .noMajority(index: index)
         } ?? .fine
