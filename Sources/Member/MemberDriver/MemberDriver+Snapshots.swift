@@ -78,7 +78,7 @@ extension MemberDriver {
     func archiveSnapshot(at index: UInt64? = nil) {
         guard let path = files.archivePath, index != nil || archivingCount == 0 else { return }
         archivingCount += 1
-        io.run(.noteAppliedIndex) { [snapshots = files.snapshots] in
+        io.run(.upkeep) { [snapshots = files.snapshots] in
             Result { try snapshots.archive(at: index, to: path) }
         } then: { [weak self] result in
             guard let self else { return }

@@ -35,7 +35,7 @@ extension MemberDriver {
         let sweep = VolumeSweep(
             files: files, demand: engine.spaceDemand, safeIndex: isEtcds ? 0 : index, isFull: isFull
         )
-        io.run(.noteAppliedIndex) {
+        io.run(.upkeep) {
             sweep.run()
         } then: { [weak self] outcome in
             self?.swept(outcome, snapshotIndex: index)

@@ -90,8 +90,10 @@ package enum FileJob: Sendable {
     case findSnapshot
     case takeSnapshot
     case writeNote
-    /// Also sweeps the volume. Can run before earlier jobs of other kinds.
+    /// Can run before earlier jobs of other kinds.
     case noteAppliedIndex
+    /// Sweeps the volume or archives a snapshot. Can run beside any other job.
+    case upkeep
     /// Reads entries for a follower. Can run before earlier jobs of other kinds.
     case readLog
 }

@@ -85,8 +85,8 @@ final class ServerIO: MemberIO {
             let result = job()
             loop.execute { then.value(result) }
         }
-        // A snapshot may take a minute, which is too long for the applied index.
-        if kind == .noteAppliedIndex {
+        // A snapshot may take a minute, which is too long for these.
+        if kind == .noteAppliedIndex || kind == .upkeep {
             DispatchQueue.global(qos: .utility).async(execute: work)
         } else if kind == .readLog {
             workers.logReader.submit(work)

@@ -64,8 +64,8 @@ extension Host: MemberIO {
             let result = job()
             return { then(result) }
         }
-        // The server runs this job on another thread, because a snapshot may take a minute.
-        if kind == .noteAppliedIndex {
+        // The server runs these jobs on other threads, because a snapshot may take a minute.
+        if kind == .noteAppliedIndex || kind == .upkeep {
             let delay = simulator.diskRandom.around(Simulation.millisecond) * diskSlowFactor
             return simulator.schedule(.indexJob(slot, incarnation, work), after: delay)
         }
@@ -78,7 +78,7 @@ extension Host: MemberIO {
         let delay =
             switch kind {
             case .saveSnapshot: simulator.diskRandom.around(20 * Simulation.millisecond)
-            case .writeNote, .noteAppliedIndex, .readLog:
+            case .writeNote, .noteAppliedIndex, .upkeep, .readLog:
                 simulator.diskRandom.around(Simulation.millisecond)
             case .findSnapshot: 20_000 as Int64
             case .takeSnapshot: snapshotDelay
