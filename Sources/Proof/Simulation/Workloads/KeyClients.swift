@@ -316,7 +316,8 @@ final class KeyClients: Workload {
                 .stateIsVoid, .memberLacksV3, .memberUnheard, .quotaExceeded:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
-            case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind:
+            case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,
+                .abandoned, .mayLackWrites:
                 reply(ticket, .unknown)
             }
         default:
