@@ -170,4 +170,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 8Gi
+            # 4 times the state plus 256 MiB, for v3's default quota of 2 GiB.
+            storage: 9Gi
