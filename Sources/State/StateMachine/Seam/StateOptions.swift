@@ -3,6 +3,9 @@ package import V2Store
 /// The settings of the stores.
 package struct StateOptions: Sendable {
     package var v2: Store.Options
+    /// etcd 3 raises the TTL of a lease to this when it applies the grant: 1.5 election timeouts,
+    /// in whole seconds.
+    package var etcdLeaseTTLMin: Int64 = 2
 
     package init() { v2 = Store.Options() }
 

@@ -1,0 +1,36 @@
+/// An entry after the end of etcd's database whose effect depends on etcd's release.
+package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
+    package enum Kind: Equatable, Sendable {
+        case rightsInTransaction
+        case rightsUnderAlarm
+        case nestedPutWithoutSpace
+        case emptyPermission
+        case failingRange
+    }
+
+    package var index: UInt64
+    package var kind: Kind
+
+    package var description: String {
+        """
+        entry \(index) of etcd's log is not in etcd's database, and \(finding). This can differ \
+        from what etcd showed, above all if etcd was killed within 100 ms after that entry. Check \
+        it with `kvd-dump wal`. A clean stop of etcd before the switch avoids this: end the \
+        writes, send SIGTERM, and wait for its end
+        """
+    }
+
+    private var finding: String {
+        let refusal = ". Some releases of etcd apply it and others refuse it; kvd refuses it"
+        return switch kind {
+        case .rightsInTransaction:
+            "its user lacks the rights for a nested transaction, a prev_kv or a lease" + refusal
+        case .rightsUnderAlarm: "its user lacks the rights for it while an alarm stands" + refusal
+        case .nestedPutWithoutSpace: "it has a nested put under the alarm NOSPACE" + refusal
+        case .emptyPermission: "it grants a permission for an empty range" + refusal
+        case .failingRange:
+            "it is a transaction with a range that cannot be read. The etcd that proposes it "
+                + "refuses it, and the others apply its writes; kvd applies them"
+        }
+    }
+}

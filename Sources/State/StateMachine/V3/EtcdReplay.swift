@@ -1,0 +1,143 @@
+internal import Cluster
+internal import V3Auth
+internal import V3Model
+internal import V3Store
+
+/// Gives the entries that etcd's database lacks the effect that they had in etcd.
+///
+/// etcd's releases differ in what they refuse, and the log names only the minor version. A write
+/// that takes effect reaches the database within 100 ms, or at a clean stop. A refused one can stay
+/// behind its end for ever. So an entry that any release refuses is refused, and noted as a doubt.
+package struct EtcdReplay: Sendable {
+    private static let doubtsMax = 20
+    /// From this version on, all releases and members make all checks.
+    private static let strictVersion = SemanticVersion(3, 7)
+    /// Earlier versions check no rights once they have applied an alarm.
+    private static let rightsUnderAlarmVersion = SemanticVersion(3, 6)
+
+    private let leaseTTLMin: Int64
+    private var doubts: [EtcdDoubt] = []
+
+    init(_ options: StateOptions) { leaseTTLMin = options.etcdLeaseTTLMin }
+
+    /// Returns the first doubts since the last call.
+    package mutating func takeDoubts() -> [EtcdDoubt] { exchange(&doubts, with: []) }
+
+    /// Returns the entry to apply in place of etcd's, or nil if it is refused.
+    ///
+    /// - Parameters:
+    ///   - view: the state before the entry.
+    ///   - version: the cluster's, or nil if it is not decided.
+    mutating func translate(
+        _ entry: V3Entry, at index: UInt64, in view: V3View, version: SemanticVersion?,
+        hasPeers: Bool
+    ) -> V3Entry? {
+        let isStrict = version.map { $0 >= Self.strictVersion } ?? false
+        var entry = entry
+        switch entry.command {
+        case .leaseGrant(var grant):
+            grant.ttl = max(grant.ttl, leaseTTLMin)
+            entry.command = .leaseGrant(grant)
+        case .leaseRevoke(let request) where view.keys.keyCount(ofLease: request.id) == 0:
+            // etcd checks only the rights for the keys.
+            entry = V3Entry(entry.command, by: .member)
+        case .txn(let txn) where hasPeers && !isStrict && txn.hasWrites:
+            guard txn.hasFailingRange(for: entry.header.caller, in: view) else { break }
+            // The members that have not proposed it drop the ranges, as they need no answer.
+            entry.command = .txn(txn.mapped { if case .range = $0 { .empty } else { $0 } })
+            note(.failingRange, at: index)
+        default: break
+        }
+        guard let kind = Self.disputedRefusal(of: entry, in: view, version) else { return entry }
+        if !isStrict || kind == .nestedPutWithoutSpace { note(kind, at: index) }
+        return nil
+    }
+
+    /// Returns why only some releases refuse the entry, or nil if all treat it alike.
+    private static func disputedRefusal(
+        of entry: V3Entry, in view: V3View, _ version: SemanticVersion?
+    ) -> EtcdDoubt.Kind? {
+        let caller = entry.header.caller
+        guard view.permits(entry.command, for: caller) else {
+            if case .txn(let txn) = entry.command,
+                view.permits(.txn(txn.checkedByAllReleases), for: caller)
+            {
+                return .rightsInTransaction
+            }
+            let isChecked = version.map { $0 >= rightsUnderAlarmVersion } ?? false
+            return view.keys.alarms.isEmpty || isChecked ? nil : .rightsUnderAlarm
+        }
+        switch entry.command {
+        case .txn(let txn) where view.keys.hasAlarm(.noSpace) && txn.hasOnlyNestedPuts:
+            return .nestedPutWithoutSpace
+        case .auth(.roleGrantPermission(let request)):
+            guard let permission = request.perm else { return nil }
+            return permission.key.isEmpty || permission.range.isEmpty ? .emptyPermission : nil
+        default: return nil
+        }
+    }
+
+    /// An entry that takes several turns is translated in each of them.
+    private mutating func note(_ kind: EtcdDoubt.Kind, at index: UInt64) {
+        guard doubts.count < Self.doubtsMax, doubts.last?.index != index else { return }
+        doubts.append(EtcdDoubt(index: index, kind: kind))
+    }
+}
+
+extension V3View {
+    fileprivate func permits(_ command: V3Command, for caller: Caller) -> Bool {
+        (try? users.authorize(command, by: caller) { keys.firstKey(ofLease: $0, from: $1) }) != nil
+    }
+}
+
+extension TxnRequest {
+    private var operations: [RequestOp] { success + failure }
+
+    fileprivate func mapped(_ change: (RequestOp) -> RequestOp) -> TxnRequest {
+        var txn = self
+        (txn.success, txn.failure) = (success.map(change), failure.map(change))
+        return txn
+    }
+
+    /// Older releases skip nested transactions, and `prev_kv` and the lease of a put.
+    fileprivate var checkedByAllReleases: TxnRequest {
+        mapped { operation in
+            switch operation {
+            case .put(let put): .put(PutRequest(key: put.key))
+            case .txn: .empty
+            default: operation
+            }
+        }
+    }
+
+    fileprivate var hasWrites: Bool {
+        operations.contains { if case .range = $0 { false } else { true } }
+    }
+
+    private var hasOwnPut: Bool {
+        operations.contains { if case .put = $0 { true } else { false } }
+    }
+
+    /// Decoding has limited the depth.
+    fileprivate var hasOnlyNestedPuts: Bool {
+        !hasOwnPut
+            && operations.contains {
+                if case .txn(let inner) = $0 {
+                    inner.hasOwnPut || inner.hasOnlyNestedPuts
+                } else {
+                    false
+                }
+            }
+    }
+
+    /// Whether one of its own ranges is compacted, in the future or not permitted.
+    fileprivate func hasFailingRange(for caller: Caller, in view: V3View) -> Bool {
+        operations.contains { operation in
+            guard case .range(let request) = operation else { return false }
+            let revision = request.revision
+            return revision > view.keys.revision
+                || (revision > 0 && revision < view.keys.compactRevision)
+                || (try? view.users.authorize(reading: request.range, by: caller)) == nil
+        }
+    }
+}
