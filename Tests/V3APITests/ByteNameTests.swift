@@ -48,6 +48,15 @@ import Testing
         }
     }
 
+    @Test func aNameWaitsUntilAllMembersHaveAnnouncedThatTheyTakeIt() throws {
+        let other =
+            #"{"peerURLs":["http://127.0.0.1:\#(try FreePorts.take(1)[0])"],"isLearner":true}"#
+        try #require(
+            try cluster.client(0).json("POST", "/v3/cluster/member/add", other).status == 200)
+        let seen = try run(#"k user add $'a:gr\xfcn'; k user add $'n\xfc:pw'"#)
+        #expect(seen.status != 0 && seen.output.contains("has not announced"), "\(seen.output)")
+    }
+
     @Test func v2RefusesAPasswordThatJSONWouldChange() throws {
         let seen = try run(
             #"curl -s -XPUT $url/v2/auth/users/a -d $'{"user":"a","password":"gr\xfcn"}'"#)

@@ -34,8 +34,13 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     /// Applies v3 entries, and reads snapshots with v3 parts.
     package static let v3 = PeerFeatures(rawValue: 1 << 13)
 
+    /// Keeps the bytes of v3 users' and roles' names that are not UTF-8.
+    package static let byteNames = PeerFeatures(rawValue: 1 << 20)
+
     /// Everything that this version supports.
-    package static let supported = baseline.union([.orderedProposals, .expirySteps, .v3])
+    package static let supported = baseline.union([
+        .orderedProposals, .expirySteps, .v3, .byteNames,
+    ])
 
     /// A member with these features counts as a kvd. The set never grows, so that all released
     /// versions recognize each other as kvds.
@@ -50,7 +55,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
         ("prevote", .preVote), ("checkquorum", .checkQuorum), ("readindex", .readIndex),
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
         ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
-        ("v3", .v3),
+        ("v3", .v3), ("bytenames", .byteNames),
     ]
 
     /// Reads the header's value. nil, for a missing header, gives no features.

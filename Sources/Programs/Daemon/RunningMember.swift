@@ -8,6 +8,7 @@ import MemberDriver
 import RaftModel
 import Storage
 import StorageIO
+import V3API
 import PeerTransport
 
 /// A member on the engine's event loop: its driver, and the sources of its events.
@@ -127,6 +128,7 @@ extension RunningMember: PeerTransportDelegate {
         // An etcd has no features, and goes by its own clock.
         abilities.toleratesExpirySteps = features.isEmpty || features.contains(.expirySteps)
         abilities.supportsV3 = features.contains(.v3)
+        ByteNameSupport.shared.set(features.contains(.byteNames), by: peer)
         driver.learnt(abilities, of: peer)
     }
 
