@@ -112,6 +112,19 @@ import Testing
         #expect(isV3 ? cluster.hasLease(1, on: leader) : cluster.value(of: "/k", on: leader) == "v")
     }
 
+    /// The leader has outlived its quorum, so it knows that its last write was not committed.
+    @Test func aLeaderThatHadSteppedDownAnswersAlone() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        write("v", on: leader, of: cluster)
+        for i in 0..<3 where i != leader { cluster.crash(i) }
+        write("lost", on: leader, of: cluster)
+        try #require(cluster.tick(until: { !cluster[leader].isLeader }))
+        cluster.crash(leader)
+        cluster.restart(leader)
+        try #require(cluster.tick(until: { cluster[leader].isReadable }))
+        #expect(cluster.value(of: "/k", on: leader) == "v")
+    }
+
     /// A machine that was suspended right after the start could not hear a leader meanwhile.
     @Test func aPauseDoesNotCountAsWaiting() throws {
         let (cluster, leader) = try EngineCluster.started()

@@ -40,6 +40,8 @@ package final class MemberDriver<IO: MemberIO> {
     /// The last index written to `AppliedIndexFile`, or being written.
     private var notedIndex: UInt64 = 0
     private var isNotingIndex = false
+    /// The term in which this member led at the end of the last turn.
+    var leadingTerm: UInt64?
     /// Set while etcd 3's database has its name.
     var takeover: EtcdTakeover?
 
@@ -97,6 +99,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// Starts the member. The first turn applies the entries that are known to be committed.
     package func begin() {
         restoreKnownKvds()
+        recallResignation()
         if takeover != nil { continueTakeover(before: []) }
         // Further members may follow as the end of the log is applied.
         peersChanged()
@@ -202,6 +205,7 @@ package final class MemberDriver<IO: MemberIO> {
         for wanted in effects.entriesWanted { readLog(wanted) }
         if effects.hasEntriesToApply { turnAfterInput() }
         noteState()
+        noteResignation()
         continueRetiring()
         if let reason = effects.stop { stopSoon(for: reason) }
     }
