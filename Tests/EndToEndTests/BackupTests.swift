@@ -101,6 +101,8 @@ import Testing
                 client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
                 "--snapshot-count", "1000000", "--snapshot-bytes", "1000000000",
+                // Otherwise an early snapshot would keep the disk from filling.
+                "--max-snapshots", "0",
             ], clientPort: ports[0], logPath: folder.path("log"))
         try kvd.waitReady()
         let connection = try HTTPConnection(port: ports[0])
