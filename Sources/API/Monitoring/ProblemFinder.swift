@@ -33,7 +33,7 @@ struct ProblemFinder {
                         + "entries",
                     help: "ask another member; check the disk and what else uses it. The member "
                         + "goes on by itself"))
-        } else if engine.needsStateTransfer {
+        } else if engine.isDamaged {
             found.append(
                 Problem(
                     "state-void", "the store differs from the other members' and is being fetched",

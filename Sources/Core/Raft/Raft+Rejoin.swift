@@ -71,7 +71,7 @@ extension Raft {
                     .readIndex, to: leader, from: id, term: term, index: durability.lastIndex,
                     reject: true, context: Self.bytes(of: rejoin.context)))
         }
-        if needsStateTransfer {
+        if needsStateTransfer, snapshotSender == .none {
             outbox.append(
                 Message(
                     .readIndex, to: leader, from: id, term: term, index: appliedIndex,

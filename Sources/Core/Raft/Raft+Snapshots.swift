@@ -57,6 +57,15 @@ extension Raft {
     /// this tells whether Raft accepted the snapshot.
     public var snapshotToInstall: SnapshotMetadata? { snapshotToPersist?.metadata }
 
+    /// Whether `step(_:)` of a snapshot message would replace the state.
+    package func needsSnapshot(of message: Message) -> Bool {
+        guard message.term >= term, let metadata = message.snapshot?.metadata else { return false }
+        guard log.term(at: metadata.index) == metadata.term else {
+            return metadata.index > commitIndex
+        }
+        return needsStateTransfer && metadata.index >= appliedIndex
+    }
+
     mutating func receiveSnapshot(_ message: Message) {
         guard let snapshot = message.snapshot, snapshot.metadata.index > 0,
             snapshot.metadata.index < .max, snapshot.metadata.term <= term

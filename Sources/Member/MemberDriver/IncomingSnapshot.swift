@@ -45,16 +45,25 @@ package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
 
     package func append(_ bytes: UnsafeRawBufferPointer) throws { try receiver.append(bytes) }
 
-    /// Verifies the file, makes it durable, and reads its state.
+    /// Verifies the file and makes it durable. Reads its state if the memory has room for that.
     package func finish() throws {
         var image: StateImage?
         let file = try receiver.finish(expecting: metadata) { reader in
+            guard Self.memoryBytesMax(of: reader) <= owner?.roomBytes ?? .max else { return }
             image = try StateImage.read(reader, sharing: owner?.sharedKeys)
         }
-        guard let image else { preconditionFailure("finish has read it") }
-        owner?.arrived(
-            ReceivedSnapshot(metadata: metadata, image: image, stateBytes: Int(file.stateBytes)),
-            as: name)
+        let state = image.map {
+            ReceivedSnapshot(metadata: metadata, image: $0, stateBytes: Int(file.stateBytes))
+        }
+        owner?.arrived(ArrivedSnapshot(metadata: metadata, state: state), as: name)
+    }
+
+    /// The header counts no v3 keys. The smallest take 14 times as much memory as in the file.
+    private static func memoryBytesMax(of reader: SnapshotReader<Disk>) -> Int {
+        let header = reader.header
+        let itemCount = Double(header.nodeCount) + Double(header.eventCount)
+        let bytes = Double(reader.stateBytes) * (header.hasV3 ? 14 : 1.25) + itemCount * 256
+        return Int(exactly: bytes.rounded()) ?? .max
     }
 
     /// The connection was lost. Another one can bring the rest.
@@ -66,4 +75,11 @@ package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
     }
 
     func removeFile() { receiver.abandon() }
+}
+
+/// A verified and durable file that waits for the leader's message.
+struct ArrivedSnapshot {
+    let metadata: SnapshotMetadata
+    /// nil if it does not fit beside this member's keys.
+    let state: ReceivedSnapshot?
 }

@@ -17,9 +17,11 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         /// The file of the last run is not verified yet.
         var isRecovering = true
         /// Durable, and waiting for the leader's message.
-        var arrived: [ReceivedSnapshot] = []
+        var arrived: [ArrivedSnapshot] = []
         /// This member's own keys, while a file is being written.
         var ownKeys: ReadView?
+        /// See `Engine.roomForSnapshot`.
+        var roomBytes: Int?
 
         /// Returns the keys, so that the caller frees them outside the lock.
         mutating func end(_ name: SnapshotName) -> ReadView? {
@@ -74,6 +76,10 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
     }
 
     var sharedKeys: ReadView? { state.withLock { $0.ownKeys } }
+
+    var roomBytes: Int? { state.withLock { $0.roomBytes } }
+
+    func setRoom(bytes: Int?) { state.withLock { $0.roomBytes = bytes } }
 
     /// Recovers and verifies what the last run received in part.
     func recover() -> IncomingSnapshot<Disk>? {
@@ -140,7 +146,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
 
     func settled(_ name: SnapshotName) { _ = state.withLock { $0.end(name) } }
 
-    func arrived(_ snapshot: ReceivedSnapshot, as name: SnapshotName) {
+    func arrived(_ snapshot: ArrivedSnapshot, as name: SnapshotName) {
         _ = state.withLock { state in
             state.arrived.append(snapshot)
             return state.end(name)
@@ -148,7 +154,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
     }
 
     /// Removes and returns a snapshot that has arrived as a file.
-    func takeArrived(_ metadata: SnapshotMetadata) -> ReceivedSnapshot? {
+    func takeArrived(_ metadata: SnapshotMetadata) -> ArrivedSnapshot? {
         state.withLock { state in
             let place = state.arrived.firstIndex { $0.metadata == metadata }
             return place.map { state.arrived.remove(at: $0) }

@@ -208,7 +208,8 @@ extension MemberDriver {
         guard let arrived = files.incoming.takeArrived(snapshot.metadata) else {
             return drop(message)
         }
-        passToRaft(arrived, message)
+        guard let state = arrived.state else { return reload(arrived.metadata, of: message) }
+        passToRaft(state, message)
     }
 
     private func drop(_ message: Message) {
@@ -253,7 +254,7 @@ extension MemberDriver {
 
     /// If Raft does not need the snapshot, its file stays until newer ones replace it, because it
     /// may have the name of a snapshot that this member made itself.
-    private func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
+    func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
         advance()
         if !engine.receive(snapshot, with: message) {
             log.info(

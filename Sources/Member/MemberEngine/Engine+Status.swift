@@ -1,6 +1,7 @@
 package import Cluster
 import Raft
 package import RaftModel
+import Platform
 import StateMachine
 
 /// The facts that the engine's owner and clients read. Nothing here changes the engine.
@@ -64,9 +65,34 @@ extension Engine {
     package var isHealthy: Bool { raft.leader != .none && stopReason == nil && !isDiskStalled }
     package var isDiskFull: Bool { disk.isFull }
     package var isDiskStalled: Bool { raft.isDiskStalled }
-    /// The store is damaged and is being replaced by the leader's. No request is answered
-    /// meanwhile.
+    /// The store is being replaced by the leader's, because it is damaged or has made room for it.
     package var needsStateTransfer: Bool { raft.needsStateTransfer }
+    /// No request is answered until the store is replaced.
+    package var isDamaged: Bool { needsStateTransfer && !hasDroppedSoundKeys }
+
+    // MARK: Memory
+
+    /// A follower that is behind applies entries faster than its leader did. It pauses at its limit
+    /// while a snapshot keeps old values, or those of a compaction are not freed yet.
+    var waitsForMemory: Bool {
+        memory.level == .exhausted && !isLeader
+            && (snapshotDebt != nil || state.hasCompactedVersions)
+    }
+
+    /// The memory that a leader's state may take beside this member's own; nil without a limit.
+    package var roomForSnapshot: Int? {
+        memory.use.map {
+            isTakingSnapshot ? 0 : $0.bytes(percent: MemoryLevel.exhaustedPercent) - $0.usedBytes
+        }
+    }
+
+    /// Whether a leader's snapshot has arrived, and has not replaced the state yet.
+    package var isTakingSnapshot: Bool {
+        raft.snapshotSender != .none || raft.snapshotToInstall != nil
+    }
+
+    /// Whether `receive(_:with:)` would accept the snapshot of this message.
+    package func needsSnapshot(of message: Message) -> Bool { raft.needsSnapshot(of: message) }
 
     // MARK: Time
 
@@ -114,7 +140,9 @@ extension Engine {
     package var isReadable: Bool { !isDiskStalled && standing != .behind }
 
     package var standing: Standing {
-        guard !raft.needsStateTransfer, !raft.isRejoining, isMember else { return .behind }
+        guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember else {
+            return .behind
+        }
         if catchingUp.isDone(applied: appliedIndex), isListed { return .caughtUp }
         let hasWaited = catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
         return hasWaited && !mayLackWrites ? .alone : .behind
@@ -138,7 +166,7 @@ extension Engine {
     /// Why reads cannot even wait now, or nil.
     var refusalOfReads: Refusal? {
         if stopReason != nil { return .stopped }
-        if raft.needsStateTransfer { return .stateIsVoid }
+        if isDamaged { return .stateIsVoid }
         return isDiskStalled ? .diskStalled : nil
     }
 
@@ -156,7 +184,8 @@ extension Engine {
         if isDiskFull { return .diskFull }
         // A leader's clients wait, because no other member could take their writes.
         if isDiskStalled, !raft.isLeader { return .diskStalled }
-        if raft.needsStateTransfer { return .stateIsVoid }
+        if isDamaged { return .stateIsVoid }
+        if state.lacksKeys { return .loadingSnapshot }
         guard pendingCount < configuration.pendingMax else {
             return .tooManyRequests(limit: configuration.pendingMax)
         }

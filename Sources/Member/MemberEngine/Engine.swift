@@ -44,7 +44,9 @@ package final class Engine {
     package private(set) var snapshotWaits: SnapshotWaits
     private var trimmer: LogTrimmer
     /// The first pump has no limit, because a start must not serve a part of its log.
-    private var turnBytesMax = Int.max
+    private var isFirstPump = true
+    /// Whether the state was sound when `dropKeys` gave it up.
+    private(set) var hasDroppedSoundKeys = false
     private var hashes = ContentHashes()
     private var confChanges: ConfChanges
     private var learners = Learners()
@@ -160,6 +162,7 @@ extension Engine {
     /// The old content of `out` is dropped and its memory reused.
     package func pump(into out: inout Effects) {
         let resumedBytes = stopReason == nil ? resumeApplying() : 0
+        defer { isFirstPump = false }
         if stopReason == nil {
             performDuties()
             proposeQueued()
@@ -170,7 +173,9 @@ extension Engine {
             raft.hold = writeRun.nextHold(lastIndex: raft.lastIndex, isAlone: isAlone, now: now)
             drainRaft(spentBytes: resumedBytes)
             raft.hold = nil
-            if state.v3.tidy() { effects.hasEntriesToApply = true }
+            // Tidying would copy the nodes that the snapshot keeps, and free none.
+            let isKept = memory.isFull && snapshotDebt != nil
+            if !isKept, state.v3.tidy() { effects.hasEntriesToApply = true }
             snapshotWaits.observe(snapshots, hasWrites: queuedCount > 0, now: now)
             takeImageIfDue()
             effects.isHoldingBack = raft.isHoldingBack
@@ -195,12 +200,11 @@ extension Engine {
         else { return }
         effects.snapshot = state.image(confState: raft.confState)
         // The log has to have the commit index before it names the snapshot.
-        if raft.isHoldingBack { drainRaft(spentBytes: turnBytesMax) }
+        if raft.isHoldingBack { drainRaft(spentBytes: .max) }
     }
 
     private func drainRaft(spentBytes: Int) {
-        var budget = exchange(&turnBytesMax, with: configuration.flow.turnBytes)
-        budget -= spentBytes
+        var budget = (isFirstPump ? .max : configuration.flow.turnBytes) - spentBytes
         defer {
             effects.hasEntriesToApply =
                 stopReason == nil && (raft.hasEntriesToApply || !unapplied.isEmpty)
@@ -344,7 +348,10 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
-        if let refusal = memory.refusal(of: proposal, in: state) { return refuse(ticket, refusal) }
+        let demand: MemoryDemand?
+        do throws(Refusal) { demand = try memory.judge(proposal, in: state, proposals) } catch {
+            return refuse(ticket, error)
+        }
         assert(!proposal.isV3 || state.v3.isOn, "its API switches v3 on first")
         if proposal.switchesV3On, let refusal = v3Support.refusal(membership, own: memberID) {
             return refuse(ticket, refusal)
@@ -358,7 +365,8 @@ extension Engine {
         case .refuse: return refuse(ticket, .quotaExceeded)
         }
         let time = proposal.timeToLive == nil ? nil : knownTime
-        proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
+        let id = proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
+        if let demand { memory.admitted(demand, id: id) }
     }
 
     /// Proposes a client's conf change. The answer, a `.memberChange`, is in the `Effects` of a
@@ -641,7 +649,7 @@ extension Engine {
 
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
-        state.historyBytesMax = memory.measured(use, now: now)
+        state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
     }
 
     private func diskChanged(_ change: DiskHealth.Change?) {
@@ -724,12 +732,29 @@ extension Engine {
     /// Takes a leader's snapshot, which must be a durable file, and the message that announces it.
     /// Returns whether Raft accepted it. The next pump then installs it.
     package func receive(_ snapshot: ReceivedSnapshot, with message: Message) -> Bool {
-        let isDamaged = needsStateTransfer
+        let isDamaged = isDamaged
         heard(from: message.from)
         raft.step(message)
         guard raft.snapshotToInstall == snapshot.metadata else { return false }
         snapshots.accept(snapshot, repairsState: isDamaged)
         return true
+    }
+
+    /// Answers the message of a snapshot that this member does not need: see `needsSnapshot`.
+    package func declineSnapshot(of message: Message) {
+        assert(!needsSnapshot(of: message), "its state is not loaded")
+        heard(from: message.from)
+        raft.step(message)
+    }
+
+    /// Makes room for the snapshot of `message`. The member applies nothing and leads no term until
+    /// `receive(_:with:)` has taken one. The owner resets `snapshotSender` before that call.
+    package func dropKeys(for message: Message) -> Garbage? {
+        hasDroppedSoundKeys = !isDamaged
+        raft.snapshotSender = message.from
+        raft.requestStateTransfer()
+        unapplied = []
+        return state.dropKeys()
     }
 
     /// Replaces the state by the accepted snapshot. Watchers get the events that they missed, if
@@ -739,7 +764,7 @@ extension Engine {
         state.restore(snapshot.image, monotonic: now, isContinuation: !repairsState)
         state.moveChanges(into: &effects.changes)
         if let old = state.collectGarbage() { effects.garbage.append(old) }
-        unapplied = []
+        (unapplied, hasDroppedSoundKeys) = ([], false)
         hashes.removeAll()
         proposals.snapshotInstalled()
         updateMembership()
@@ -752,9 +777,10 @@ extension Engine {
 
 extension Engine {
     /// Renews the turn's budget, and continues where the last turn has ended. Returns the bytes of
-    /// the entries that were left.
+    /// the turn that are spent.
     private func resumeApplying() -> Int {
-        state.removalBudget = turnBytesMax == .max ? .max : 2 * configuration.expiryStepCount
+        state.removalBudget = isFirstPump ? .max : 2 * configuration.expiryStepCount
+        if waitsForMemory, !isFirstPump { return .max }
         // An accepted snapshot covers the entries, and Raft already has its members.
         guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return 0 }
         let entries = exchange(&unapplied, with: [])
@@ -787,6 +813,7 @@ extension Engine {
             snapshots.applied(entryBytes: entryBytes)
             trimmer.applied(entryBytes: entryBytes)
             reportHashIfDue(at: entry.index)
+            if isFirstPump { state.v3.tidyAll() }
             guard stopReason == nil, !needsStateTransfer else { break }
         }
         if isEstablishedLeader { catchingUp.learnt(appliedIndex) }

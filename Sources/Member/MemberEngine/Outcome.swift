@@ -37,6 +37,10 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case diskStalled
     /// That member is at its memory limit. Nothing was written.
     case memoryFull(MemberID)
+    /// The deletion needs more memory than this member has. Nothing was written.
+    case deletionTooLarge(keysMax: Int)
+    /// This member has no keys until a leader's snapshot is loaded. Nothing was written.
+    case loadingSnapshot
     /// The v3 key space is at its quota. Nothing was written.
     case quotaExceeded
     /// The client has left while its write was in no log. Nothing was written.
@@ -75,6 +79,13 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             "etcdserver: no space left on this member's disk; free some, or write to another member"
         case .memoryFull(let member):
             "etcdserver: member \(member) is at its memory limit; delete keys, or raise the limit"
+        case .deletionTooLarge(let keysMax):
+            """
+            etcdserver: a deletion takes memory until the next compaction, and this member has \
+            enough for \(keysMax) keys; delete in parts and compact after each, or raise the limit
+            """
+        case .loadingSnapshot:
+            "etcdserver: this member is loading its leader's snapshot; ask another member"
         case .quotaExceeded: "etcdserver: mvcc: database space exceeded"
         case .abandoned:
             """

@@ -1,15 +1,36 @@
+package import Platform
 internal import Synchronization
 
 /// Counts the connections of all protocols and event loops of a port.
 package final class ConnectionCounts: Sendable {
+    /// From this share of the memory limit on, the number of connections does not grow.
+    private static let lastPercent = 90
+    /// Operators and probes get in even then.
+    private static let countMin = 256
+    private static let lacksMemory = Atomic(false)
+
     /// `--max-connections`
-    package let limit: Int
+    private let countMax: Int
     private let openCount = Atomic(0)
     private let refusedCount = Atomic<UInt64>(0)
     private let evictedCount = Atomic<UInt64>(0)
     private let stalledCount = Atomic<UInt64>(0)
 
-    init(limit: Int) { self.limit = limit }
+    init(limit: Int) { countMax = limit }
+
+    /// Follows a measurement of the process, which is nil if it has no memory limit.
+    package static func fit(to use: MemoryUse?) {
+        let isShort = use.map { $0.usedBytes >= $0.bytes(percent: lastPercent) } ?? false
+        lacksMemory.store(isShort, ordering: .relaxed)
+    }
+
+    package var limit: Int {
+        guard Self.lacksMemory.load(ordering: .relaxed) else { return countMax }
+        return min(countMax, max(Self.countMin, open))
+    }
+
+    /// Names the cause of `limit`.
+    package var cause: String { limit < countMax ? "its memory limit" : "--max-connections" }
 
     package var open: Int { openCount.load(ordering: .relaxed) }
     /// Connections above the limit.

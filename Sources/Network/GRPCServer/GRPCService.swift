@@ -45,7 +45,7 @@ package final class GRPCService {
     package func refuse(_ channel: any Channel) throws {
         let text =
             "\(loop.counts.limit) connections are open, the most this member takes "
-            + "(--max-connections); try again later, or another one"
+            + "(\(loop.counts.cause)); try again later, or another one"
         try channel.pipeline.syncOperations.addHandler(
             GRPCRefusal(CallStatus(code: 14, message: text), isAlone: true))
     }

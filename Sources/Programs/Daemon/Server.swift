@@ -90,7 +90,7 @@ final class Server: Sendable {
         do {
             let running = try loop.submit { try makeRunning(seed, loop) }.wait()
             let memory = MemoryWatcher(flag: configuration.memoryBytesMax) { use in
-                loop.execute { running.value.node.engine.memoryMeasured(use) }
+                loop.execute { running.value.node.driver.memoryMeasured(use) }
             }
             try serve(reservation.ports, security, running, loop)
             loop.execute { [authenticator = security.authenticator] in

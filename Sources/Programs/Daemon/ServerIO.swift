@@ -1,7 +1,7 @@
 import ClientPort
+import Dispatch
 import Monitoring
 import Cluster
-import Dispatch
 import MemberEngine
 import StateMachine
 import NIOCore
@@ -27,6 +27,7 @@ final class ServerIO: MemberIO {
 
     var parts: Parts?
     weak var driver: MemberDriver<ServerIO>?
+    private let garbageBin = GarbageBin()
     let statistics = SnapshotStatistics()
     let turnTimes = TurnTimes()
     private var polling = SyncPolling()
@@ -123,13 +124,7 @@ final class ServerIO: MemberIO {
 
     func refuseClients() { parts?.clients.stop() }
 
-    /// Frees the content of large directories, which can take longer than 100 ms. By then no client
-    /// thread uses an older version of the store, which would otherwise free it there.
-    func discard(_ garbage: [Garbage]) {
-        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + 2) {
-            withExtendedLifetime(garbage) {}
-        }
-    }
+    func discard(_ garbage: [Garbage]) { garbageBin.discard(garbage) }
 
     // MARK: Ends and events
 

@@ -13,8 +13,7 @@ extension MemberState {
         case .conflict(let conflict): return "at entry \(entry.index) \(conflict)"
         default: break
         }
-        v3.dropChanges()
-        while v3.tidy() {}
+        v3.tidyAll()
         return nil
     }
 }

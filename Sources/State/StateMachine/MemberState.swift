@@ -31,12 +31,16 @@ package final class MemberState {
     package private(set) var historyNumber: UInt64 = 0
     /// See `ReadView.isV2Used`.
     private var isV2Used = false
+    /// See `dropKeys`.
+    package private(set) var lacksKeys = false
     private var endedWatches: [WatcherID] = []
 
     package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
 
     package var readView: ReadView {
-        ReadView(v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision, isV2Used: isV2Used)
+        ReadView(
+            v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision, isV2Used: isV2Used,
+            lacksKeys: lacksKeys)
     }
 
     /// See `ReadView.storeIndex`.
@@ -80,6 +84,7 @@ package final class MemberState {
     ///   - wall: its wall clock.
     package func apply(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
         precondition(entry.index == appliedIndex + 1, "entries are applied without a gap")
+        assert(!lacksKeys, "a snapshot comes first")
         let applied: Applied
         switch entry.kind {
         case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
@@ -359,10 +364,20 @@ package final class MemberState {
     /// Returns an immutable copy of the state in O(1). While `isWithinEntry`, it can lack keys
     /// that the next entry removes.
     package func image(confState: ConfState? = nil) -> StateImage {
-        StateImage(
+        assert(!lacksKeys, "the image would lose them for good")
+        return StateImage(
             store: v2Store.image, term: appliedTerm, index: appliedIndex,
             confState: confState ?? ConfState(members: membership.ids),
             clusterTime: clock.synced ?? 0, v3: v3.view)
+    }
+
+    /// Gives up the clients' keys, to make room for a snapshot. Members, users and watches stay.
+    /// Nothing may be applied or read until `restore`.
+    package func dropKeys() -> Garbage? {
+        Array("/1".utf8).withUnsafeBytes(v2Store.dropContent)
+        v3.dropKeys()
+        lacksKeys = true
+        return collectGarbage()
     }
 
     /// Replaces the whole state. Watches that miss events end with the next `moveChanges`.
@@ -376,7 +391,7 @@ package final class MemberState {
         isV2Used = isV2Used || v2Store.hasTracesOfClients
         v3.restore(image.v3)
         (appliedIndex, appliedTerm) = (image.index, image.term)
-        isWithinEntry = false
+        (isWithinEntry, lacksKeys) = (false, false)
         let facts = ClusterFacts(v2Store.tree)
         membership = facts.membership
         clusterVersion = facts.version

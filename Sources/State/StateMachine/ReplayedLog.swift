@@ -47,8 +47,7 @@ package struct ReplayedLog: Sendable {
         }
         (end.index, end.term) = (entry.index, entry.term)
         dataBytes += entry.data.count
-        state.v3.dropChanges()
-        while state.v3.tidy() {}
+        state.v3.tidyAll()
         return true
     }
 

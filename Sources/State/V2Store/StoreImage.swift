@@ -59,6 +59,12 @@ extension Store {
         return catchUpWatchers(since: seen + 1)
     }
 
+    /// Empties a directory without an event or a new index. `restore` must come before any write.
+    package func dropContent(of path: UnsafeRawBufferPointer) {
+        (removedContent, queue) = (RemovedContent(), ExpiryQueue())
+        if let directory = tree.empty(path) { removedContent.add(directory) }
+    }
+
     private func catchUpWatchers(since next: UInt64) -> [WatcherID] {
         let lost = hub.cancel { path, isRecursive, since in
             let since = max(since, next)

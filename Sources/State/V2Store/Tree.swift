@@ -195,4 +195,16 @@ extension Tree {
         add(.none - .of(removed, at: path), above: path)
         return removed
     }
+
+    /// Replaces a directory by an empty one, and returns it.
+    mutating func empty(_ path: UnsafeRawBufferPointer) -> Item? {
+        let items = update(path) { position -> (old: Item, new: Item)? in
+            guard case .found(let slot) = position else { return nil }
+            let new = slot.pointee.withoutChildren(modifiedIndex: slot.pointee.modifiedIndex)
+            return (exchange(&slot.pointee, with: new), new)
+        }
+        guard let items else { return nil }
+        add(.of(items.new, at: path) - .of(items.old, at: path), above: path)
+        return items.old
+    }
 }

@@ -22,6 +22,8 @@ package struct CommandCost: Equatable, Sendable {
     /// The bytes that its puts and leases add, with the reserve for their deletion.
     package var addedBytes = 0
     package var deletedCount = 0
+    /// Whether a put keeps the value that its key has by then.
+    package var copiesValue = false
 
     /// Both branches of a transaction count, because earlier commands can change its outcome.
     package init(_ command: V3Command, in store: RevisionStore) {
@@ -40,7 +42,9 @@ package struct CommandCost: Equatable, Sendable {
     private mutating func add(_ request: PutRequest, _ store: RevisionStore) {
         addedBytes += MemoryCost.put + MemoryCost.deletion + request.key.count + request.value.count
         if request.lease != 0 { addedBytes += MemoryCost.lease + request.key.count }
-        if request.ignoreValue { addedBytes += store.view.find(request.key)?.bytes.count ?? 0 }
+        guard request.ignoreValue else { return }
+        addedBytes += store.view.find(request.key)?.bytes.count ?? 0
+        copiesValue = true
     }
 
     private mutating func add(_ request: DeleteRangeRequest, _ store: RevisionStore) {

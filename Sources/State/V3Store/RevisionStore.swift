@@ -86,6 +86,7 @@ package final class RevisionStore {
 
     // A caller in another module would copy the whole view for these.
     package var bytesCount: Int { view.bytesCount }
+    package var quotaBytes: Int { view.quotaBytes }
     package var keyCount: Int { view.keyCount }
     package var leaseCount: Int { view.leaseCount }
     package func hasAlarm(_ type: AlarmType) -> Bool { view.hasAlarm(type) }

@@ -9,13 +9,21 @@ package struct RevisionView: Sendable {
 
     package init() {}
 
+    /// Makes a store that has lost its keys and all events up to `revision`.
+    package init(emptyAt revision: Int64) {
+        self.revision = revision
+        space.compact(at: revision + 1)
+    }
+
     /// It is -1 before the first compaction.
     package var compactRevision: Int64 { space.history.compactRevision }
     package var keyCount: Int { space.count }
     /// The number of events from the compacted revision on.
     package var eventCount: Int { space.history.end - space.history.start }
-    /// The size of the keys and their history, which the quota limits.
+    /// The size of the keys and their history.
     package var bytesCount: Int { space.content.bytesCount }
+    /// The size that the quota limits. A lease counts as much as in etcd.
+    package var quotaBytes: Int { bytesCount + 64 * leaseCount }
     package var alarms: [AlarmMember] { alarmTable.all }
     package var leaseCount: Int { leaseTable.count }
     /// In the order of their IDs as unsigned numbers.

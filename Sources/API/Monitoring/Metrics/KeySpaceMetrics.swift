@@ -33,7 +33,7 @@ struct KeySpaceMetrics {
             "etcd_mvcc_db_total_size_in_bytes", "etcd_debugging_mvcc_db_total_size_in_bytes",
             "etcd_mvcc_db_total_size_in_use_in_bytes",
         ] as [StaticString] {
-            page.gauge(name, "Size of the v3 keys and their history.", UInt64(keys.bytesCount))
+            page.gauge(name, "Size of the v3 keys, history and leases.", UInt64(keys.quotaBytes))
         }
         if let quota = engine.configuration.v3.quotaBytes {
             page.gauge("etcd_server_quota_backend_bytes", "The limit of that size.", UInt64(quota))

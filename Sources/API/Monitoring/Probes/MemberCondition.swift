@@ -60,7 +60,7 @@ extension MemberCondition {
             hasLeader: engine.isDiskStalled ? engine.leader != .none : engine.isHealthy,
             isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
             isMemoryFull: engine.memory.isFull,
-            isDiskStalled: engine.isDiskStalled, isDamaged: engine.needsStateTransfer,
+            isDiskStalled: engine.isDiskStalled, isDamaged: engine.isDamaged,
             isLearner: engine.isLearner, alarms: engine.state.v3.view.keys.alarms.map(\.alarm),
             readRefusal: readRefusal)
     }

@@ -6,6 +6,7 @@ internal import V2Store
 internal import NIOCore
 internal import NIOHTTP1
 internal import Platform
+internal import StateMachine
 
 /// One client connection. It carries bytes and actions between the channel and the parts that
 /// decide: `RequestIntake` assembles requests, `RequestOrder` says which may start and whose answer
@@ -117,7 +118,8 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         run(
             intake.received(
                 unwrapInboundIn(data), formBytesMax: server.configuration.formBytesMax,
-                foreignBytesMax: server.foreignBytesMax))
+                foreignBytesMax: server.foreignBytesMax, memory: server.configuration.requestMemory)
+        )
     }
 
     /// Takes a request that needed no decoder.
@@ -370,8 +372,9 @@ final class ConnectionHandler: ChannelDuplexHandler, PortConnection {
         order.release()
         let ticket = Ticket(connection: slot, request: paused.number)
         loop.resumeRequest()
-        let handling = server.handle(
-            paused.request, ticket: ticket, isReadable: paused.mayReadAfter)
+        // A client thread's view can be later than the outcome.
+        let isReadable = paused.mayReadAfter && !loop.engine.view.lacksKeys
+        let handling = server.handle(paused.request, ticket: ticket, isReadable: isReadable)
         carryOut(handling, paused.request, paused.number)
     }
 

@@ -34,9 +34,12 @@ extension V3Error {
         case .stopped, .removed: self = .stopped
         case .tooManyRequests, .tooManyBytes: self = .tooManyRequests
         case .quotaExceeded: self = .noSpace
-        case .diskFull, .memoryFull: self.init(code: 8, message: refusal.description)
+        case .diskFull, .deletionTooLarge: self.init(code: 8, message: refusal.description)
+        case .memoryFull:
+            self.init(code: 8, message: "\(refusal). After deleting, compact to free the memory")
         case .memberLacksV3: self.init(code: 9, message: refusal.description)
-        case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .memberUnheard, .abandoned,
+        case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .loadingSnapshot, .memberUnheard,
+            .abandoned,
             .mayLackWrites:
             self.init(code: 14, message: refusal.description)
         }

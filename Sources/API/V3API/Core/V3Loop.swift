@@ -189,6 +189,8 @@ package final class V3Loop {
         let ticket = ticket { [self] outcome in
             guard call.isOpen else { return }
             if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
+            // A client thread's view can be later than the outcome.
+            if engine.view.lacksKeys { return call.finish(V3Error(.loadingSnapshot)) }
             call.attempt { () throws(V3Error) in try then(view) }
         }
         guard isSerializable else { return engine.readLinearizably(ticket: ticket) }

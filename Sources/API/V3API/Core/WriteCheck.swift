@@ -26,7 +26,7 @@ final class WriteCheck {
 
     /// Whether `catchUp` has to precede the proposal of an entry of this size.
     func isNeeded(for entry: V3Entry, bytes: Int) -> Bool {
-        if bytes > quotaBytes - v3.view.keys.bytesCount { return true }
+        if bytes > quotaBytes - v3.view.keys.quotaBytes { return true }
         guard case .leaseGrant = entry.command else { return false }
         return currentAt < MachineClock.monotonicNanoseconds - Self.grantSlack
     }

@@ -9,7 +9,7 @@ extension StatusResponse {
     init(_ engine: Engine) {
         let (keys, version) = (engine.state.v3.view.keys, Compatibility.etcd3Version)
         // etcdctl divides by the size.
-        let size = Int64(max(1, keys.bytesCount))
+        let size = Int64(max(1, keys.quotaBytes))
         self.init(
             header: ResponseHeader(
                 clusterID: engine.clusterID.rawValue, memberID: engine.memberID.rawValue,
@@ -33,7 +33,9 @@ extension StatusResponse {
         var refusals = full.map(Refusal.memoryFull)
         if engine.isDiskFull { refusals.append(.diskFull) }
         if engine.isDiskStalled { refusals.append(.diskStalled) }
-        if engine.needsStateTransfer { refusals.append(.stateIsVoid) }
+        if engine.needsStateTransfer {
+            refusals.append(engine.isDamaged ? .stateIsVoid : .loadingSnapshot)
+        }
         errors += refusals.map(\.description)
         guard errors.isEmpty, !engine.isReadable else { return errors }
         return ["this member is catching up; its revision may be behind"]

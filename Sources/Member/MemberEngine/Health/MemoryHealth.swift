@@ -1,3 +1,4 @@
+import Cluster
 import Logging
 package import Platform
 package import RaftModel
@@ -16,10 +17,16 @@ import StateMachine
 ///
 /// Both are 0 below `.full`, as in the messages of older versions. A report expires, so a member
 /// that is down holds up no writes. Times are monotonic nanoseconds.
+///
+/// Deleting a v3 key takes memory until a compaction. A store of many small keys therefore stops
+/// growing earlier: see `MemberState.reservedBytes`.
 package struct MemoryHealth {
     /// nil if this member has no limit.
     package private(set) var use: MemoryUse?
     package private(set) var level = MemoryLevel.ample
+    /// The part of the store's reserve that counts as used.
+    package private(set) var reservedBytes = 0
+    private var room: MemoryRoom
     /// The other members that are full.
     private var reports: [MemberID: (level: MemoryLevel, at: Int64)] = [:]
     /// The last measurement that called for `level`.
@@ -32,9 +39,12 @@ package struct MemoryHealth {
 
     /// Buffers of requests come and go, so a level outlasts its last measurement by this time.
     private static let hold: Int64 = 1_000_000_000
+    /// The store's reserve may take this share of the limit above the level `.full`.
+    private static let sparePercent = 10
 
     init(_ configuration: EngineConfiguration) {
         (member, log) = (configuration.member, configuration.serverLog)
+        room = MemoryRoom(member: configuration.member)
         historyBytesMax = configuration.store.historyBytesMax
         reportLifetime = 2 * Timeouts(configuration).election
     }
@@ -44,8 +54,26 @@ package struct MemoryHealth {
     /// The other members for whose sake this one refuses writes.
     package var fullMembers: [MemberID] { reports.keys.sorted() }
 
-    /// Returns why a client's command is refused, or nil.
-    func refusal(of proposal: Proposal, in state: MemberState) -> Refusal? {
+    /// Returns the demand of a client's command, which is nil without a limit. `admitted` must
+    /// follow if it is proposed.
+    mutating func judge(
+        _ proposal: Proposal, in state: MemberState, _ proposals: borrowing Proposals
+    ) throws(Refusal) -> MemoryDemand? {
+        if let refusal = refusalByLevel(of: proposal, in: state) { throw refusal }
+        guard let use else { return nil }
+        room.update(proposals)
+        let demand = state.demand(of: proposal)
+        let refusal = room.refusal(
+            of: demand, use, reservedBytes: reservedBytes,
+            voterCount: max(1, state.membership.members.count)
+        ) { state.growth(by: proposal) }
+        if let refusal { throw refusal }
+        return demand
+    }
+
+    mutating func admitted(_ demand: MemoryDemand, id: UInt64) { room.admitted(demand, id: id) }
+
+    private func refusalByLevel(of proposal: Proposal, in state: MemberState) -> Refusal? {
         guard isFull || !reports.isEmpty, let worst = worst(except: .none) else { return nil }
         switch state.growth(by: proposal) {
         case .none: return nil
@@ -68,8 +96,13 @@ package struct MemoryHealth {
 
     /// Takes a measurement, or nil if there is no limit. Returns the bytes that the history may
     /// use.
-    mutating func measured(_ use: MemoryUse?, now: Int64) -> Int {
-        self.use = use
+    ///
+    /// - Parameter reserve: `MemberState.reservedBytes`
+    mutating func measured(_ measurement: MemoryUse?, reserve: Int, now: Int64) -> Int {
+        self.use = measurement
+        reservedBytes = use.map { max(0, reserve - $0.bytes(percent: Self.sparePercent)) } ?? 0
+        var use = measurement
+        use?.usedBytes += reservedBytes
         let new = use.map { MemoryLevel($0, after: level) } ?? .ample
         if new >= level || now - confirmedAt >= Self.hold {
             if new != level { writeChange(to: new) }
@@ -82,7 +115,8 @@ package struct MemoryHealth {
     }
 
     private func writeChange(to new: MemoryLevel) {
-        let figures = use.map { " (\($0.summary))" } ?? ""
+        let reserve = reservedBytes > 0 ? ", \(reservedBytes >> 20) MB kept for deletions" : ""
+        let figures = use.map { " (\($0.summary)\(reserve))" } ?? ""
         switch new {
         case .exhausted:
             log.error("memory is almost used up\(figures): only deletions and refreshes are taken")
@@ -90,7 +124,8 @@ package struct MemoryHealth {
             log.error(
                 """
                 the memory limit is reached\(figures): writes that would grow the store are \
-                refused until keys are deleted or the limit is raised; reads and watches go on
+                refused until keys are deleted (in v3: and compacted) or the limit is raised; \
+                reads and watches go on
                 """)
         case .ample where isFull, .scarce where isFull:
             log.notice("there is memory again\(figures): writes are taken")

@@ -14,9 +14,10 @@ package enum MemoryLevel: UInt64, Comparable, Sendable {
     /// The shares of the limit at which a level begins, in percent. The resident size decides when
     /// free memory lies in pieces that malloc can neither return nor use for new values.
     private static let thresholds: [(level: MemoryLevel, used: Int, resident: Int)] = [
-        (.exhausted, 85, 95), (.full, fullPercent, 90), (.scarce, 65, 90),
+        (.exhausted, exhaustedPercent, 95), (.full, fullPercent, 90), (.scarce, 65, 90),
     ]
     package static let fullPercent = 75
+    static let exhaustedPercent = 85
 
     /// A level ends some percent below its beginning, so that it does not flap.
     package init(_ use: MemoryUse, after previous: MemoryLevel) {

@@ -61,8 +61,13 @@ struct Proposals {
         return id
     }
 
+    /// Returns the command's id.
+    ///
     /// - Parameter clusterTime: needed for a time to live. nil if it is unknown.
-    mutating func add(_ proposal: Proposal, ticket: Ticket, clusterTime: Int64?, now: Int64) {
+    @discardableResult
+    mutating func add(_ proposal: Proposal, ticket: Ticket, clusterTime: Int64?, now: Int64)
+        -> UInt64
+    {
         let id = nextID(for: .client(ticket), now: now)
         var (expiration, waiting): (Int64?, QueuedCommand.TimeToLive?)
         if let timeToLive = proposal.timeToLive {
@@ -75,6 +80,7 @@ struct Proposals {
             QueuedCommand(
                 id: id, entry: Entry(data: proposal.entryData(id: id, expiration: expiration)),
                 isAwaited: true, connection: ticket.connection, timeToLive: waiting))
+        return id
     }
 
     mutating func add(_ command: ClusterCommand, owner: Owner? = nil, now: Int64) {

@@ -75,7 +75,7 @@ package final class ClientLoop {
         guard let oldest = slots.longestIdle(), oldest.since <= latest else {
             counts.countRefused()
             Self.log.warning(
-                "refused a client: \(counts.limit) connections are open (--max-connections)")
+                "refused a client: \(counts.limit) connections are open (\(counts.cause))")
             return false
         }
         counts.countEvicted()

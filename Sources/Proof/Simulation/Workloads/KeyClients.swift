@@ -313,7 +313,8 @@ final class KeyClients: Workload {
         case .write:
             switch refusal {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
-                .stateIsVoid, .memberLacksV3, .memberUnheard, .quotaExceeded:
+                .stateIsVoid, .loadingSnapshot, .deletionTooLarge, .memberLacksV3, .memberUnheard,
+                .quotaExceeded:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,

@@ -18,9 +18,17 @@ extension MemberState {
     package func growth(by proposal: Proposal) -> Growth {
         switch proposal.command {
         case .v2(let request): growth(by: request)
-        case .v3(let entry): needsSpace(entry.command) ? .addition : .none
+        case .v3(let entry):
+            !needsSpace(entry.command) ? .none : needsRevision ? .replacement : .addition
         case .v3Switch: .none
         }
+    }
+
+    /// The events of the last deletion go only with a compaction at a later revision. If no key is
+    /// left, only a put can make one.
+    private var needsRevision: Bool {
+        let keys = v3.store.view
+        return keys.keyCount == 0 && keys.eventCount > 0 && keys.compactRevision == keys.revision
     }
 
     /// Whether a full member refuses the command.

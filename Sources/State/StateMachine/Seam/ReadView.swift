@@ -8,6 +8,8 @@ package struct ReadView: Sendable {
     package let authRevision: UInt64
     /// Whether clients have written v2 keys, which may all be gone by now.
     package let isV2Used: Bool
+    /// No key may be read: see `MemberState.dropKeys`.
+    package let lacksKeys: Bool
 
     /// The position that a client names in order to read no older state.
     package var storeIndex: UInt64 { v2Tree.index }

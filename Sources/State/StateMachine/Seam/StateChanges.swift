@@ -1,3 +1,4 @@
+internal import Synchronization
 package import V2Store
 package import V3Store
 
@@ -39,4 +40,15 @@ package struct StateChanges: Sendable {
 package struct Garbage: Sendable {
     let v2Content: RemovedContent
     let v3: RevisionView?
+
+    package var isOfV3: Bool { v3 != nil }
+}
+
+/// Brings garbage to another thread. The sender keeps no reference, so it is never the last owner.
+package final class HandedOver: Sendable {
+    private let garbage: Mutex<Garbage?>
+
+    package init(_ garbage: consuming Garbage?) { self.garbage = Mutex(garbage) }
+
+    package func free() { _ = garbage.withLock { $0.take() } }
 }

@@ -36,8 +36,11 @@ extension MemberState {
 
     package func keyCount(ofLease id: Int64) -> Int { v3.store.view.keyCount(ofLease: id) }
 
-    /// The size of keys and history, which the quota limits.
-    package var v3BytesCount: Int { v3.store.bytesCount }
+    /// The size of keys, history and leases, which the quota limits.
+    package var v3BytesCount: Int { v3.store.quotaBytes }
+
+    /// Whether a compaction has dropped versions that are not freed yet.
+    package var hasCompactedVersions: Bool { v3.store.needsTidying }
 
     package var v3Space: V3Space {
         let keys = v3.store.view

@@ -108,8 +108,18 @@ package final class V3State {
         return store.needsTidying
     }
 
-    /// Lets go of the versions for watchers, while there are none.
-    package func dropChanges() { beforeCompactions.removeAll() }
+    /// Frees all that compactions have dropped. There must be no watchers.
+    package func tidyAll() {
+        beforeCompactions.removeAll()
+        while tidy() {}
+    }
+
+    /// Users stay, so that the member does not look open. Watchers are told nothing.
+    func dropKeys() {
+        guard isOn else { return }
+        (garbage, beforeCompactions, newest) = (store.view, [], nil)
+        store.restore(RevisionView(emptyAt: store.view.revision))
+    }
 
     func moveChanges(into changes: inout StateChanges) {
         guard isOn, isReplaced || view.keys.revision != reportedRevision else { return }

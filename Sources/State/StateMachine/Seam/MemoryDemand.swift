@@ -1,0 +1,73 @@
+import RaftModel
+import V2Store
+import V3Model
+import V3Store
+
+/// An upper estimate of the memory that a command needs on each member. It can be a hundred times
+/// the size of the request.
+package struct MemoryDemand: Sendable {
+    /// For new keys and versions, and for a response of v2 that repeats a large value.
+    package var bytes = 0
+    /// For what the commands ahead of it can add to `bytes`.
+    package var marginBytes = 0
+    /// The v3 keys that it deletes. Each takes `deletionBytes` until a compaction.
+    package var deletedCount = 0
+
+    package static let deletionBytes = MemoryCost.deletion
+}
+
+extension MemberState {
+    /// The memory of a file or directory of v2, with its event.
+    private static let nodeBytes = 256
+    /// A response that repeats a smaller value is like any other.
+    private static let repeatedBytesMin = 4 << 10
+    /// The deadline of a lease, which only the leader keeps, in tables that double when they grow.
+    private static let deadlineBytes = 128
+    /// The default of `--max-request-bytes`.
+    private static let largeValueBytes = 3 << 19
+
+    /// The memory that entries may need which no member can refuse: the end of all leases with all
+    /// keys, and this member's election.
+    package var reservedBytes: Int {
+        v3.store.keyCount * MemoryCost.deletion + v3.store.leaseCount * Self.deadlineBytes
+    }
+
+    package func demand(of proposal: Proposal) -> MemoryDemand {
+        switch proposal.command {
+        case .v2(let request): return MemoryDemand(bytes: bytes(for: request))
+        case .v3Switch: return MemoryDemand()
+        case .v3(let entry):
+            if case .auth(let command) = entry.command {
+                return MemoryDemand(bytes: command.isAddition ? 4 * proposal.v3BytesCount : 0)
+            }
+            let cost = CommandCost(entry.command, in: v3.store)
+            return MemoryDemand(
+                bytes: cost.addedBytes, marginBytes: cost.copiesValue ? Self.largeValueBytes : 0,
+                deletedCount: cost.deletedCount)
+        }
+    }
+
+    private func bytes(for request: RequestView) -> Int {
+        var bytes = 0
+        if request.refresh == true || !request.previousValue.isEmpty,
+            let size = try? v2Store.tree.node(at: request.path).valueBytesCount,
+            size > Self.repeatedBytesMin
+        {
+            bytes = 3 * size
+        }
+        guard request.method == .put || request.method == .post, request.refresh != true else {
+            return bytes
+        }
+        let depth = request.path.count { $0 == UInt8(ascii: "/") }
+        return bytes + request.value.count + 2 * request.path.count + depth * Self.nodeBytes
+    }
+}
+
+extension AuthCommand {
+    fileprivate var isAddition: Bool {
+        switch self {
+        case .userAdd, .userGrantRole, .roleAdd, .roleGrantPermission: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,187 @@
+import MemberDriver
+import MemberEngine
+import Platform
+import RaftModel
+import StateMachine
+import Testing
+import V2Store
+import V3Model
+import V3Store
+
+/// An entry gets into the log only if the members can apply it within their limit.
+@Suite struct MemoryRoomTests {
+    private static let limitBytes = 10_000_000
+
+    private func measure(percent: Int, on i: Int, _ cluster: EngineCluster) {
+        let bytes = Self.limitBytes / 100 * percent
+        cluster.members[i].driver?.memoryMeasured(
+            MemoryUse(limitBytes: Self.limitBytes, usedBytes: bytes, residentBytes: bytes))
+    }
+
+    private func puts(_ numbers: Range<Int>) -> V3Command {
+        .txn(TxnRequest(success: numbers.map { .put(PutRequest(key: Array("k\($0)".utf8))) }))
+    }
+
+    private func refusals(of commands: [V3Command], on i: Int, _ cluster: EngineCluster)
+        -> [Refusal?]
+    {
+        let tickets = commands.map { cluster.submit($0, on: i) }
+        cluster.settle()
+        return tickets.map { cluster.answer($0, on: i)?.refusal }
+    }
+
+    @Test func writesInFlightCountByTheirGrowthAndNotByTheirSize() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        measure(percent: 55, on: leader, cluster)
+        let burst = (0..<4).map { puts($0 * 1000..<$0 * 1000 + 1000) }
+        let full = Refusal.tooManyBytes(limit: Self.limitBytes / 10)
+        #expect(refusals(of: burst, on: leader, cluster) == [nil, nil, full, full])
+        #expect(refusals(of: [burst[2]], on: leader, cluster) == [nil])
+    }
+
+    @Test func aPutThatKeepsItsValueCountsWithThatValue() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        cluster.run(
+            .put(PutRequest(key: [1], value: .init(repeating: 1, count: 1_100_000))), on: leader)
+        measure(percent: 55, on: leader, cluster)
+        let keep = V3Command.put(PutRequest(key: [1], ignoreValue: true))
+        #expect(refusals(of: [keep], on: leader, cluster) == [.memoryFull(cluster.ids[leader])])
+    }
+
+    @Test func aDeepKeyOfV2CountsWithItsDirectories() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        measure(percent: 55, on: leader, cluster)
+        let tickets = (0..<5).map {
+            cluster.put("/\($0)" + String(repeating: "/d", count: 1000), "v", on: leader)
+        }
+        cluster.settle()
+        #expect(
+            tickets.map { cluster.answer($0, on: leader)?.isApplied } == [
+                true, true, true, false, false,
+            ])
+    }
+
+    @Test func manySmallKeysLeaveRoomForTheirDeletion() throws {
+        let (cluster, leader) = try EngineCluster.withV3(size: 1)
+        cluster.run(puts(0..<20_000), on: leader)
+        measure(percent: 55, on: leader, cluster)
+        #expect(cluster[leader].memory.isFull)
+
+        let all = V3Command.deleteRange(DeleteRangeRequest(key: [0], rangeEnd: [0]))
+        let some = V3Command.deleteRange(
+            DeleteRangeRequest(key: Array("k2".utf8), rangeEnd: Array("k21".utf8)))
+        measure(percent: 99, on: leader, cluster)
+        #expect(
+            refusals(
+                of: [
+                    all, .txn(TxnRequest(success: [.deleteRange(.init(key: [0], rangeEnd: [0]))])),
+                    some,
+                ], on: leader, cluster)
+                == [.deletionTooLarge(keysMax: 1000), .deletionTooLarge(keysMax: 1000), nil])
+        measure(percent: 55, on: leader, cluster)
+        #expect(refusals(of: [all], on: leader, cluster) == [nil])
+        #expect(cluster.keys(on: leader).keyCount == 0)
+    }
+
+    @Test func anEmptiedStoreTakesThePutThatItsNextCompactionNeeds() throws {
+        let (cluster, leader) = try EngineCluster.withV3(size: 1)
+        cluster.run(puts(0..<2), on: leader)
+        cluster.run(.deleteRange(DeleteRangeRequest(key: [0], rangeEnd: [0])), on: leader)
+        cluster.run(.compaction(CompactionRequest(revision: 3)), on: leader)
+        measure(percent: 78, on: leader, cluster)
+        #expect(refusals(of: [puts(0..<1)], on: leader, cluster) == [nil])
+        #expect(
+            refusals(of: [puts(1..<2)], on: leader, cluster) == [.memoryFull(cluster.ids[leader])])
+    }
+
+    @Test func leasesCountAgainstTheQuota() throws {
+        let (cluster, leader) = try EngineCluster.withV3(size: 1) { $0.v3.quotaBytes = 2000 }
+        for id in 1...Int64(100) { cluster.grant(id, ttl: 600, on: leader) }
+        #expect((20..<40).contains(cluster.keys(on: leader).leaseCount))
+    }
+
+    @Test func aFollowerAtItsLimitAppliesNothingBesideItsSnapshot() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        let follower = (leader + 1) % 3
+        cluster.keepsSnapshots = false
+        cluster[follower].wantSnapshot(always: true)
+        cluster.tick()
+        let index = try #require(cluster.members[follower].unsavedIndex)
+        cluster.members[follower].timesShortWaits = true
+        measure(percent: 90, on: follower, cluster)
+        cluster.run(puts(0..<1), on: leader)
+        cluster.tick(times: 2)
+        #expect(cluster.keys(on: follower).keyCount == 0)
+        cluster[follower].snapshotFailed(index: index)
+        cluster.tick(times: 2)
+        #expect(cluster.keys(on: follower).keyCount == 1)
+    }
+
+    // MARK: A snapshot that does not fit
+
+    /// Returns a follower that has given up its keys, and waits for their memory.
+    private func withDroppedKeys() throws -> (EngineCluster, leader: Int, follower: Int) {
+        let (cluster, leader) = try EngineCluster.withV3 {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
+        }
+        let follower = (leader + 1) % 3
+        cluster.run(puts(0..<50), on: leader)
+        _ = cluster.put("/old", "v", on: leader)
+        cluster.tick()
+        cluster.cutOff = [follower]
+        for number in 50..<150 { cluster.run(puts(number..<number + 1), on: leader) }
+        _ = cluster.put("/new", "v", on: leader)
+        cluster.tick()
+        cluster[leader].wantSnapshot()
+        cluster.tick()
+        measure(percent: 85, on: follower, cluster)
+        cluster.cutOff = []
+        try #require(cluster.tick(until: { cluster[follower].state.lacksKeys }))
+        return (cluster, leader, follower)
+    }
+
+    private func requireCatchingUp(_ follower: Int, _ cluster: EngineCluster) throws {
+        try #require(cluster.tick(until: { cluster.value(of: "/new", on: follower) != nil }))
+        cluster.tick(times: 3)
+        let leader = try #require(cluster.leader)
+        #expect(cluster[follower].state.contentHash == cluster[leader].state.contentHash)
+        #expect(cluster[follower].isReadable && !cluster.members[follower].wasVoid)
+    }
+
+    @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {
+        let (cluster, _, follower) = try withDroppedKeys()
+        #expect(
+            cluster.keys(on: follower).keyCount == 0
+                && cluster.value(of: "/old", on: follower) == nil)
+        let (read, write) = (cluster.nextTicket(), cluster.put("/k", "v", on: follower))
+        cluster[follower].whenReadable(ticket: read)
+        cluster.tick(times: 5)
+        #expect(cluster.answer(read, on: follower) == nil && !cluster[follower].isDamaged)
+        #expect(cluster.answer(write, on: follower)?.refusal == .loadingSnapshot)
+
+        measure(percent: 10, on: follower, cluster)
+        try requireCatchingUp(follower, cluster)
+        #expect(cluster.answer(read, on: follower)?.isReadable == true)
+        #expect(cluster.members[follower].installedCount == 1)
+    }
+
+    @Test func aCrashWithoutKeysLosesNothing() throws {
+        let (cluster, _, follower) = try withDroppedKeys()
+        cluster.cutOff = [follower]
+        cluster.crash(follower)
+        cluster.restart(follower)
+        cluster.tick()
+        #expect(cluster.keys(on: follower).keyCount == 50)
+        cluster.cutOff = []
+        try requireCatchingUp(follower, cluster)
+    }
+
+    @Test func aFollowerWithoutKeysVotesAndAsksTheNextLeader() throws {
+        let (cluster, leader, follower) = try withDroppedKeys()
+        cluster.crash(leader)
+        try #require(cluster.tick(until: { cluster.leader != nil }))
+        #expect(cluster.leader != follower)
+        measure(percent: 10, on: follower, cluster)
+        try requireCatchingUp(follower, cluster)
+    }
+}
