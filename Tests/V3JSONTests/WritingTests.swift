@@ -53,6 +53,13 @@ import V3Model
         }
     }
 
+    @Test func aLargeValueIsWrittenWhileItArrives() {
+        let wire = PutRequest(key: [1], value: [UInt8](repeating: 0, count: 9000)).encoded()
+        var (writer, json) = (WireToJSON(JSONSchema(PutRequest.self), size: wire.count), [UInt8]())
+        wire.prefix(3100).withUnsafeBytes { writer.add($0, to: &json) }
+        #expect(json.count > 4000)
+    }
+
     private func check<Message: WireMessage>(_: Message.Type, _ random: inout SplitMix64) throws {
         let message = try Message.decode(random.message(Message.schema, depth: 0))
         var (wire, json) = (message.encoded()[...], [UInt8]())

@@ -21,7 +21,7 @@ struct AnswerWriter {
     private var translator: WireToJSON?
     private var json: [UInt8] = []
     private var hasBegun = false
-    private var lastChunkBytes = 0
+    private var unsentBytes = 0
 
     init(_ route: GatewayRoute, _ response: ForeignResponse) {
         (self.response, schema) = (response, route.response)
@@ -30,8 +30,11 @@ struct AnswerWriter {
 
     var isWithinMessage: Bool { translator != nil }
 
-    /// The JSON here, and the last chunk while the client has not taken it.
-    var heldBytes: Int { json.count + (response.hasRoom ? 0 : lastChunkBytes) }
+    /// The JSON here, and the chunks that have filled the connection.
+    var heldBytes: Int { json.count + (response.hasRoom ? 0 : unsentBytes) }
+
+    /// Called before a turn's output.
+    mutating func beginTurn() { if response.hasRoom { unsentBytes = 0 } }
 
     mutating func beginMessage(size: Int) {
         if isStream { json += #"{"result":"#.utf8 }
@@ -55,7 +58,7 @@ struct AnswerWriter {
 
     private mutating func sendChunk() {
         if !exchange(&hasBegun, with: true) { response.begin() }
-        lastChunkBytes = json.count
+        unsentBytes += json.count
         response.write(exchange(&json, with: []))
     }
 

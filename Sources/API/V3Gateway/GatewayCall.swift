@@ -116,6 +116,7 @@ final class GatewayCall: Call, ForeignResponder {
                     return message.readableBytes > 0
                 })
         }
+        writer.beginTurn()
         writer.beginMessage(size: size)
         message.withUnsafeReadableBytes { writer.add($0, isShort: false) }
         endMessage()
@@ -151,6 +152,7 @@ final class GatewayCall: Call, ForeignResponder {
     // MARK: - ForeignResponder
 
     func resume() {
+        writer.beginTurn()
         translateQueue()
         updateCharge()
         guard queue.isEmpty else { return }

@@ -3,7 +3,7 @@ internal import TextFormats
 internal import V3Model
 
 /// Translates one protobuf message into JSON while its bytes arrive, in pieces that may end
-/// anywhere. It holds at most one number, string or byte string.
+/// anywhere. It holds at most one number or string, and never a whole byte string.
 ///
 /// The elements of a list must follow each other and not be packed, as `WireMessage` writes them.
 package struct WireToJSON {
@@ -34,6 +34,8 @@ package struct WireToJSON {
     private var offset = 0
     /// The beginning of a field whose end has not arrived.
     private var pending: [UInt8] = []
+    /// The bytes that are left of the byte string that is being written; nil outside of one.
+    private var stringBytesLeft: Int?
 
     /// - Parameter size: the number of bytes of the message.
     package init(_ schema: JSONSchema, size: Int, style: Style = .gateway) {
@@ -63,6 +65,10 @@ package struct WireToJSON {
     {
         let start = offset
         while let end = open.last?.end {
+            if stringBytesLeft != nil {
+                let rest = UnsafeRawBufferPointer(rebasing: bytes[(offset - start)...])
+                guard continueByteString(with: rest, to: &json) else { break }
+            }
             if offset == end {
                 if let closer = open.removeLast().closer { json.append(closer) }
                 json.append("}")
@@ -76,7 +82,21 @@ package struct WireToJSON {
         return offset - start
     }
 
-    /// Writes nothing unless it returns true. Of an inner message it reads only the length.
+    /// Returns whether the string has ended. Before that, base64 takes three bytes at a time.
+    private mutating func continueByteString(
+        with bytes: UnsafeRawBufferPointer, to json: inout [UInt8]
+    ) -> Bool {
+        let left = stringBytesLeft ?? 0
+        let count = left <= bytes.count ? left : bytes.count / 3 * 3
+        Base64.encode(UnsafeRawBufferPointer(rebasing: bytes[..<count]), to: &json)
+        offset += count
+        stringBytesLeft = count < left ? left - count : nil
+        if count == left { json.append("\"") }
+        return count == left
+    }
+
+    /// Writes nothing unless it returns true. It reads only the length of an inner message or a byte
+    /// string.
     private mutating func translateField(
         _ reader: inout WireReader, within end: Int, to json: inout [UInt8]
     ) throws(WireError) -> Bool {
@@ -95,11 +115,11 @@ package struct WireToJSON {
             json.append("{")
             open.append(OpenMessage(fields: schema.messages[index], end: start + Int(length)))
         case .bytes:
-            let bytes = try reader.bytes(of: tag)
+            let length = try reader.varint()
+            guard tag.wireType == 2, length <= end - offset - reader.offset else { return false }
             begin(field, in: &json)
             json.append("\"")
-            Base64.encode(bytes, to: &json)
-            json.append("\"")
+            stringBytesLeft = Int(length)
         case .string:
             let text = try reader.bytes(of: tag)
             begin(field, in: &json)
