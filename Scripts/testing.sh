@@ -120,7 +120,9 @@ run_parts() {
         --filter "^($servers)\." --skip "$long_tests"
     run_tests "running the tests of peer port, gRPC, discovery and proxy" \
         --filter "^($sockets)\." --skip "$long_tests"
-    run_tests "running the tests of the v3 API" --filter '^V3APITests\.'
+    run_tests "running the tests of the v3 API" --filter '^V3APITests\.' --skip LimitedMemberTests
+    # Apart, as they keep all processors busy.
+    run_tests "running the tests of members at their memory limit" --filter '^V3APITests\.LimitedMemberTests'
 }
 
 # The tests of Scripts/test.

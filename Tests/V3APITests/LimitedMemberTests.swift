@@ -1,0 +1,130 @@
+import BlockingGRPC
+import BlockingHTTP
+import Foundation
+import ProcessSupport
+import Testing
+import V3Model
+
+/// Members with a small memory limit may refuse requests, but never exceed it or lose their leader.
+/// These tests keep all processors busy, so `Scripts/test` runs them apart.
+///
+/// `KVD_EXTREME_SEEDS=1,2,3` chooses other seeds, and `KVD_EXTREME_MIB` another limit.
+@Suite(.serialized) struct LimitedMemberTests {
+    private static let environment = ProcessInfo.processInfo.environment
+    private static let seeds =
+        environment["KVD_EXTREME_SEEDS"]?.split(separator: ",").compactMap { UInt64($0) } ?? [1, 2]
+    private static let limitMiB = environment["KVD_EXTREME_MIB"].flatMap { Int($0) } ?? 80
+
+    /// An even seed has one member, and an odd seed three.
+    @Test(arguments: seeds)
+    func requestsOfExtremeShapesEndNoMember(seed: UInt64) throws {
+        let limited = try LimitedCluster(size: seed % 2 == 0 ? 1 : 3, limitMiB: Self.limitMiB)
+        var requests = try ExtremeRequests(to: limited, seed: seed)
+        let term = try limited.keys().range(RangeRequest(key: [1])).header.raftTerm
+        let shapes = [.tinyKeys, .largeValues, .compaction] + requests.shuffledShapes()
+        for (number, shape) in shapes.enumerated() {
+            try requests.send(shape)
+            try limited.requireWithinLimit(
+                "seed \(seed), after \(shapes[...number].map { "\($0)" })")
+            // Large values would keep the member full, which refuses most shapes.
+            if number % 3 == 2 { try requests.compact() }
+        }
+        requests.closeAll()
+        #expect(requests.succeededCount > 100 && requests.refusedCount > 0)
+        let header = try limited.keys().range(RangeRequest(key: [1])).header
+        #expect(header.raftTerm == term, "seed \(seed)")
+
+        for member in limited.cluster.members.indices { limited.kill(member) }
+        for member in limited.cluster.members.indices { try limited.start(member) }
+        try limited.cluster.waitReady(within: .seconds(120))
+        try waitUntil("a read", within: .seconds(60)) {
+            let read = try? limited.keys().range(RangeRequest(key: [1]))
+            return read?.header.revision ?? 0 >= header.revision
+        }
+        try limited.requireWithinLimit("seed \(seed), at the restart")
+    }
+
+    @Test func aFullMemberDeletesAllKeysAndTakesWritesAgain() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 48)
+        let refusal = #expect(throws: V3Error.self) {
+            try limited.keys().fill("k", count: 1_000_000)
+        }
+        #expect(refusal?.message.contains("compact") == true)
+        let deletion = try limited.keys().delete(prefix: "k")
+        #expect(deletion.deleted > 20_000)
+
+        limited.kill(0)
+        try limited.start(0)
+        try limited.cluster.waitReady(within: .seconds(60))
+        try limited.keys().compact(deletion.header.revision)
+        try waitUntil("a write") { (try? limited.keys().put("again")) != nil }
+        try limited.requireWithinLimit()
+    }
+
+    @Test(arguments: [2, 3])
+    func aFollowerLoadsASnapshotThatDoesNotFitBesideItsKeys(api: Int) throws {
+        let flags = [
+            "--snapshot-count", "10", "--history-bytes", "1000000", "--client-threads", "2",
+        ]
+        let limited = try LimitedCluster(size: 3, limitMiB: 72, flags)
+        let leader = try #require(
+            (0..<3).first {
+                try limited.cluster.client($0).request("GET", "/v2/stats/self").text.contains(
+                    "StateLeader")
+            })
+        let late = (leader + 1) % 3
+        let store = LargeValues(api: api, limited: limited)
+        try store.writeAll("a", through: leader)
+        try waitUntil("the first keys") { try store.last(on: late) == "a" }
+        limited.kill(late)
+        for letter in ["b", "c"] { try store.writeAll(Character(letter), through: leader) }
+
+        try limited.start(late)
+        try waitUntil("the last keys", within: .seconds(60)) {
+            let last = try? store.last(on: late)
+            #expect(last != "?", "a read has seen the member without its keys")
+            return last == "c"
+        }
+        #expect(limited.cluster.members[late]?.log.contains("does not fit beside") == true)
+        try limited.requireWithinLimit()
+    }
+}
+
+/// 30 MB in one key space.
+private struct LargeValues {
+    private static let count = 300
+    let api: Int
+    let limited: LimitedCluster
+
+    func writeAll(_ letter: Character, through member: Int) throws {
+        let value = String(repeating: letter, count: 100_000)
+        let (keys, http) = (try limited.keys(member), try limited.cluster.client(member))
+        for number in 0..<Self.count {
+            // A snapshot in progress keeps the old values, so some writes are refused.
+            try waitUntil("a write", within: .seconds(60)) {
+                guard api == 3 else {
+                    return try http.request("PUT", "/v2/keys/\(number)", form: "value=\(value)")
+                        .status < 300
+                }
+                guard let revision = try? keys.put("\(number)", Array(value.utf8)) else {
+                    return false
+                }
+                if number % 10 == 9 { try keys.compact(revision) }
+                return true
+            }
+        }
+    }
+
+    /// Returns the letter of the last key, or "?" if a read does not find that key.
+    func last(on member: Int) throws -> Character? {
+        guard api == 3 else {
+            let response = try limited.cluster.client(member).request(
+                "GET", "/v2/keys/\(Self.count - 1)")
+            guard response.status == 200 else { return response.status == 404 ? "?" : nil }
+            return response.text.dropFirst(1000).first
+        }
+        let request = RangeRequest(key: Array("\(Self.count - 1)".utf8), serializable: true)
+        let byte = try limited.keys(member).range(request).kvs.first?.value.first
+        return byte.map { Character(UnicodeScalar($0)) } ?? "?"
+    }
+}
