@@ -84,7 +84,7 @@ import V3Store
         #expect(apply(EtcdAdoption.entryData, to: state) == .missingHere)
     }
 
-    @Test func etcdsEntriesGetEtcdsWeakerChecks() throws {
+    @Test func anEntryThatNewerEtcdsRefuseIsRefusedAndReported() throws {
         let role = Role(name: [0x72], keyPermission: [Permission(permType: .readWrite, key: [1])])
         let users = UserTable(
             isEnabled: true, revision: 5, users: [User(name: [0x75], roles: ["r"])], roles: [role])
@@ -96,7 +96,8 @@ import V3Store
         for data in [Self.data(.txn(direct), by: caller), nested, EtcdAdoption.entryData, nested] {
             apply(data, to: state)
         }
-        #expect(state.v3.view.keys.find([2])?.version == 1)
+        #expect(state.v3.view.keys.find([2]) == nil)
+        #expect(state.etcdReplay.takeDoubts().map(\.index) == [3])
     }
 
     /// etcd 3.6 numbers the v2 store of each snapshot anew.

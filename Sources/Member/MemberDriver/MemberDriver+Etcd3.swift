@@ -26,6 +26,7 @@ extension MemberDriver {
     /// Renames the database before the v3 state can leave it behind. Blocks for one sync, once in
     /// the life of a data dir, because neither the log nor an answer may come first.
     func continueTakeover(before batches: [Raft.PersistBatch]) {
+        for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
         let v3 = engine.state.v3
         let isLeftBehind =
             v3.isOn

@@ -18,6 +18,7 @@ extension ServerConfiguration {
         var options = StateOptions()
         options.historyEventsMax = historyEventsCount
         options.historyBytesMax = historyBytesMax
+        options.etcdLeaseTTLMin = Int64((electionTimeout * 1.5 / .seconds(1)).rounded(.up))
         return options
     }
 

@@ -63,7 +63,9 @@ package struct Restoration {
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
         try write(image, header, storage, progress)
         progress.end()
-        for note in notes { output.line("\(source): \(note)") }
+        for note in notes + state.etcdReplay.takeDoubts().map(\.description) {
+            output.line("\(source): \(note)")
+        }
         output.line(
             "\(target): member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
                 + "(term \(image.term)), \(image.nodeCount) nodes, hash "

@@ -17,6 +17,7 @@ package final class MemberState {
     package private(set) var appliedTerm: UInt64 = 0
     package var clock = ClusterClock()
     package var logOrigin: LogOrigin?
+    package var etcdReplay: EtcdReplay
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
     package private(set) var authRevision: UInt64 = 0
     /// For tools that only read: allows any cluster version, and ignores unknown entries.
@@ -35,7 +36,9 @@ package final class MemberState {
     package private(set) var lacksKeys = false
     private var endedWatches: [WatcherID] = []
 
-    package init(options: StateOptions = StateOptions()) { v2Store = Store(options: options.v2) }
+    package init(options: StateOptions = StateOptions()) {
+        (v2Store, etcdReplay) = (Store(options: options.v2), EtcdReplay(options))
+    }
 
     package var readView: ReadView {
         ReadView(
@@ -165,9 +168,13 @@ package final class MemberState {
     private func applyV3(_ entry: Entry) -> Applied {
         guard entry.index > v3.skipsThrough else { return .nothing }
         return entry.data.withUnsafeBytes { bytes in
-            let request: V3Entry
+            var request: V3Entry
             do throws(MessageError) { request = try V3Entry.decode(bytes) } catch {
                 return .unknown(problem: "\(error)")
+            }
+            if v3.awaitsAdoption {
+                guard let translated = translate(request, at: entry.index) else { return .nothing }
+                request = translated
             }
             switch request.command {
             case .other:
@@ -271,11 +278,19 @@ package final class MemberState {
     package func importEtcdData(_ view: V3View, missed: [Entry]) {
         v3.restore(view)
         for entry in missed {
-            guard let request = try? V3Entry.decode(entry.data) else { continue }
+            guard let decoded = try? V3Entry.decode(entry.data),
+                let request = translate(decoded, at: entry.index)
+            else { continue }
             var budget = Int.max
             _ = v3.apply(request, index: entry.index, budget: &budget)
         }
         authRevision += 1
+    }
+
+    private func translate(_ request: V3Entry, at index: UInt64) -> V3Entry? {
+        etcdReplay.translate(
+            request, at: index, in: v3.view, version: clusterVersion,
+            hasPeers: membership.members.count > 1)
     }
 
     /// Returns nil if the entry is applied as at any other time.

@@ -47,8 +47,7 @@ package final class V3State {
         newest = nil
         do throws(V3Error) {
             if !isWithinCommand {
-                let checked = awaitsAdoption ? entry.command.checkedByEveryEtcd : entry.command
-                try users.authorize(checked, by: entry.header.caller) {
+                try users.authorize(entry.command, by: entry.header.caller) {
                     store.view.firstKey(ofLease: $0, from: $1)
                 }
             }
