@@ -61,6 +61,26 @@ import V3Model
         try limited.requireWithinLimit()
     }
 
+    @Test func connectionsStopGrowingAtTheEndOfTheMemory() throws {
+        let cluster = try KvdCluster(size: 1, extra: ["--max-memory-bytes", "\(32 << 20)"])
+        try cluster.startAll()
+        try cluster.waitReady()
+        // Each body stays below the size that counts against the cap on requests.
+        let head = "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: 64000\r\n\r\n"
+        var connections: [HTTPConnection] = []
+        try waitUntil("a refusal") {
+            for _ in 0..<20 where connections.count < 900 {
+                connections.append(try cluster.client(0))
+                try connections.last?.send(head + String(repeating: "v", count: 63_000))
+            }
+            return cluster.members[0]?.log.contains("are open (its memory limit)") == true
+        }
+        connections = []
+        try waitUntil("a read") {
+            (try? cluster.client(0).request("GET", "/v2/keys/"))?.status == 200
+        }
+    }
+
     @Test(arguments: [2, 3])
     func aFollowerLoadsASnapshotThatDoesNotFitBesideItsKeys(api: Int) throws {
         let flags = [

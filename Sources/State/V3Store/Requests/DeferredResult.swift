@@ -3,7 +3,8 @@ package import V3Model
 /// The store's answer to a command, or to a transaction that only reads.
 package enum CommandOutcome: Sendable {
     case ready(V3Result)
-    case deferred(DeferredResult)
+    /// Indirect, so that it does not make the outcome of a put larger.
+    indirect case deferred(DeferredResult)
 
     /// Reads all keys of the response into memory.
     package func resolved() -> V3Result {
