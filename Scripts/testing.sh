@@ -21,7 +21,7 @@ long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
 main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
 main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s'
 main_processes+='|ClosingTests/theLastAnswer|StalledMemberTests|WallTimeTests|Etcd3ClusterTests'
-main_processes+='|HeapTuningTests|MainHeapTests'
+main_processes+='|HeapTuningTests|MainHeapTests|Etcd3AccessTests|ForgottenForceTests|SandboxTests'
 main_processes+='|ProbeTests|ListenerTests|MountedDiskTests|ConfigurationFileTests|MemoryLimitTests)'
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
@@ -128,7 +128,7 @@ run_parts() {
 # The tests of Scripts/test.
 run_main_tests() {
     run_parts
-    run_tests "running the tests of whole processes" --filter "$main_processes"
+    run_tests "running the tests of whole processes" --filter "$main_processes|^KvctlTests\.OtherKeySpaceTests"
 }
 
 # under CONDITION COMMAND...: runs a function of this file under a condition of Scripts/under, or says why not.
