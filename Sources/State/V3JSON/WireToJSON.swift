@@ -95,8 +95,8 @@ package struct WireToJSON {
         return count == left
     }
 
-    /// Writes nothing unless it returns true. It reads only the length of an inner message or a byte
-    /// string.
+    /// Writes nothing unless it returns true. It reads only the length of an inner message or a
+    /// byte string.
     private mutating func translateField(
         _ reader: inout WireReader, within end: Int, to json: inout [UInt8]
     ) throws(WireError) -> Bool {
