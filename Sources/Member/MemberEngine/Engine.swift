@@ -129,7 +129,8 @@ extension Engine {
         if monotonic - now > timeouts.election {
             followerClock.forget(now: monotonic)
             catchingUp.paused(until: monotonic)
-            proposals.paused(until: monotonic)
+            // A client that gave up can have written meanwhile only through another member.
+            if !isAlone { proposals.paused(until: monotonic) }
             leaders.checkLeadership(&raft, now: monotonic)
         }
         (now, wallNow) = (max(now, monotonic), wall)
