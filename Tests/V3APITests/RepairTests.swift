@@ -7,12 +7,13 @@ import Testing
 import V3Model
 
 @Suite(.serialized) struct RepairTests {
-    /// Returns a cluster whose last member has another history, at a much higher revision.
+    /// Returns a cluster whose last member has another history, at a much higher revision. The
+    /// others compare no hashes yet, or it would be repaired at its start.
     private func clusterWithOddMember(_ flags: [String]) throws -> KvdCluster {
         let source = try KeysCluster()
         try source.keys.put("k")
         let timing = ["--heartbeat-interval", "20", "--election-timeout", "200"]
-        let cluster = try KvdCluster(size: 3, extra: timing + ["--verify-every", "100"] + flags)
+        let cluster = try KvdCluster(size: 3, extra: timing + flags)
         let backup = cluster.folder.path("backup.ksnap")
         try Data(source.cluster.client(0).request("GET", "/v2/admin/backup").body)
             .write(to: URL(fileURLWithPath: backup))
@@ -25,9 +26,9 @@ import V3Model
             let bump = n == 3 ? ["--bump-revision", "1000000", "--mark-compacted"] : []
             _ = try Invocation(built: "kvd-dump", words + bump).output()
         }
-        for n in 0..<2 { try cluster.start(n) }
+        for n in 0..<2 { try cluster.start(n, adding: ["--verify-every", "0"]) }
         try cluster.waitReady()
-        try cluster.start(2)
+        try cluster.start(2, adding: ["--verify-every", "100"])
         try cluster.waitReady()
         return cluster
     }
@@ -35,13 +36,22 @@ import V3Model
     @Test(arguments: ["0", "2"])
     func aRepairEndsTheWatchesOfBothAPIs(threads: String) throws {
         let cluster = try clusterWithOddMember(["--client-threads", threads])
-        let (good, odd) = (try KeysClient(cluster, 0), try KeysClient(cluster, 2))
+        let odd = try KeysClient(cluster, 2)
         let (watches, v2) = (try odd.watches(), try cluster.client(2))
         try #require(try watches.create(WatchCreateRequest(key: [1])).header.revision > 1_000_000)
         try v2.send("GET", "/v2/keys/idle?wait=true&stream=true")
         let head = try v2.head()
+        for n in 0..<2 {
+            cluster.killNine(n)
+            try cluster.start(n, adding: ["--verify-every", "100"])
+            try cluster.members[n]?.waitReady()
+        }
+        let good = try KeysClient(cluster, 0)
         try waitUntil("the repair", within: .seconds(30)) {
-            let revision = try (0..<20).map { _ in try good.put("k") }.max()
+            // The odd member may lead until then, and a write can get lost with it.
+            guard let revision = try? (0..<20).map({ _ in try good.put("k") }).max() else {
+                return false
+            }
             return (try? odd.range(RangeRequest(key: [1])))?.header.revision == revision
         }
         let end = try watches.next()
