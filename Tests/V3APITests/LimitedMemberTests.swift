@@ -97,7 +97,14 @@ import V3Model
         try store.writeAll("a", through: leader)
         try waitUntil("the first keys") { try store.last(on: late) == "a" }
         limited.kill(late)
-        for letter in ["b", "c"] { try store.writeAll(Character(letter), through: leader) }
+        // The leader sends its log, unless a snapshot replaces much more of that than its size.
+        try waitUntil("a late snapshot", within: .seconds(120)) {
+            try store.writeAll("b", through: leader)
+            let lines = limited.cluster.members[leader]?.log.components(
+                separatedBy: "saved snapshot at index ")
+            return lines?.last.flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0 > 850
+        }
+        try store.writeAll("c", through: leader, from: LargeValues.count - 1)
 
         try limited.start(late)
         try waitUntil("the last keys", within: .seconds(60)) {
@@ -112,14 +119,14 @@ import V3Model
 
 /// 30 MB in one key space.
 private struct LargeValues {
-    private static let count = 300
+    static let count = 300
     let api: Int
     let limited: LimitedCluster
 
-    func writeAll(_ letter: Character, through member: Int) throws {
+    func writeAll(_ letter: Character, through member: Int, from first: Int = 0) throws {
         let value = String(repeating: letter, count: 100_000)
         let (keys, http) = (try limited.keys(member), try limited.cluster.client(member))
-        for number in 0..<Self.count {
+        for number in first..<Self.count {
             // A snapshot in progress keeps the old values, so some writes are refused.
             try waitUntil("a write", within: .seconds(60)) {
                 guard api == 3 else {

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import NIOCore
 
 /// The memory of the calls on one event loop: its cap, and buffers for reuse.
@@ -16,9 +17,11 @@ final class CallMemory {
     /// Whether a connection that holds `bytes` may take no more.
     ///
     /// One connection gets half of the cap. At the cap, connections that hold less than a
-    /// thousandth of it are still served, so that a few clients cannot lock out all others.
+    /// thousandth of it are still served, so that a few clients cannot lock out all others. A
+    /// member that is full has a quarter of the cap.
     func isExhausted(forHolderOf bytes: Int) -> Bool {
-        bytes > bytesMax / 2 || (heldBytes > bytesMax && bytes > bytesMax / 1024)
+        let bytesMax = Budget.isMemberFull ? bytesMax / 4 : bytesMax
+        return bytes > bytesMax / 2 || (heldBytes > bytesMax && bytes > bytesMax / 1024)
     }
 
     /// Returns an empty buffer.

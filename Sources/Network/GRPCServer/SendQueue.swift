@@ -17,6 +17,8 @@ struct SendQueue {
     /// The bytes in memory, which excludes pieces that were not pulled.
     private(set) var bytesCount = 0
 
+    /// A buffer stays whole until its last byte is sent.
+    var heldBytes: Int { bytesCount + (head?.readerIndex ?? 0) }
     var isEmpty: Bool { head == nil && tail.isEmpty }
 
     mutating func append(

@@ -101,7 +101,7 @@ final class ServerCall: Call {
     var isShortOfMemory: Bool { session?.isExhausted ?? true }
 
     private func updateCharge() {
-        var bytes = CallMemory.callBytes + queue.bytesCount + (unread?.capacity ?? 0)
+        var bytes = CallMemory.callBytes + queue.heldBytes + (unread?.capacity ?? 0)
         bytes += metadata.token?.utf8.count ?? 0
         // The engine limits the bytes of the writes that wait for it.
         if status == nil, isStreaming || !mayCommit { bytes += requestBytes }
