@@ -26,8 +26,10 @@ import V3Model
             let bump = n == 3 ? ["--bump-revision", "1000000", "--mark-compacted"] : []
             _ = try Invocation(built: "kvd-dump", words + bump).output()
         }
-        for n in 0..<2 { try cluster.start(n, adding: ["--verify-every", "0"]) }
+        // At a first start the leader's store would count, whichever member leads.
+        for n in 0..<3 { try cluster.start(n, adding: ["--verify-every", "0"]) }
         try cluster.waitReady()
+        cluster.killNine(2)
         try cluster.start(2, adding: ["--verify-every", "100"])
         try cluster.waitReady()
         return cluster
