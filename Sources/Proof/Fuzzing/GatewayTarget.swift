@@ -39,8 +39,12 @@ extension FuzzTarget {
     {
         do {
             let message = try Message.decode(wire)
-            let again = try? Message(json: message.json())
-            try require(again == message, "\(message) became \(String(describing: again))")
+            // A response replaces the bytes of a text that are not UTF-8, and a request keeps them.
+            let isUTF8 = String(validating: message.json(.request), as: UTF8.self) != nil
+            for style in [WireToJSON.Style.request] + (isUTF8 ? [.gateway] : []) {
+                let again = try? Message(json: message.json(style))
+                try require(again == message, "\(message) became \(String(describing: again))")
+            }
         } catch MessageError.tooDeep {}
     }
 }
