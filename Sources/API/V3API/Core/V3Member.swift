@@ -14,7 +14,7 @@ package final class V3Member: Sendable {
     /// them on all members, and every replay repeats them.
     let comparedKeys = Budget(limit: comparedKeysMax)
 
-    /// The default of `--max-txn-ops` times a million keys, which takes some seconds.
+    /// The default of `--max-txn-ops` times a million keys.
     static let comparedKeysMax = 128 << 20
 
     package init(_ configuration: EngineConfiguration, settings: V3Settings) {
