@@ -165,8 +165,8 @@ let swiftTargets: [Target] = [
         "Sources/API/Monitoring",
         [
             "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform", "Raft",
-            "RaftModel", "StateMachine", "TextFormats", "V2Store", "V3Model", "V3Store", log,
-            nioCore, nioHTTP,
+            "RaftModel", "StateMachine", "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
+            log, nioCore, nioHTTP,
         ]),
     module(
         "Sources/API/Proxy",
@@ -205,7 +205,7 @@ let swiftTargets: [Target] = [
             nioHTTP, nioPosix, nioSSL,
         ]),
 
-    module("Sources/Programs/CommandSupport", ["TextFormats", "V3Model"]),
+    module("Sources/Programs/CommandSupport", ["KVClient", "TextFormats", "V3Model"]),
     module(
         "Sources/Programs/Daemon",
         [

@@ -73,7 +73,7 @@ package enum ByteText {
     }
 
     /// Returns a size in decimal units, such as `17 B` or `1.4 MB`.
-    static func size(_ bytes: Int) -> String {
+    package static func size(_ bytes: Int) -> String {
         let units = ["kB", "MB", "GB", "TB"]
         guard bytes >= 1000 else { return "\(bytes) B" }
         var tenths = bytes / 100
