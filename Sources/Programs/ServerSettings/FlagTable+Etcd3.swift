@@ -61,7 +61,7 @@ extension FlagTable {
             discovery-keepalive-time discovery-keepalive-timeout
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
-        + without("kvd always gives the same figures", "metrics")
+        + without("kvd always gives the same metrics", "metrics")
         + without(
             "kvd always sets SO_REUSEADDR, so a restart need not wait for its ports", "",
             booleans: "socket-reuse-address")

@@ -30,7 +30,8 @@ enum FlagTable {
             "A directory of its own for the write-ahead log. Without it: inside data-dir."),
         .init(
             "snapshot-count", anyNumber, default: "10000", .member,
-            "Log entries after which a snapshot is taken; 0 means the default."),
+            "Log entries after which a snapshot is taken, once the log has also grown by about the "
+                + "size of the state; 0 means the default."),
         .init(
             "heartbeat-interval", anyNumber, default: "100", .member,
             "Milliseconds between a leader's heartbeats."),
@@ -209,8 +210,9 @@ enum FlagTable {
         .init(
             "max-request-bytes", anyNumber, default: "10485760", .own,
             since: "kvd 0.1",
-            "The most bytes of a request's form, from 1 KiB to 128 MiB. In the place of an etcd 3, "
-                + "at least the default."),
+            "The largest request. For a form of v2: 1 KiB to 128 MiB, and at least the default in "
+                + "the place of an etcd 3. For a write of v3: at most 32 MiB, and 1.5 MiB if it is "
+                + "not set."),
         .init(
             "max-key-bytes", .unsigned(1...1 << 16), default: "32768", .own, since: "kvd 0.1",
             "The most bytes of a key that is written or watched."),
@@ -234,7 +236,7 @@ enum FlagTable {
         .init(
             "snapshot-bytes", .unsigned(1 << 16...UInt64(Int64.max)), default: "67108864", .own,
             since: "kvd 0.1",
-            "Bytes of log after which a snapshot is taken even before snapshot-count entries."),
+            "Bytes of log that count like snapshot-count entries, whichever comes first."),
         .init(
             "verify-every", anyNumber, default: "10000", .own, since: "kvd 0.1",
             "Log entries between comparisons of the members' content hashes; 0: never."),
