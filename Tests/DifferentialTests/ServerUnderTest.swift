@@ -14,7 +14,8 @@ final class ServerUnderTest {
         port = cluster.clientPorts[0]
         try cluster.start(0)
         try cluster.waitReady()
-        let port = port
+        // Only the peer port says whether a leader has set it.
+        let port = cluster.peerPorts[0]
         try waitUntil("a cluster version") {
             try HTTPConnection(port: port).request("GET", "/version").text.contains("not_decided")
                 == false

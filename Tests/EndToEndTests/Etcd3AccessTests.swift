@@ -83,6 +83,60 @@ import Testing
         }
     }
 
+    @Test func aFlagForTheLogNeitherOpensNorLocksOut() throws {
+        try running(try start()) { try expect([200, 200], nil) }
+        try running(try start(["--logger", "zap"])) { try expect([200, 200], nil) }
+        try FileManager.default.removeItem(atPath: bench.folder.path("data"))
+        try running(try start(["--logger", "zap"])) { try expect([0, 0], nil) }
+        try running(try start()) { try expect([0, 0], nil) }
+        try running(try start(["--compatibility", "etcd2"])) { try expect([200, 200], nil) }
+    }
+
+    @Test func aDamagedRecordLetsNoCallerIn() throws {
+        try running(try start(["--logger", "zap"])) {}
+        try Data("api=v3 rul".utf8).write(to: URL(filePath: bench.folder.path("data/member/mode")))
+        try running(try start()) { try expect([0, 0], nil) }
+    }
+
+    @Test func aProxyLearnsThatItsClusterWasAnEtcd3() throws {
+        try bench.unpack("v3.4.23-v2")
+        let member = try start(["--force-new-cluster"])
+        let front = try start(isProxy: true)
+        #expect(try status("\(proxy)/version", nil) == 0)
+        for process in [member, front] {
+            process.kill(SIGKILL)
+            process.wait()
+        }
+        // Without its record and without a member, it cannot know.
+        try FileManager.default.removeItem(atPath: bench.folder.path("proxy"))
+        let blind = try KvdProcess(
+            arguments: front.arguments, clientPort: 0, logPath: bench.folder.path("blind.log"))
+        try running(blind) {
+            try waitUntil("its start") { try status("\(proxy)/v2/keys/", own) == 503 }
+            #expect(try status("\(proxy)/v2/keys/", nil) == 0)
+            try FileManager.default.removeItem(atPath: bench.folder.path("data"))
+            try running(try start(["--logger", "zap"])) {
+                try waitUntil("it opens") { try status("\(proxy)/v2/keys/", nil) == 200 }
+            }
+        }
+    }
+
+    @Test func aBackupOfV3DataKeepsCallersOut() throws {
+        let backup = bench.folder.path("backup.ksnap")
+        try running(try start(["--logger", "zap"])) {
+            try #require(try status("\(client)/v3/kv/put", own, ["-d", #"{"key":"YQ=="}"#]) == 200)
+            try Invocation([
+                "/usr/bin/curl", "-sf", "--cacert", authority.certificate, "--cert",
+                own.certificate, "--key", own.key, "-o", backup, "\(client)/v2/admin/backup",
+            ]).output()
+        }
+        let data = bench.folder.path("data")
+        try FileManager.default.removeItem(atPath: data)
+        let words = ["--to", data, "--name", "m1", "--initial-cluster", "m1=\(peer)"]
+        try Invocation(built: "kvd-dump", ["restore", backup] + words).output()
+        try running(try start()) { try expect([0, 0], nil) }
+    }
+
     @Test func theDataDirIsASignAtEveryStart() throws {
         try bench.unpack("v3.4.23-v2")
         for _ in 0..<2 {
@@ -90,9 +144,10 @@ import Testing
         }
     }
 
-    @Test func aMemberThatJoinsLearnsTheSignAndKeepsIt() throws {
-        try bench.unpack("v3.4.23-v2")
-        let first = try start(["--force-new-cluster"])
+    @Test(arguments: ["--force-new-cluster", "--logger=zap"])
+    func aMemberThatJoinsLearnsTheSignAndKeepsIt(flag: String) throws {
+        if flag == "--force-new-cluster" { try bench.unpack("v3.4.23-v2") }
+        let first = try start([flag])
         let urls = try FreePorts.take(2).map { "https://127.0.0.1:\($0)" }
         let listing = try Invocation([
             "/usr/bin/curl", "-s", "--cacert", authority.certificate, "--cert", own.certificate,

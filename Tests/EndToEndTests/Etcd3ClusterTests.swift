@@ -95,8 +95,10 @@ struct Etcd3ClusterTests {
         killNine(first)
         first = try start(0, asEtcd: false)
         try first.waitReady()
-        try waitUntil("kvd's version") {
-            try get("/version", on: 0).text.contains(#"cluster":"2."#)
+        let peerPort = try #require(URL(string: peerURL(0))?.port)
+        try waitUntil("kvd's version of the peer protocol") {
+            try HTTPConnection(port: peerPort).request("GET", "/version").text
+                .contains(#"cluster":"2."#)
         }
         try #require(try post("/v2/members", #"{"peerURLs":["\#(peerURL(1))"]}"#).status == 201)
         for _ in 0..<2 {

@@ -78,7 +78,7 @@ import Testing
             etcdserver: published {Name:m1 \
             ClientURLs:[http://127.0.0.1:\(cluster.clientPorts[0])]}
             """,
-            "etcdserver: set the initial cluster version to 2.3",
+            "etcdserver: set the initial cluster version to 3.5",
         ] {
             try waitUntil("a line with \(part) in:\n\(member.log)") { member.log.contains(part) }
         }

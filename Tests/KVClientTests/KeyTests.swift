@@ -139,7 +139,7 @@ import Testing
         #expect(await client.isHealthy())
         let status = try await client.status(of: client.endpoints[0])
         #expect(status.name == "m1" && status.leader == status.member)
-        #expect(try await client.version().server.hasPrefix("2.3"))
+        #expect(try await client.version().server.hasPrefix("3.5"))
     }
 
     @Test func reportsWrongAddresses() async throws {

@@ -1,3 +1,4 @@
+import Cluster
 import Testing
 
 @testable import ServerSettings
@@ -103,7 +104,8 @@ import Testing
         else { return nil }
         // These differ even if the flag has no effect.
         (configuration.notes, configuration.setFlags) = ([], [])
-        (configuration.settingVariables, configuration.etcd3Sign) = ([:], "")
+        configuration.settingVariables = [:]
+        (configuration.mode.start.flag, configuration.mode.start.decisiveFlag) = ("", "")
         return configuration
     }
 

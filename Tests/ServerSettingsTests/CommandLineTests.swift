@@ -40,7 +40,7 @@ import Testing
         switch text {
         case UsageText.usage: "usage"
         case UsageText.help: "help"
-        case ProductVersion.report: "version"
+        case ProductVersion.report(): "version"
         default: text
         }
     }

@@ -59,7 +59,8 @@ import Testing
         #expect(file.clientTLS.certificateFile == "c.pem")
         #expect(file.clientTLS.allowedCommonNames == ["x", "y"])
         #expect(file.peerTLS.certificateFile == "p.pem" && file.peerTLS.keyFile == "k.pem")
-        #expect(file.etcd3Sign != nil && warnings(file).isEmpty)
+        #expect(file.mode.followsEtcd3 && file.mode.healthForm(usesV3: false) == .etcd3)
+        #expect(!file.mode.isLenient && warnings(file).isEmpty)
     }
 
     @Test func theFileReplacesEtcdsFlagsAndYieldsToKvdsOwn() throws {

@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import Testing
 
@@ -44,7 +45,8 @@ import Testing
     /// Returns the configuration without the parts that any flag changes.
     private static func settings(_ configuration: ServerConfiguration) -> ServerConfiguration {
         var settings = configuration
-        (settings.notes, settings.setFlags, settings.etcd3Sign) = ([], [], "")
+        (settings.notes, settings.setFlags) = ([], [])
+        (settings.mode.start.flag, settings.mode.start.decisiveFlag) = ("", "")
         return settings
     }
 

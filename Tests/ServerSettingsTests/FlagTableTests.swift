@@ -1,3 +1,4 @@
+import Cluster
 import Testing
 import TextFormats
 
@@ -52,7 +53,8 @@ import TextFormats
         let lines = ProductVersion.report(calledAs: "/usr/bin/kvd").split(separator: "\n")
         #expect(lines.map { $0.prefix { $0 != ":" } } == ["kvd Version"] + Self.etcdsLines)
         #expect(lines[0] == "kvd Version: \(ProductVersion.own)")
-        #expect(lines[1] == "etcd Version: 2.3.8")
+        #expect(lines[1] == "etcd Version: 3.5.30")
+        #expect(ProductVersion.report(as: .etcd2).contains("etcd Version: 2.3.8\n"))
     }
 
     /// Scripts that start `etcd --version` may read the first line only.

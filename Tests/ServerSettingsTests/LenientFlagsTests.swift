@@ -1,3 +1,4 @@
+import Cluster
 import Testing
 
 @testable import ServerSettings
@@ -16,7 +17,7 @@ import Testing
             let result = Configuration.read(
                 arguments: arguments, environment: environment, machine: HostEnvironment())
             guard case .run(let settings) = result else { return _ = Issue.record("\(result)") }
-            #expect(settings.etcd3Sign == shown)
+            #expect(settings.mode.start.flag == shown)
             #expect(settings.notes.contains { $0.text.contains("for \(shown) is unused") })
         }
     }

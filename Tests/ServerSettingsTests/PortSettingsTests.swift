@@ -32,13 +32,11 @@ import Testing
         #expect(try read(line).formBytesMax == limit)
     }
 
-    @Test func onlyAConfigurationFileChangesTheDefaultCompatibility() throws {
-        var configuration = try read("--enable-v2")
-        #expect(configuration.compatibility == nil)
-        configuration.filePlaces = FilePlaces(path: "etcd.yml", lines: [:])
-        #expect(configuration.compatibility == .etcd3)
-        configuration.givenCompatibility = .etcd2
-        #expect(configuration.compatibility == .etcd2)
+    @Test func onlyFlagsThatDoMoreThanTuneOrLogAreDecisive() throws {
+        let start = try read("--logger=zap").mode.start
+        #expect(start.flag == "--logger" && start.decisiveFlag == nil && start.setting == nil)
+        #expect(try read("--enable-v2").mode.start.decisiveFlag == "--enable-v2")
+        #expect(try read("--compatibility=etcd2").mode.start.setting == .etcd2)
     }
 
     @Test func refusesPortsThatCannotWork() throws {
@@ -55,7 +53,7 @@ import Testing
         #expect(configuration.findings(Self.machine).faults.isEmpty)
         #expect(configuration.ports.metricsURLs.map(\.description) == ["http://localhost:1"])
         #expect(configuration.notes.contains { $0.text.contains("\(url) is unused") })
-        configuration.filePlaces = FilePlaces(path: "etcd.yml", lines: [:])
+        configuration.mode.start.hasConfigurationFile = true
         configuration.ports.metricsURLs = [try EndpointURL(url)]
         configuration.dropUnusableMetricsURLs()
         #expect(configuration.findings(Self.machine).faults.count == 1)

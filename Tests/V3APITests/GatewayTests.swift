@@ -80,7 +80,6 @@ import V3Model
     @Test func clientsThatAskForTheVersionCanMakeTheFirstWrite() throws {
         let fixture = try KeysCluster()
         let http = try fixture.cluster.client(0)
-        #expect(try http.request("GET", "/version").text.contains("2.3.8"))
         #expect(try http.json("GET", "/version", "{}").text.contains(#""etcdserver":"3."#))
         #expect(try http.json("POST", "/v3alpha/kv/put", #"{"key":"YQ=="}"#).status == 200)
     }

@@ -15,10 +15,10 @@ import V3Model
         let client = clients[0]
         // Reads leave v3 off, and with it the form of answers.
         #expect(try renew(5, on: client.keepAlives()) == 0 && client.timeToLive(5).ttl == -1)
-        #expect(try cluster.client(0).request("GET", "/version").text.contains("2.3.8"))
+        #expect(try cluster.client(0).request("GET", "/health").text == #"{"health": "true"}"#)
         let chosen = try client.grant(ttl: 600)
         #expect(chosen.id > 0 && chosen.ttl == 600 && chosen.header.memberID != 0)
-        #expect(try cluster.client(0).request("GET", "/version").text.contains("3.5.30"))
+        #expect(try cluster.client(0).request("GET", "/health").text.contains("reason"))
         try client.grant(ttl: 300, id: -5)
         #expect(throws: V3Error.leaseExists) { try client.grant(ttl: 9, id: -5) }
         #expect(throws: V3Error.leaseTTLTooLarge) { try client.grant(ttl: 9_000_000_001) }

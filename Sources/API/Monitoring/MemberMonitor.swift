@@ -31,8 +31,7 @@ package final class MemberMonitor {
     /// Each adds the metrics of a protocol.
     package var metricsWriters: [(inout MetricsPage) -> Void] = []
 
-    /// nil if the form of answers follows the data.
-    package let fixedCompatibility: Compatibility?
+    package var mode: EtcdMode { engine.configuration.mode }
 
     private let engine: Engine
     private let connections: ConnectionCounts
@@ -50,14 +49,10 @@ package final class MemberMonitor {
     private let log = Logger(label: "etcdserver")
 
     /// - Parameter version: kvd's own, for `/v2/status`.
-    package init(_ port: ClientPort, version: String, compatibility: Compatibility? = nil) {
+    package init(_ port: ClientPort, version: String) {
         (engine, connections, self.port) = (port.engine, port.connections, port)
-        (self.version, fixedCompatibility) = (version, compatibility)
-        probes = ProbeResponder(compatibility ?? .etcd2)
-    }
-
-    private var compatibility: Compatibility {
-        Compatibility(fixedCompatibility, hasV3Data: engine.state.v3.isOn)
+        self.version = version
+        probes = ProbeResponder(port.engine.configuration.mode.healthForm(usesV3: false))
     }
 
     /// Must be called at each heartbeat interval.
@@ -93,7 +88,7 @@ package final class MemberMonitor {
 
     private func reply(to probe: Probe) -> MonitoringReply {
         let condition = MemberCondition(engine)
-        probes.compatibility = compatibility
+        probes.compatibility = mode.healthForm(usesV3: engine.state.v3.isOn)
         guard probes.needsRead(for: probe, condition), let port else {
             return .document(probes.respond(to: probe, condition))
         }
@@ -112,8 +107,8 @@ package final class MemberMonitor {
     private func metrics(_ requests: RequestCounts) -> Document {
         checkForProblems()
         return MemberMetrics(
-            engine: engine, meter: requests, connections: connections, compatibility: compatibility,
-            additions: metricsWriters
+            engine: engine, meter: requests, connections: connections,
+            compatibility: mode.versionForm(usesV3: engine.state.v3.isOn), additions: metricsWriters
         ).document(
             problems, probes, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
     }

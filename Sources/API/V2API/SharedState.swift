@@ -7,7 +7,7 @@ internal import Passwords
 /// The state of the v2 API that all event loops share.
 final class SharedState: Sendable {
     let monitor: NIOLoopBound<MemberMonitor>
-    let fixedCompatibility: Compatibility?
+    let mode: EtcdMode
     let reads = RemoteReads()
     /// Any loop may be asked for the next page of a listing.
     let keptVersions = Mutex(KeptVersions())
@@ -18,7 +18,7 @@ final class SharedState: Sendable {
     private let servers = Mutex<[NIOLoopBoundBox<ClientServer>]>([])
 
     init(_ configuration: ClientServerConfiguration, _ monitor: NIOLoopBound<MemberMonitor>) {
-        (self.monitor, fixedCompatibility) = (monitor, monitor.value.fixedCompatibility)
+        (self.monitor, mode) = (monitor, monitor.value.mode)
         passwords = PasswordWorker(waitingMax: configuration.passwordsWaitingMax)
     }
 

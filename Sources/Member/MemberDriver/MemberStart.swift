@@ -39,6 +39,8 @@ package struct MemberStart<Disk: FileStorage> {
     let wantsSnapshot: Bool
 
     package var identity: WALMetadata { log.metadata }
+    /// Whether v3 is on in the state, as far as the log was replayed.
+    package var usesV3: Bool { state.v3.isOn }
 
     /// - Parameter origin: is asked only what the data dir does not say.
     package static func run<Origin: MemberOrigin>(

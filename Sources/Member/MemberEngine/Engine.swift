@@ -354,7 +354,7 @@ extension Engine {
             return refuse(ticket, error)
         }
         assert(!proposal.isV3 || state.v3.isOn, "its API switches v3 on first")
-        if proposal.switchesV3On, let refusal = v3Support.refusal(membership, own: memberID) {
+        if proposal.switchesV3On, let refusal = v3Support.refusal(membership, configuration) {
             return refuse(ticket, refusal)
         }
         guard queuedBytes < configuration.flow.queuedBytes else {

@@ -41,6 +41,7 @@ package struct EngineConfiguration: Sendable {
     package var verifyEntryCount: UInt64 = 10_000
     /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.
     package var refusesUnsafeReconfiguration = false
+    package var mode = EtcdMode()
     package var v3 = V3DutySettings()
     package var serverLog = Logger(label: "etcdserver")
     package var raftLog = Logger(label: "raft")

@@ -10,6 +10,7 @@
 ///     StateImage ─▶ SnapshotSave ─▶ file        a member's own snapshot, in the background
 ///     StateImage ─▶ SnapshotStream ─▶ bytes     for a socket, or a file of any name
 ///     applied index ◀─▶ AppliedIndexFile        reveals a log that has lost its end
+///     EtcdMode.Record ◀─▶ ModeFile              which etcd the member stands in for
 ///
 /// The server, `kvd-dump` and the simulator share these. All of them work on any `FileStorage`.
 package enum StateRecovery {}

@@ -73,12 +73,14 @@ package struct PeerClient: Sendable {
     /// Fails with an `HTTPCallError` if none does. The first words of its text are etcd's.
     package func fetchMembers(
         from urls: [EndpointURL], timeout: TimeAmount = .seconds(10)
-    ) -> EventLoopFuture<(cluster: ClusterID, members: [Member])> {
+    ) -> EventLoopFuture<MemberListing> {
         getFirst("/members", from: urls, timeout: timeout) { answer in
             guard answer.status == 200, let cluster = answer.clusterID else {
                 throw Unexpected(status: answer.status)
             }
-            return (cluster, try MemberJSON.members(fromPeerList: answer.body))
+            return MemberListing(
+                cluster: cluster, members: try MemberJSON.members(fromPeerList: answer.body),
+                mode: answer.header(PeerHeader.mode).flatMap { EtcdMode.Record($0) })
         }
         .flatMapErrorThrowing { error in
             throw HTTPCallError(

@@ -401,7 +401,9 @@ extension PeerTransport {
         var filled = fill(
             answer, "application/json", MemberJSON.peerList(delegate?.members ?? []))
         filled.response.headers.append((PeerHeader.cluster, "\(configuration.cluster)"))
-        if configuration.isFormerEtcd3 { filled.response.headers.append(PeerHeader.formerEtcd3) }
+        if let mode = configuration.mode {
+            filled.response.headers.append((PeerHeader.mode, "\(mode)"))
+        }
         return filled
     }
 

@@ -14,8 +14,8 @@ package struct TransportConfiguration: Sendable {
     /// members in the log may all have been replaced.
     package var configuredMemberURLs: [EndpointURL] = []
     package var features: PeerFeatures = .supported
-    /// Whether the cluster has taken the place of an etcd 3. `GET /members` says so.
-    package var isFormerEtcd3 = false
+    /// Members that join and proxies learn it from `GET /members`.
+    package var mode: EtcdMode.Record?
     package var compatibility = PeerCompatibility()
     package var timing: Timing
     package var bounds = Bounds()

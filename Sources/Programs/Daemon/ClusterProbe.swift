@@ -27,14 +27,14 @@ struct ClusterProbe {
     // MARK: Joining
 
     /// Finds the running cluster that `--initial-cluster` names. Returns this member's identity for
-    /// its log, and the other members with the ids that the cluster gave them. Source:
+    /// its log, the other members with the ids that the cluster gave them, and its mode. Source:
     /// `reference/peer-protocol.md` §7, steps 2 to 4.
     func runningCluster(
         _ configuration: ServerConfiguration
-    ) throws(StartError) -> (WALMetadata, hosts: [Member]) {
+    ) throws(StartError) -> (own: WALMetadata, hosts: [Member], mode: EtcdMode.Record) {
         let cluster = configuration.initialCluster
         let others = cluster.members.filter { $0.name != configuration.name }
-        let (id, members) = try firstMatch(cluster, of: others.flatMap(\.urls).sorted())
+        let (listing, members) = try firstMatch(cluster, of: others.flatMap(\.urls).sorted())
         guard let own = members.first(where: { $0.name == configuration.name }) else {
             preconditionFailure("checked: \(configuration.name) is in the initial cluster")
         }
@@ -42,29 +42,23 @@ struct ClusterProbe {
         guard own.clientURLs.isEmpty else { throw alreadyBootstrapped(own.id) }
         let hosts = members.filter { $0.id != own.id }
         try checkVersions(of: hosts)
-        return (WALMetadata(memberID: own.id, clusterID: id), hosts)
-    }
-
-    private struct Listing: Sendable {
-        var cluster: ClusterID
-        var members: [Member]
+        let identity = WALMetadata(memberID: own.id, clusterID: listing.cluster)
+        return (identity, hosts, listing.mode ?? EtcdMode.Record())
     }
 
     /// Asks all of `urls` at once and returns the first listing that matches the flags. So members
     /// that are down do not delay the start, and one that is behind may have an old listing.
     private func firstMatch(
         _ cluster: InitialCluster, of urls: [EndpointURL]
-    ) throws(StartError) -> (ClusterID, [Member]) {
-        let answers = Answers<Listing>()
+    ) throws(StartError) -> (MemberListing, [Member]) {
+        let answers = Answers<MemberListing>()
         for (place, url) in urls.enumerated() {
-            client.fetchMembers(from: [url]).whenComplete { result in
-                answers.add(place, result.map { Listing(cluster: $0.cluster, members: $0.members) })
-            }
+            client.fetchMembers(from: [url]).whenComplete { answers.add(place, $0) }
         }
         var fault: (place: Int, fault: BootstrapError)?
         for _ in urls {
             let (place, answer) = answers.next()
-            let listing: Listing
+            let listing: MemberListing
             do { listing = try answer.get() } catch {
                 log.warning("could not get cluster response from \(urls[place]): \(error)")
                 continue
@@ -72,7 +66,7 @@ struct ClusterProbe {
             do throws(BootstrapError) {
                 let members = try MemberMatcher.members(
                     cluster, running: listing.members, resolve: HostResolver.system)
-                return (listing.cluster, members)
+                return (listing, members)
             } catch  where place < fault?.place ?? .max {
                 fault = (place, error)
             } catch {}

@@ -12,7 +12,7 @@
 ///     MemberStartup              starts a new member, or the member in the data dir
 ///     ForcedStart                passes over a --force-new-cluster that was forgotten
 ///     FirstMembers               finds the members of a new cluster: flags, discovery or DNS
-///     ClusterOrigin              learns and remembers that the cluster was an etcd 3
+///     ModeKeeper, ProxyMode      learn and remember which etcd this process stands in for
 ///     ClusterProbe               asks other members before the first start
 ///     RunningMember, ServerIO   run a member's `MemberDriver` on an event loop
 ///     ServerSecurity             certificates of both ports
@@ -74,12 +74,16 @@ package enum Daemon {
         var configuration = asked
         let logProblems = LogSetup.start(configuration)
         let log = Logger(label: "etcdmain")
-        write(configuration.isCheckOnly ? configuration.notes : configuration.startNotes)
         var notes: [ConfigurationNote] = []
         let reason = ProxyReason.find(&configuration, machine, &notes)
+        if reason == nil {
+            ModeKeeper.recall(&configuration, machine)
+        } else {
+            ProxyMode.recall(&configuration)
+        }
+        write(configuration.isCheckOnly ? configuration.notes : configuration.startNotes)
         write(notes)
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
-        if reason == nil { ClusterOrigin.recall(&configuration) }
         var findings = configuration.findings(machine)
         findings.add(logProblems)
         if configuration.memoryBytesMax == nil, access("/proc/self/cgroup", R_OK) != 0 {

@@ -74,9 +74,9 @@ struct ForcedStart {
             client.fetchMembers(from: $0.urls, timeout: .seconds(3))
         }
         let running = answers.count { answer in
-            guard let (cluster, members) = try? answer.wait() else { return false }
-            return cluster == preview.identity.clusterID
-                && members.contains { $0.id == preview.identity.memberID }
+            guard let listing = try? answer.wait() else { return false }
+            return listing.cluster == preview.identity.clusterID
+                && listing.members.contains { $0.id == preview.identity.memberID }
         }
         guard running > 0, 2 * (running + 1) > voters.count + 1 else { return nil }
         return "the cluster has a quorum, as \(running) of the \(voters.count) other members answer"

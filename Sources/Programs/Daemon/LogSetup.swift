@@ -1,3 +1,4 @@
+import Cluster
 import LogOutput
 import Logging
 import ServerSettings
@@ -13,7 +14,7 @@ enum LogSetup {
         var sink = LogSink.standardError
         do throws(LogFileError) {
             if isCheck { try check(settings) } else { sink = try open(settings) }
-        } catch  where configuration.isLenient {
+        } catch  where configuration.mode.isLenient {
             sink = LogSink([.stream(.standardError)], format: isCheck ? .text : settings.format)
             problems.warnings.append(
                 .unusedSetting("\(error), so it goes to standard error. \(error.advice)"))

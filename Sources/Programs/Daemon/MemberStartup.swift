@@ -13,6 +13,12 @@ import StorageIO
 ///
 /// Blocks, so it runs before the event loop is used.
 struct MemberStartup {
+    struct Result {
+        let start: MemberStart<PosixStorage>
+        let hosts: [Member]
+        let mode: EtcdMode
+    }
+
     private var configuration: ServerConfiguration
     private let directory: DataDirectory<PosixStorage>
     private let inquiry: ClusterProbe
@@ -26,7 +32,7 @@ struct MemberStartup {
     static func run(
         _ reservation: DataDirectoryReservation<PosixStorage>,
         _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
-    ) throws(StartError) -> (MemberStart<PosixStorage>, hosts: [Member]) {
+    ) throws(StartError) -> Result {
         if let etcd3 = Etcd3DataDirectory(configuration), etcd3.isUntouched,
             !configuration.forcesNewCluster
         {
@@ -51,7 +57,7 @@ struct MemberStartup {
                 try directory.removeRegistrationRecord()
             }
         }
-        return (start, startup.hosts)
+        return Result(start: start, hosts: startup.hosts, mode: startup.configuration.mode)
     }
 
     private static func describe(
@@ -126,14 +132,17 @@ extension MemberStartup: MemberOrigin {
         try findMembers()
         let isJoining = configuration.initialClusterState == .existing
         let identity: WALMetadata
+        var told: EtcdMode.Record?
         if isJoining {
             try checkFlags()
-            (identity, hosts) = try inquiry.runningCluster(configuration)
+            let found = try inquiry.runningCluster(configuration)
+            (identity, hosts, told) = (found.own, found.hosts, found.mode)
         } else {
             let members: [Member]
             (identity, members) = try foundingMembers()
             try inquiry.checkNotBootstrapped(identity.memberID, members)
         }
+        try ModeKeeper.begin(&configuration, joining: told)
         Daemon.write(configuration.memberNotes(isFirstStart: true))
         return NewMember(identity, isJoining: isJoining)
     }

@@ -53,6 +53,8 @@ final class ProxyHost: Sendable {
         settings.security = security.callsOfProxy()
         let group = reservation.group
         let loop = group.next()
+        try ProxyMode(configuration, security, members: place.learnt + place.seeds, on: loop)
+            .settle()
         do {
             let running = try loop.submit { [settings] in
                 NIOLoopBound(

@@ -1,4 +1,5 @@
 import Addresses
+import Cluster
 import LogOutput
 import Logging
 import ServerSettings
@@ -9,7 +10,7 @@ enum ReadyLines {
     static func write(_ configuration: ServerConfiguration) {
         let log = Logger(label: "embed")
         log.info("ready to serve client requests")
-        guard configuration.etcd3Sign != nil else { return }
+        guard configuration.mode.followsEtcd3 else { return }
         for url in configuration.listenClientURLs {
             let (address, isSecure) = (url.address, url.scheme == .https)
             if configuration.log.format == .text {

@@ -1,4 +1,5 @@
 import Addresses
+import Cluster
 import Glibc
 import Logging
 import Monitoring
@@ -46,7 +47,7 @@ struct ReservedPorts: Sendable {
         var metrics: [ReservedPort] = []
         for urls in settings.metricsURLs.byAddress where !isProxy {
             do throws(StartError) { metrics += try bind([urls], loop) } catch {
-                guard configuration.isLenient else { throw error }
+                guard configuration.mode.isLenient else { throw error }
                 let reason = error.notes.map(\.text).joined(separator: ". ")
                 Daemon.write([.unusedSetting("a port for metrics stays closed: \(reason)")])
             }

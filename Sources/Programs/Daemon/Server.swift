@@ -78,13 +78,13 @@ final class Server: Sendable {
         _ asked: ServerConfiguration, _ security: ServerSecurity, _ manager: ServiceManager?
     ) throws(StartError) -> Server {
         let loop = reservation.group.next()
-        let (start, hosts) = try MemberStartup.run(
-            directory, asked, ClusterProbe(eventLoop: loop, security: security.transport))
-        let configuration = try ClusterOrigin.learn(
-            asked, security, cluster: start.identity.clusterID, hosts: hosts, on: loop)
+        let probe = ClusterProbe(eventLoop: loop, security: security.transport)
+        let startup = try MemberStartup.run(directory, asked, probe)
+        let configuration = try ModeKeeper.settle(startup, secured: asked, security, probe.client)
+        let start = startup.start
         warnOfUnsyncedNames(start.directory)
         let seed = Seed(
-            configuration: configuration, start: start, hosts: hosts.compactMap(Peer.init),
+            configuration: configuration, start: start, hosts: startup.hosts.compactMap(Peer.init),
             manager: manager, security: security,
             clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [])
         do {
@@ -187,8 +187,7 @@ final class Server: Sendable {
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: wake)
-        let monitor = MemberMonitor(
-            port, version: ProductVersion.own, compatibility: seed.configuration.compatibility)
+        let monitor = MemberMonitor(port, version: ProductVersion.own)
         let router = seed.configuration.makeRouter()
         let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
         port.add(v2)
@@ -236,7 +235,7 @@ final class Server: Sendable {
             peerURLs: configuration.advertisedPeerURLs,
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
-        transport.isFormerEtcd3 = ClusterOrigin.isEtcd3(configuration)
+        transport.mode = configuration.mode.record
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)
@@ -271,6 +270,7 @@ final class Server: Sendable {
         engine.snapshotLogBytes = snapshotLogBytes(configuration, start.directory.walPath)
         engine.verifyEntryCount = configuration.verifyEntryCount
         engine.refusesUnsafeReconfiguration = configuration.refusesUnsafeReconfiguration
+        engine.mode = configuration.mode
         engine.hold = HoldSettings()
         engine.v3 = configuration.v3Duties
         return engine

@@ -1,4 +1,5 @@
 import Addresses
+import Cluster
 import V2API
 import Discovery
 import HTTPServer
@@ -62,7 +63,7 @@ extension ServerConfiguration {
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
-        port.hasCommonNamesForV2 = hasCommonNamesForV2
+        port.hasCommonNamesForV2 = mode.hasCommonNamesForV2
         port.servesV2 = servesV2
         port.opensUnusedKeys = setFlags.contains("enable-v2")
         if clientTLS.isCertificateDemandedByFlag {

@@ -219,7 +219,7 @@ struct ServerSecurity: Sendable {
             guard let port, !port.files.isSelfSigned else { continue }
             var files = port.files
             files.requiresClientCertificate = settings.requiresClientCertificate
-            if files.port == .peer { files.checksCallerAddress = configuration.checksPeerAddresses }
+            files.checksCallerAddress = configuration.checksCallerAddress(on: files.port)
             do throws(TLSErrors) { try port.load(files) } catch {
                 throw StartError(notes: error.list.map(Self.fault).flatMap(\.notes))
             }

@@ -16,8 +16,7 @@ extension TLSFiles {
             callingCertificate = settings.callingCertificateFile
             callingKey = settings.callingKeyFile
         }
-        checksCallerAddress =
-            port == .peer ? configuration.checksPeerAddresses : configuration.checksClientAddresses
+        checksCallerAddress = configuration.checksCallerAddress(on: port)
         revocationList = settings.revocationListFile
         (allowedCommonNames, allowedHosts) = (settings.allowedCommonNames, settings.allowedHosts)
     }
@@ -28,5 +27,11 @@ extension TLSProtocolPolicy {
         self.init(
             allowsTLS12: settings.versions.contains(.tls12),
             allowsTLS13: settings.versions.contains(.tls13), cipherSuites: settings.cipherSuites)
+    }
+}
+
+extension ServerConfiguration {
+    func checksCallerAddress(on port: TLSFiles.Port) -> Bool {
+        port == .peer ? checksPeerAddresses : checksClientAddresses
     }
 }

@@ -61,7 +61,7 @@ package struct Restoration {
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
-        try write(image, header, storage, progress)
+        try write(image, header, mode(hasV3: state.v3.isOn, storage), storage, progress)
         progress.end()
         for note in notes + state.etcdReplay.takeDoubts().map(\.description) {
             output.line("\(source): \(note)")
@@ -199,15 +199,22 @@ package struct Restoration {
 
     // MARK: The data dir
 
-    private func isFromEtcd3(_ storage: some FileStorage) -> Bool {
-        [source, EtcdDatabase.path(in: source)].contains {
+    /// A snapshot file does not say which callers its cluster kept out. If it has v3 data, etcd 3's
+    /// rules apply, because a restore must let no caller in.
+    private func mode(hasV3: Bool, _ storage: some FileStorage) -> EtcdMode.Record {
+        let isEtcd3s = [source, EtcdDatabase.path(in: source)].contains {
             DatabaseContents.recognizes($0, storage: storage)
-        } || Etcd3Origin(source, storage: storage).isNoted
+        }
+        if isEtcd3s { return EtcdMode.Record(hasV3: hasV3, rules: .formerEtcd3) }
+        guard (try? storage.kind(of: source)) != .file else {
+            return EtcdMode.Record(hasV3: hasV3, rules: hasV3 ? .etcd3 : .undecided)
+        }
+        return ModeFile(source, storage: storage).record.merging(EtcdMode.Record(hasV3: hasV3))
     }
 
     private func write(
-        _ image: StateImage, _ header: SnapshotHeader, _ storage: some FileStorage,
-        _ progress: Progress
+        _ image: StateImage, _ header: SnapshotHeader, _ mode: EtcdMode.Record,
+        _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) {
         let directory = try DumpError.catching { () throws(DataDirectoryError) in
             try DataDirectory.open(target, storage: storage)
@@ -221,10 +228,8 @@ package struct Restoration {
                 "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
                     + "directory that is not there yet.")
         }
-        if isFromEtcd3(storage) {
-            try DumpError.catching { () throws(StorageError) in
-                try Etcd3Origin(target, storage: storage).note()
-            }
+        try DumpError.catching { () throws(StorageError) in
+            try ModeFile(target, storage: storage).save(mode)
         }
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)

@@ -5,12 +5,10 @@ extension ServerConfiguration {
     /// Go's limit, which every etcd has for the v2 API.
     private static let etcdFormBytes = 10 << 20
 
-    /// The limit of a form. In etcd 3, `--max-request-bytes` limits the v3 API only. So in the
-    /// place of an etcd 3 it cannot lower this limit, unless `--compatibility etcd2` is given.
+    /// See `EtcdMode.limitsForms`.
     package var formBytesMax: Int {
         let range = Self.formBytesRange
-        let isEtcd3 = compatibility == .etcd3 || (etcd3Sign != nil && givenCompatibility == nil)
-        let least = isEtcd3 ? Self.etcdFormBytes : range.lowerBound
+        let least = mode.limitsForms ? range.lowerBound : Self.etcdFormBytes
         return min(max(requestBytesMax, least), range.upperBound)
     }
 

@@ -1,10 +1,11 @@
 internal import Addresses
+internal import Cluster
 internal import TextFormats
 
 /// Earlier kvds ignored these flags of etcd 3, and started with any value. So a value that cannot
 /// be followed gets a warning, although etcd refuses it. In a configuration file it is a fault.
 enum LenientFlags {
-    private static let names = Set(
+    static let names = Set(
         [FlagTable.logging, FlagTable.raftTuning, FlagTable.grpcTuning, FlagTable.keySpace]
             .joined().map(\.name)
             + ["listen-metrics-urls", "socket-reuse-port", "self-signed-cert-validity"])
@@ -27,13 +28,9 @@ enum LenientFlags {
 }
 
 extension ServerConfiguration {
-    /// Whether the member starts without a log file or a metrics port that it cannot open. See
-    /// `LenientFlags`.
-    package var isLenient: Bool { configurationFile == nil }
-
     /// Drops the metrics URLs that lack a certificate, or have the address of another port.
     mutating func dropUnusableMetricsURLs() {
-        guard isLenient else { return }
+        guard mode.isLenient else { return }
         let others = listenClientURLs + ports.grpcURLs + listenPeerURLs
         let taken = Set(others.filter { $0.port != 0 }.map(\.address))
         for url in ports.metricsURLs {

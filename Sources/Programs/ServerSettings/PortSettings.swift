@@ -28,8 +28,8 @@ extension FlagTable {
         .init(
             "compatibility", .choice(["auto", "etcd2", "etcd3"]), default: "auto", .own,
             since: "kvd 0.1",
-            "Whose form /version and /health have. auto: etcd3 with a configuration file "
-                + "or once the cluster holds v3 data, else etcd2."),
+            "Whose form /version and /health have. auto: etcd3 with a configuration file or once "
+                + "the cluster holds v3 data; a new cluster has its version at once."),
     ]
 }
 

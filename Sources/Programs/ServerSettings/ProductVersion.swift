@@ -5,28 +5,34 @@ internal import Cluster
 /// `own` is the only place that states the version. The packages read it from `kvd --version`, and
 /// tests compare the changelog and the manifests with it.
 package enum ProductVersion {
-    package static let own = "0.1.0"
+    package static let own = "0.4.0"
 
-    /// The output of `--version`.
-    static var report: String { report(calledAs: CommandLine.arguments.first ?? "") }
-
-    /// kvd's own version comes first. Called `etcd`, through a link in the place of that program,
-    /// kvd prints etcd's lines first, because some scripts read only the first line.
-    static func report(calledAs program: String) -> String {
+    /// Returns the output of `--version`. kvd's own version comes first. Called `etcd`, through a
+    /// link in the place of that program, kvd prints etcd's lines first, because some scripts read
+    /// only the first line.
+    static func report(
+        as form: Compatibility = .etcd3,
+        calledAs program: String = CommandLine.arguments.first ?? ""
+    ) -> String {
         let isEtcd = program.split(separator: "/").last?.hasPrefix("etcd") == true
-        return (isEtcd ? lines : [ownLine] + etcdLines).map { $0 + "\n" }.joined()
+        return (isEtcd ? lines(as: form) : [ownLine] + etcdLines(form.serverVersion))
+            .map { $0 + "\n" }.joined()
     }
 
     /// The version lines in etcd's order, which are logged at every start.
-    static let lines = etcdLines + [ownLine]
+    static func lines(as form: Compatibility) -> [String] {
+        etcdLines(form.serverVersion) + [ownLine]
+    }
 
     private static let ownLine = "kvd Version: \(own)"
-    private static let etcdLines = [
-        "etcd Version: \(SemanticVersion.served)",
-        "Git SHA: none (this is kvd, compatible with etcd \(SemanticVersion.served.majorMinor))",
-        "Go Version: none (written in Swift)",
-        "Go OS/Arch: linux/\(architecture)",
-    ]
+
+    private static func etcdLines(_ version: SemanticVersion) -> [String] {
+        [
+            "etcd Version: \(version)",
+            "Git SHA: none (this is kvd, compatible with etcd \(version.majorMinor))",
+            "Go Version: none (written in Swift)", "Go OS/Arch: linux/\(architecture)",
+        ]
+    }
 
     /// The processor architecture by Go's name.
     private static var architecture: String {

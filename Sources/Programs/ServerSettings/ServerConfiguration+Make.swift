@@ -17,10 +17,10 @@ extension ServerConfiguration {
             arguments, bootstrap: bootstrap, role: values.role, setFlags: values.setNames,
             notes: values.notes)
         configuration.readPorts(arguments)
-        configuration.givenCompatibility = Compatibility(rawValue: arguments.compatibility)
         configuration.dnsServiceSuffix = arguments.discoverySrvName
         configuration.settingVariables = values.variables
         configuration.filePlaces = values.filePlaces
+        configuration.readMode(arguments)
         configuration.notes += configuration.log.notes
         configuration.readFeatureGates(arguments)
         configuration.readKeySpace(arguments)
@@ -29,7 +29,6 @@ extension ServerConfiguration {
             .filter(addresses.isEmpty)
         configuration.exampleAddress = addresses.example(for: "COREOS_PRIVATE_IPV4")
         faults += configuration.v2SwitchFaults()
-        if let flag = configuration.flagOfEtcd3 { configuration.followEtcd3(sign: flag) }
         return configuration
     }
 

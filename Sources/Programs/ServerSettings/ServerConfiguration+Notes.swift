@@ -1,11 +1,13 @@
 internal import Addresses
+internal import Cluster
 internal import Platform
 
 extension ServerConfiguration {
     /// The first lines of the log, in etcd's order: flags and environment, versions, data dir.
     package var startNotes: [ConfigurationNote] {
         var lines = notes
-        lines += ProductVersion.lines.map { ConfigurationNote(.info, $0) }
+        let form = mode.versionForm(usesV3: false)
+        lines += ProductVersion.lines(as: form).map { ConfigurationNote(.info, $0) }
         if isDataDirectoryDefault {
             lines.append(
                 ConfigurationNote(

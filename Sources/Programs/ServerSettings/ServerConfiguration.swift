@@ -23,11 +23,12 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// The URLs that serve the HTTP API.
     package var listenClientURLs: [EndpointURL]
     package var ports = PortSettings()
-    /// `--compatibility`, or nil for `auto`.
-    var givenCompatibility: Compatibility?
-    /// nil if it depends on whether the cluster holds v3 data.
-    package var compatibility: Compatibility? {
-        givenCompatibility ?? (configurationFile == nil ? nil : .etcd3)
+    /// The start adds what the data dir and the cluster know.
+    package var mode = EtcdMode() {
+        didSet {
+            clientTLS.isCertificateDemandedByCA = mode.followsEtcd3
+            peerTLS.isCertificateDemandedByCA = mode.followsEtcd3
+        }
     }
     package var keySpace = KeySpaceSettings()
     /// `--discovery-srv-name`, or empty.
@@ -93,10 +94,6 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var tlsProtocol: TLSProtocolSettings
     package var selfSignedYears: Int
     package var tokens = TokenSettings()
-    /// The flag or file that shows that kvd replaces an etcd 3, or nil. See `followEtcd3`.
-    package internal(set) var etcd3Sign: String?
-    /// Whether the common name in a certificate is a user of the v2 API, as in etcd 3.
-    package internal(set) var hasCommonNamesForV2 = false
     var skipsPeerAddressCheck: Bool
 
     /// The IP address that calls to peers come from, or nil to let the routes decide.

@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// The server's command line, environment and configuration file: etcd's flags and kvd's additions.
 ///
 ///     arguments ──▶ CommandLineScanner ──▶ FlagValues ◀── EnvironmentReader ◀── environment
@@ -40,7 +42,8 @@ package enum Configuration {
             break
         }
         if faults.isEmpty, values.text("version") == "true" {
-            return .exit(ExitReport(code: 0, standardOutput: ProductVersion.report))
+            let form = Compatibility(rawValue: early.text("compatibility")) ?? .etcd3
+            return .exit(ExitReport(code: 0, standardOutput: ProductVersion.report(as: form)))
         }
         let variables =
             file == nil

@@ -1,4 +1,4 @@
-/// `--compatibility`: the etcd whose form answers to clients have, where etcd 2 and 3 differ.
+/// The etcd whose form a response to clients has, where etcd 2 and 3 differ. `EtcdMode` chooses it.
 ///
 /// Peers always see `SemanticVersion.served`, which names the protocol between members.
 package enum Compatibility: String, Sendable {
@@ -9,17 +9,14 @@ package enum Compatibility: String, Sendable {
     /// 3.5.13 on, and kubeadm demands 3.5.24.
     package static let etcd3Version = SemanticVersion(3, 5, 30)
 
-    /// - Parameter fixed: the setting, or nil if the form follows the data.
-    package init(_ fixed: Compatibility?, hasV3Data: Bool) {
-        self = fixed ?? (hasV3Data ? .etcd3 : .etcd2)
-    }
+    package var serverVersion: SemanticVersion { self == .etcd3 ? Self.etcd3Version : .served }
 
-    /// Returns the versions that clients are told.
+    /// Returns the versions that clients are told. Those of etcd 3 wait for no leader, because
+    /// programs that start beside the cluster end if they find no version.
     ///
     /// - Parameter cluster: the version that the members have agreed on, or nil.
     package func versions(cluster: SemanticVersion?) -> MemberVersions {
-        guard self == .etcd3 else { return MemberVersions(server: .served, cluster: cluster) }
-        let version = Self.etcd3Version
-        return MemberVersions(server: version, cluster: cluster == nil ? nil : version.withoutPatch)
+        MemberVersions(
+            server: serverVersion, cluster: self == .etcd3 ? serverVersion.withoutPatch : cluster)
     }
 }

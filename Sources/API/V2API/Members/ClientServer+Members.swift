@@ -35,7 +35,7 @@ extension ClientServer {
     /// Unlike the clients of the v2 API, it sends this request with a body.
     func version(_ request: ClientRequest) -> Answer {
         let isForV3 = engine.view.v3.isOn || request.body != nil
-        let form = Compatibility(shared.fixedCompatibility, hasV3Data: isForV3)
+        let form = shared.mode.versionForm(usesV3: isForV3)
         let versions = form.versions(cluster: engine.clusterVersion)
         body.append(MemberVersions.json(server: versions.server, cluster: versions.cluster))
         return Answer(.ok, .json)

@@ -41,14 +41,24 @@ struct ClusterEventLog {
         case .versionUnreadable(let text):
             log.warning("the cluster version is set to \(text), which is no version")
         case .versionTooHigh(_, let fault): log.critical("\(fault)")
-        case .versionSet(let version, let old?):
-            log.notice(
-                "updated the cluster version from \(old.majorMinor) to \(version.majorMinor)")
-        case .versionSet(let version, nil):
-            log.notice("set the initial cluster version to \(version.majorMinor)")
+        case .versionSet(let version, let old): write(version, after: old)
         case .etcdDataAdopted: log.notice("the cluster continues the v3 data of etcd")
         case .synced, .hashReported, .leaseChanged, .learner(_, .failure): break
         }
+    }
+
+    /// The log names the versions that clients are told, and those that an etcd 3 has set.
+    private func write(_ version: SemanticVersion, after old: SemanticVersion?) {
+        let form = configuration.mode.versionForm(usesV3: false)
+        func shown(_ version: SemanticVersion) -> String {
+            let isKept = form == .etcd2 || ClusterVersion.isOfEtcd3(version)
+            return (isKept ? version : form.serverVersion).majorMinor
+        }
+        guard let old else {
+            return log.notice("set the initial cluster version to \(shown(version))")
+        }
+        guard shown(old) != shown(version) else { return }
+        log.notice("updated the cluster version from \(shown(old)) to \(shown(version))")
     }
 
     func write(_ verdict: ContentHashes.Verdict) {

@@ -9,12 +9,15 @@ struct VersionMonitor {
 
     private let member: MemberID
     private let log: Logger
+    /// Whether clients are told the version that this monitor sets.
+    private let isVersionShown: Bool
     /// Monotonic nanoseconds; nil until this leader's first check.
     private var nextCheckAt: Int64?
     private var isProposed = false
 
     init(_ configuration: EngineConfiguration) {
         (member, log) = (configuration.member, configuration.serverLog)
+        isVersionShown = configuration.mode.versionForm(usesV3: false) == .etcd2
     }
 
     /// Returns whether to ask the members for their versions now.
@@ -56,7 +59,9 @@ struct VersionMonitor {
         if let warning = ClusterVersion.outdatedLeaderWarning(local: .served, members: all) {
             log.warning("\(warning)")
         }
-        if decision.version != nil, let line = decision.logLine { log.info("\(line)") }
+        if isVersionShown, decision.version != nil, let line = decision.logLine {
+            log.info("\(line)")
+        }
         return decision.version
     }
 }

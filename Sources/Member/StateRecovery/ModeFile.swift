@@ -1,0 +1,42 @@
+package import Cluster
+package import StorageIO
+
+/// The file `mode` of a member or a proxy: one line with an `EtcdMode.Record`.
+package struct ModeFile<IO: FileStorage>: Sendable {
+    private static var bytesMax: Int { 1024 }
+
+    package let path: String
+    private let storage: IO
+
+    package init(_ dataDirectory: String, isProxy: Bool = false, storage: IO) {
+        (path, self.storage) = ("\(dataDirectory)/\(isProxy ? "proxy" : "member")/mode", storage)
+    }
+
+    /// A file that cannot be read counts as etcd 3's rules, because damage must let no caller in.
+    package var record: EtcdMode.Record {
+        let strict = EtcdMode.Record(rules: .etcd3)
+        do throws(StorageError) {
+            guard try storage.kind(of: path) != nil else {
+                // This empty file is the record's earlier form.
+                let isFormer = try storage.kind(of: "\(parentPath(of: path))/ETCD3") != nil
+                return EtcdMode.Record(rules: isFormer ? .formerEtcd3 : .undecided)
+            }
+            let file = try storage.open(path, for: .reading)
+            guard try file.sizeBytes() <= Self.bytesMax else { return strict }
+            return EtcdMode.Record(String(decoding: try file.readAll(), as: UTF8.self)) ?? strict
+        } catch {
+            // The start reports a data dir that it cannot enter.
+            return (try? storage.kind(of: path)) == nil ? EtcdMode.Record() : strict
+        }
+    }
+
+    /// Replaces the file, durably. A crash leaves either the old or the new one.
+    package func save(_ new: EtcdMode.Record) throws(StorageError) {
+        guard new != record else { return }
+        let file = try storage.open("\(path).tmp", for: .replacing)
+        try file.write(Array("\(new)\n".utf8), at: 0)
+        try file.sync()
+        try storage.rename("\(path).tmp", to: path)
+        try storage.syncDirectory(parentPath(of: path))
+    }
+}

@@ -1,0 +1,90 @@
+import Addresses
+import Cluster
+import Logging
+import NIOCore
+import NIOPosix
+import PeerTransport
+import ServerSettings
+import StateRecovery
+import StorageIO
+
+/// Keeps a proxy's `EtcdMode`. In front of a former etcd 3 it follows that one's rules, or it would
+/// carry callers without a certificate to members that keep them out.
+///
+/// Flags of the members do not count: a proxy may be meant to let such callers in.
+struct ProxyMode: Sendable {
+    private static let (timeout, pause) = (TimeAmount.seconds(2), TimeAmount.seconds(1))
+
+    private let configuration: ServerConfiguration
+    private let security: ServerSecurity
+    private let client: PeerClient
+    private let urls: [EndpointURL]
+    private let loop: any EventLoop
+    private var log: Logger { Logger(label: "etcdmain") }
+
+    private static func file(_ configuration: ServerConfiguration) -> ModeFile<PosixStorage> {
+        ModeFile(configuration.dataDirectory, isProxy: true, storage: PosixStorage())
+    }
+
+    /// Changes no file.
+    static func recall(_ configuration: inout ServerConfiguration) {
+        configuration.mode.record = file(configuration).record
+        configuration.mode.record.hasV3 = true
+    }
+
+    init(
+        _ configuration: ServerConfiguration, _ security: ServerSecurity, members: [EndpointURL],
+        on loop: any EventLoop
+    ) {
+        (self.configuration, self.security) = (configuration, security)
+        (urls, self.loop) = (members, loop)
+        client = PeerClient(eventLoop: loop, security: security.callsOfProxy())
+    }
+
+    /// Blocks, and must come before the ports are served.
+    func settle() throws(StartError) {
+        guard configuration.mayAdmitCallersWithoutCertificate else { return try apply(nil) }
+        if let listing = try? client.fetchMembers(from: urls, timeout: Self.timeout).wait() {
+            return try apply(listing.mode)
+        }
+        if configuration.mode.record.rules == .undecided {
+            log.warning("proxy: callers need a certificate until a member has told its mode")
+            var strict = configuration
+            strict.mode.record.rules = .etcd3
+            try security.admitCallers(as: strict)
+        }
+        askAgain()
+    }
+
+    private func askAgain() {
+        let listing = loop.flatScheduleTask(in: Self.pause) {
+            client.fetchMembers(from: urls, timeout: Self.timeout)
+        }.futureResult
+        listing.whenFailure { error in
+            // The loop cancels its tasks when the proxy stops.
+            if !(error is EventLoopError) { askAgain() }
+        }
+        listing.whenSuccess { listing in
+            NIOThreadPool.singleton.submit { _ in
+                do throws(StartError) { try apply(listing.mode) } catch {
+                    Daemon.write(error.notes)
+                    askAgain()
+                }
+            }
+        }
+    }
+
+    /// Blocks.
+    private func apply(_ told: EtcdMode.Record?) throws(StartError) {
+        var settled = configuration
+        if told?.rules == .formerEtcd3 { settled.mode.record.rules = .formerEtcd3 }
+        settled.mode.record = settled.mode.settled(trustsAuthority: settled.trustsAuthority)
+        if configuration.mayAdmitCallersWithoutCertificate {
+            try security.admitCallers(as: settled)
+        }
+        do { try Self.file(configuration).save(settled.mode.record) } catch {
+            log.warning("the mode is not remembered for the next start: \(error)")
+        }
+        log.info("mode: \(settled.mode.summaryOfAccess)")
+    }
+}
