@@ -47,7 +47,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         let started = MachineClock.monotonicNanoseconds
         let outcome = try write(image, createdAt: createdAt, urgency)
         var saved = SavedSnapshot(
-            metadata: image.metadata, nodeCount: image.nodeCount,
+            metadata: image.metadata, nodeCount: image.nodeCount, keyCounts: image.keyCounts,
             fileBytes: outcome.file.fileBytes, stateBytes: Int(outcome.file.stateBytes),
             nanoseconds: MachineClock.monotonicNanoseconds - started,
             marshallingNanoseconds: outcome.marshallingNanoseconds)
@@ -144,6 +144,8 @@ package struct SnapshotPacing: Sendable {
 package struct SavedSnapshot: Sendable {
     package var metadata: SnapshotMetadata
     package var nodeCount: Int
+    /// See `StateImage.keyCounts`.
+    package var keyCounts: String
     package var fileBytes: Int
     /// Uncompressed.
     package var stateBytes: Int

@@ -102,7 +102,7 @@ extension MemberDriver {
     private func note(_ saved: SavedSnapshot) {
         log.info(
             """
-            saved snapshot at index \(saved.metadata.index): \(saved.nodeCount) keys, \
+            saved snapshot at index \(saved.metadata.index): \(saved.keyCounts), \
             \(saved.fileBytes) bytes, in \(saved.nanoseconds / 1_000_000) ms
             """)
         for path in saved.purgedPaths { log.info("purged file \(path) successfully") }

@@ -27,7 +27,7 @@ extension Recovery {
             else { continue }
             try checkCluster(loaded, name, log, directory)
             options.logger.info(
-                "loaded snapshot \(name): \(loaded.image.nodeCount) keys at index \(name.index)")
+                "loaded snapshot \(name): \(loaded.image.keyCounts) at index \(name.index)")
             return try Recovery(loaded, wal, log, directory, options)
         }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in

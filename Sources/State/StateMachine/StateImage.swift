@@ -1,5 +1,6 @@
 package import V2Store
 package import RaftModel
+internal import V3Store
 
 /// An immutable copy of the state at one index. Any thread can write a snapshot from it while the
 /// member continues.
@@ -26,6 +27,12 @@ package struct StateImage: Sendable {
     package var storeIndex: UInt64 { store.currentIndex }
     package var nodeCount: Int { store.nodeCount }
     package var eventCount: Int { store.eventCount }
+
+    /// The numbers of keys, for the log.
+    package var keyCounts: String {
+        guard v3.isOn else { return "\(nodeCount) keys" }
+        return "\(nodeCount) v2 keys and \(v3.keys.keyCount) v3 keys"
+    }
 
     package var metadata: SnapshotMetadata {
         SnapshotMetadata(confState: confState, index: index, term: term)

@@ -95,7 +95,7 @@ struct ClusterEventLog {
         log.notice(
             """
             the state is now that of the leader's snapshot at index \(image.index), term \
-            \(image.term), with \(image.nodeCount) keys; it was at index \(index)
+            \(image.term), with \(image.keyCounts); it was at index \(index)
             """)
     }
 }
