@@ -50,7 +50,9 @@ struct ProblemFinder {
                 Problem(
                     "no-leader", "this member knows no leader: writes and quorum reads wait",
                     help: "see that a majority of the \(engine.membership.ids.count) members "
-                        + "runs and that they reach each other's peer URLs"))
+                        + "runs and that they reach each other's peer URLs. If a majority is lost "
+                        + "for good, restart one survivor with --force-new-cluster: see \"Lost "
+                        + "quorum\" in the manual's operations.md"))
         }
         return found
     }
@@ -112,6 +114,7 @@ struct ProblemFinder {
                     help: "to make it a voter, run etcdctl member promote \(member.id)"))
         }
         for member in engine.membership.listed where !member.isStarted {
+            let removal = ", or remove it with DELETE /v2/members/\(member.id)"
             let counts = engine.membership[member.id] != nil
             found.append(
                 Problem(
@@ -119,7 +122,7 @@ struct ProblemFinder {
                     "member \(member.id) (\(member.peerURLs.joined(separator: ","))) was added and "
                         + "has not started: it "
                         + (counts ? "counts for the quorum" : "does not vote yet"),
-                    help: "start it, or remove it with DELETE /v2/members/\(member.id)"))
+                    help: "start it" + (engine.leadership.leader == .none ? "" : removal)))
         }
         return found
     }

@@ -5,13 +5,17 @@ internal import Raft
 internal import RaftModel
 internal import StateMachine
 internal import TextFormats
+internal import V3Auth
+internal import V3Store
 
 /// `GET /v2/status`: the state of this member and its problems, for people and for monitoring
 /// scripts. An etcd does not have it.
 ///
 ///     {"member":"8211f1d0f64f3269","name":"m1","leader":"8211f1d0f64f3269","term":3,
 ///      "raftIndex":4812,"storeIndex":4790,"version":"0.1.0","syncMilliseconds":1.4,
-///      "behind":{"91bc3c398fb3c146":4210},"problems":[
+///      "behind":{"91bc3c398fb3c146":4210},"memory":{"usedBytes":9437184},
+///      "v3":{"revision":7,"keys":4,"sizeBytes":912,"quotaBytes":2147483648,"auth":false},
+///      "problems":[
 ///       {"name":"lag 91bc3c398fb3c146","since":"2026-11-28T10:14:27Z","seconds":31,
 ///        "problem":"member m3 is 4210 entries behind","help":"…"}]}
 ///
@@ -39,6 +43,8 @@ struct StatusReport {
         body.raw(",\"storeIndex\":")
         body.number(engine.state.storeIndex)
         appendFigures(to: &body)
+        appendMemory(to: &body)
+        appendV3(to: &body)
         body.raw(",\"problems\":[")
         let now = MachineClock.monotonicNanoseconds
         for (position, entry) in problems.entries.enumerated() {
@@ -78,6 +84,28 @@ struct StatusReport {
             body.time(since)
             body.raw("\"")
         }
+    }
+
+    /// Only a member with a limit measures its heap. The others report their resident pages.
+    private func appendMemory(to body: inout JSONText) {
+        let use = engine.memory.use
+        guard let used = use?.usedBytes ?? ProcessMemory().residentBytes() else { return }
+        body.raw(",\"memory\":{\"usedBytes\":\(used)")
+        if let use { body.raw(",\"limitBytes\":\(use.limitBytes)") }
+        body.raw("}")
+    }
+
+    private func appendV3(to body: inout JSONText) {
+        let view = engine.state.v3.view
+        body.raw(",\"v3\":{\"revision\":\(view.keys.revision),\"keys\":\(view.keys.keyCount)")
+        body.raw(",\"sizeBytes\":\(view.keys.quotaBytes)")
+        if let quota = engine.configuration.v3.quotaBytes { body.raw(",\"quotaBytes\":\(quota)") }
+        body.raw(",\"auth\":\(view.users.isEnabled)")
+        if let refusal = engine.refusalOfFirstV3Write {
+            body.raw(",\"refusal\":")
+            body.string(refusal.description)
+        }
+        body.raw("}")
     }
 
     /// `GET /v2/status/members`: all members, each with its last status.

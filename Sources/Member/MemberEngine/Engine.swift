@@ -599,6 +599,11 @@ extension Engine {
         v3Support.set(isSupported, by: member)
     }
 
+    /// Why the cluster cannot take its first v3 write now; nil if it can, or if it has taken one.
+    package var refusalOfFirstV3Write: Refusal? {
+        state.v3.isOn ? nil : v3Support.refusal(membership, configuration)
+    }
+
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
     package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
         guard isEstablishedLeader, !state.v3.awaitsAdoption,
