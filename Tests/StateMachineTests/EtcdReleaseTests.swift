@@ -50,6 +50,22 @@ import V3Store
         #expect(entry == nil && doubts == [kind])
     }
 
+    @Test func anEntryOfSeveralTurnsIsReportedOnce() throws {
+        var replay = EtcdReplay(StateOptions())
+        let txn = TxnRequest(success: [
+            .range(RangeRequest(key: [1], revision: 99)), .put(PutRequest(key: [1])),
+        ])
+        let entry = V3Entry(.txn(txn), by: Self.user)
+        var doubts: [EtcdDoubt.Kind] = []
+        for _ in 0..<3 {
+            let result = replay.translate(
+                entry, at: 2, in: try view(), version: SemanticVersion(3, 5), hasPeers: true)
+            #expect(result?.command == .txn(TxnRequest(success: [.empty, txn.success[1]])))
+            doubts += replay.takeDoubts().map(\.kind)
+        }
+        #expect(doubts == [.failingRange])
+    }
+
     @Test func rightsThatOnlySomeReleasesCheckAreCheckedAndReported() throws {
         let withOldValue = TxnRequest(success: [.put(PutRequest(key: [3], prevKv: true))])
         expectRefusal(Self.nested(2), in: try view(), .rightsInTransaction)

@@ -3,6 +3,7 @@ package import EtcdFiles
 import RaftModel
 package import StateMachine
 import Storage
+import V3Store
 package import StorageIO
 
 /// Decides what becomes of the v3 data that an etcd 3 has left in a data dir, and loads them.
@@ -37,7 +38,10 @@ package struct EtcdImport {
     package let database: EtcdDatabase?
     /// The last entry before the data were abandoned, if they can still be loaded up to it.
     package private(set) var lastIndexWithData: UInt64?
+    /// Whether the log has the entry by which the cluster continues the data.
+    let isAdopted: Bool
     private let base: Base
+    private let walPath: String
     private let missed: [Entry]
 
     /// False if a snapshot's state shows that the question is settled.
@@ -56,7 +60,7 @@ package struct EtcdImport {
         (databasePath, database, self.base) = (path, try? found.get(), base)
         let index = database?.consistentIndex ?? 0
         let log = LogSurvey(walPath, after: index, base: base, storage)
-        missed = log.missed
+        (missed, isAdopted, self.walPath) = (log.missed, log.decision == .adopted, walPath)
         let hasData = database?.hasV3Data != false || log.hasV3Writes
         // Only an older kvd makes a snapshot without the v3 data, and then releases their log.
         if log.decision == .abandoned || (base.isOwn && !log.reachesBase) {
@@ -89,9 +93,30 @@ package struct EtcdImport {
         }
         // A running etcd may have advanced the database since the first look.
         let index = contents.consistentIndex
+        let (keys, doubts) = rewound(contents, storage)
+        for doubt in doubts { state.etcdReplay.note(doubt.kind, at: doubt.index) }
         let view = V3View(
-            keys: contents.keys, users: contents.users, skipsThrough: max(1, index, base.index))
+            keys: keys, users: contents.users, skipsThrough: max(1, index, base.index))
         state.importEtcdData(view, missed: missed.filter { $0.index > index })
+    }
+
+    /// Reads the log before the database's index only if the entries after it leave a doubt.
+    private func rewound(
+        _ contents: DatabaseContents, _ storage: some FileStorage
+    ) -> (keys: RevisionView, doubts: [EtcdDoubt]) {
+        func read(from index: UInt64?) -> (keys: RevisionView, doubts: [EtcdDoubt]) {
+            var rewind = EtcdRewind(databaseIndex: contents.consistentIndex)
+            _ = try? LogScan.run(walPath, storage: storage, from: index) { record in
+                guard record.isIntact, record.type == .entry,
+                    let entry = try? Entry.decode(record.data)
+                else { return true }
+                return rewind.read(entry)
+            }
+            return rewind.rewind(contents.keys)
+        }
+        guard contents.mayBeAheadOfIndex else { return (contents.keys, []) }
+        let result = read(from: contents.consistentIndex)
+        return result.doubts.isEmpty ? result : read(from: nil)
     }
 
     /// etcd renames a leader's database to `db` only after the log names its snapshot.

@@ -9,6 +9,8 @@ package struct DatabaseContents: Sendable {
     package var users = UserTable()
     /// The last log entry that the file contains.
     package private(set) var consistentIndex: UInt64 = 0
+    /// Whether it can have alarms and leases of later entries, as up to etcd 3.4.
+    package private(set) var mayBeAheadOfIndex = false
     /// Whether the file ends with a SHA-256, as a snapshot does. A copied database has none.
     package private(set) var hasChecksum = false
     package private(set) var fileBytes = 0
@@ -42,6 +44,7 @@ package struct DatabaseContents: Sendable {
     ) throws(EtcdDatabaseError) {
         let settings = try DatabaseSettings(database)
         consistentIndex = settings.consistentIndex
+        mayBeAheadOfIndex = consistentIndex > 0 && !settings.hasTerm
         let accounts: [User] = try database.messages(in: DatabaseFormat.users)
         let roles: [Role] = try database.messages(in: DatabaseFormat.roles)
         guard (accounts.map(\.name) + roles.map(\.name)).allSatisfy({ !$0.isEmpty }) else {

@@ -4,6 +4,7 @@ import V3Model
 ///
 ///     key         revision, with `t` for a deletion     KeyValue; of a deletion, the key alone
 ///     meta        consistent_index                      u64: the last entry that the file has
+///                 term                                  u64: that entry's; from etcd 3.5 on
 ///                 scheduled…, finishedCompactRev        revision
 ///     lease       id i64                                1 id | 2 TTL | 3 remaining TTL
 ///     auth        authEnabled; authRevision             one byte; u64
@@ -25,6 +26,7 @@ enum DatabaseFormat {
     static let cluster = "cluster"
 
     static let consistentIndex = Array("consistent_index".utf8)
+    static let term = Array("term".utf8)
     static let compactRevisions = ["scheduledCompactRev", "finishedCompactRev"].map {
         Array($0.utf8)
     }

@@ -68,6 +68,7 @@ package struct EtcdDatabase: Equatable, Sendable {
 /// The values in the buckets `meta` and `auth`.
 struct DatabaseSettings {
     private(set) var consistentIndex: UInt64 = 0
+    private(set) var hasTerm = false
     /// The scheduled one if a compaction was interrupted. -1 before the first.
     private(set) var compactRevision: Int64 = -1
     private(set) var isAuthEnabled = false
@@ -101,6 +102,7 @@ struct DatabaseSettings {
         case DatabaseFormat.consistentIndex:
             guard let index = DatabaseFormat.number(value), index <= Int64.max else { return false }
             consistentIndex = index
+        case DatabaseFormat.term: hasTerm = true
         case DatabaseFormat.authRevision:
             guard let revision = DatabaseFormat.number(value), revision <= Int64.max else {
                 return false

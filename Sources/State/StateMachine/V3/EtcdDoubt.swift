@@ -1,4 +1,4 @@
-/// An entry after the end of etcd's database whose effect depends on etcd's release.
+/// An entry after the end of etcd's database whose effect in etcd cannot be known.
 package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Equatable, Sendable {
         case rightsInTransaction
@@ -6,6 +6,8 @@ package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
         case nestedPutWithoutSpace
         case emptyPermission
         case failingRange
+        case beforeDisarm
+        case beforeGrant
     }
 
     package var index: UInt64
@@ -28,6 +30,10 @@ package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
         case .rightsUnderAlarm: "its user lacks the rights for it while an alarm stands" + refusal
         case .nestedPutWithoutSpace: "it has a nested put under the alarm NOSPACE" + refusal
         case .emptyPermission: "it grants a permission for an empty range" + refusal
+        case .beforeDisarm:
+            "a later entry disarms an alarm whose beginning the log lacks; kvd refuses it and the "
+                + "other writes before that entry, as etcd does under the alarm"
+        case .beforeGrant: "it names a lease that a later entry grants; kvd refuses it"
         case .failingRange:
             "it is a transaction with a range that cannot be read. The etcd that proposes it "
                 + "refuses it, and the others apply its writes; kvd applies them"

@@ -17,6 +17,8 @@ package struct EtcdReplay: Sendable {
 
     private let leaseTTLMin: Int64
     private var doubts: [EtcdDoubt] = []
+    /// An entry that takes several turns is asked for in each of them.
+    private var last: (index: UInt64, translation: V3Entry?)?
 
     init(_ options: StateOptions) { leaseTTLMin = options.etcdLeaseTTLMin }
 
@@ -30,6 +32,16 @@ package struct EtcdReplay: Sendable {
     ///   - version: the cluster's, or nil if it is not decided.
     mutating func translate(
         _ entry: V3Entry, at index: UInt64, in view: V3View, version: SemanticVersion?,
+        hasPeers: Bool
+    ) -> V3Entry? {
+        if let last, last.index == index { return last.translation }
+        let result = translation(of: entry, at: index, in: view, version, hasPeers: hasPeers)
+        last = (index, result)
+        return result
+    }
+
+    private mutating func translation(
+        of entry: V3Entry, at index: UInt64, in view: V3View, _ version: SemanticVersion?,
         hasPeers: Bool
     ) -> V3Entry? {
         let isStrict = version.map { $0 >= Self.strictVersion } ?? false
@@ -77,8 +89,8 @@ package struct EtcdReplay: Sendable {
         }
     }
 
-    /// An entry that takes several turns is translated in each of them.
-    private mutating func note(_ kind: EtcdDoubt.Kind, at index: UInt64) {
+    /// Keeps one doubt for each entry.
+    package mutating func note(_ kind: EtcdDoubt.Kind, at index: UInt64) {
         guard doubts.count < Self.doubtsMax, doubts.last?.index != index else { return }
         doubts.append(EtcdDoubt(index: index, kind: kind))
     }
