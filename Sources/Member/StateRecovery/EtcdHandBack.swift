@@ -42,6 +42,7 @@ package struct EtcdHandBack<IO: FileStorage> {
         try remove(
             snapshots.filter { $0.format == .kvd }.map(\.description), in: directory.snapPath)
         try remove(["mark", "kvds"], in: directory.memberPath)
+        try RunNote(directory.path, storage: directory.storage).remove()
         for segment in segments.reversed() where segment.sequence >= start.segment.sequence {
             if segment == start.segment, start.offset > 0 {
                 let file = try directory.storage.open(

@@ -71,7 +71,7 @@ extension Recovery {
         return (snapshot, loaded?.header?.cluster)
     }
 
-    private static func replaceLog(
+    static func replaceLog(
         by copy: CopiedLog, after snapshot: WALSnapshotRecord, _ directory: DataDirectory<IO>,
         _ options: Options
     ) throws(RecoveryError) {
@@ -91,7 +91,6 @@ extension Recovery {
         try RecoveryError.disk { () throws(StorageError) in try replacement.commit() }
         directory.releaseLog()
         let old = replacement.moveOldSegments(to: "\(path).\(tag)")
-        options.logger.notice(
-            "--force-new-cluster: the copied log is kept in \(old). Remove it when all is well")
+        options.logger.notice("the copied log is kept in \(old). Remove it when all is well")
     }
 }

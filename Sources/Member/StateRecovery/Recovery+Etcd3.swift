@@ -26,12 +26,28 @@ extension Recovery {
                 storage: directory.storage),
             source.fate == .imported
         else { return false }
+        try checkIsOwn(source, directory)
         logger.notice("importing the v3 data of \(source.databasePath)")
         var pace = ProgressPace()
         try source.load(into: state, storage: directory.storage) { read, total in
             if pace.isDue() { logger.info("importing: \(read >> 20) of up to \(total >> 20) MB") }
         }
         return true
+    }
+
+    /// A member that has continued a database has renamed it and saved a snapshot. So a dir with
+    /// neither has got another `snap` since, on which the log must not be replayed.
+    private func checkIsOwn(
+        _ source: EtcdImport, _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        let names = try RecoveryError.disk { () throws(StorageError) in
+            try directory.storage.list(directory.snapPath)
+        }
+        guard source.isAdopted, directory.etcdDatabases == [.current],
+            !names.contains(where: { $0.hasSuffix(".ksnap") || $0.hasSuffix(".broken") }),
+            RunNote(directory.path, storage: directory.storage).exists
+        else { return }
+        throw RecoveryError(restored: source.databasePath, besideOldLogOf: directory)
     }
 
     /// Saves the state after the committed entries.

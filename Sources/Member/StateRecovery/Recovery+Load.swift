@@ -14,6 +14,7 @@ extension Recovery {
             try snapshots.removeTemporaries()
             return try snapshots.list()
         }
+        var passedOver: [SnapshotName] = []
         for name in names {
             let verification = LogVerification(
                 of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
@@ -24,18 +25,26 @@ extension Recovery {
                 continue
             }
             guard let (wal, log) = try openLog(verification, after: name, directory, options)
-            else { continue }
+            else {
+                passedOver.append(name)
+                continue
+            }
             try checkCluster(loaded, name, log, directory)
             options.logger.info(
                 "loaded snapshot \(name): \(loaded.image.keyCounts) at index \(name.index)")
-            return try Recovery(loaded, wal, log, directory, options)
+            var found = try Recovery(loaded, wal, log, directory, options)
+            try found.checkRestoreIsWhole(name, directory)
+            found.passedOver = passedOver
+            return found
         }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in
             let verification = LogVerification(
                 of: directory, after: .none, snapshotBytes: 0, options.logger)
             return try WAL.open(verification.finish(), in: directory, options: options.wal)
         }
-        return try Recovery(nil, wal, log, directory, options)
+        var found = try Recovery(nil, wal, log, directory, options)
+        found.passedOver = passedOver
+        return found
     }
 
     private init(
@@ -100,6 +109,17 @@ extension Recovery {
             \(directory.walPath) of cluster \(log.metadata.clusterID): one of the two does not \
             belong here. Move the snapshot out of the dir, or check --data-dir and --wal-dir
             """)
+    }
+
+    /// A restored snapshot can have the index and term of an entry in the old log. Its own log
+    /// names it.
+    private func checkRestoreIsWhole(
+        _ name: SnapshotName, _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        guard state.hasOnlyUnstartedMembers, name.format == .etcd || !state.v3.view.isEmpty,
+            !log.snapshots.contains(where: { $0.index == name.index })
+        else { return }
+        throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
     }
 
     /// Returns 0 for a file that cannot be read. Its load reports why.

@@ -29,6 +29,8 @@ package struct Recovery<IO: FileStorage> {
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
     package internal(set) var hasOwnSnapshot: Bool
+    /// The snapshots that are newer than `snapshot`, and that the log does not contain.
+    var passedOver: [SnapshotName] = []
 
     /// Whether etcd wrote the data dir.
     package var isEtcds: Bool {
@@ -121,6 +123,9 @@ package struct Recovery<IO: FileStorage> {
         _ firstMembers: [Member], _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) {
         for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
+        // The log can reach their index and term by other entries, if it is an earlier copy.
+        try SnapshotDirectory(directory.snapPath, storage: directory.storage)
+            .setAside(passedOver, because: "the log does not contain it", options.logger)
         if log.report.writer != .kvd { describeEtcd(options.logger) }
         let isImporting = try importEtcdData(directory, options.logger)
         let tail = isImporting ? KeptTail(entryCount: 0) : options.keptTail

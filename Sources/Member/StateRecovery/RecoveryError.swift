@@ -34,6 +34,15 @@ package struct RecoveryError: Error, CustomStringConvertible {
         }
     }
 
+    init(restored path: String, besideOldLogOf directory: DataDirectory<some FileStorage>) {
+        self.init(
+            "etcdserver",
+            """
+            \(path) is from a restore, but the log in \(directory.walPath) is not. Replace that \
+            log by the restored wal, too
+            """)
+    }
+
     static func log<Result>(
         _ body: () throws(WALError) -> Result
     ) throws(RecoveryError) -> Result {

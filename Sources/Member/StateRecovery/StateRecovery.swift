@@ -1,6 +1,7 @@
 /// A member's state in files: connects `StateMachine` with `Storage`.
 ///
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
+///     files copied into it ─▶ MixedFiles        one history, or a refusal; `RunNote` shows a copy
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
 ///     etcd 3's database ─▶ EtcdImport           its v3 data, unless the cluster has left them

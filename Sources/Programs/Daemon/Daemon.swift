@@ -31,6 +31,7 @@ import LogOutput
 import NIOCore
 import Platform
 import ServerSettings
+import StateRecovery
 import Storage
 import StorageIO
 
@@ -161,7 +162,11 @@ package enum Daemon {
             let server = try Server.start(
                 reservation, directory, configuration, security, manager)
             started.set { server.stop(.signal($0)) }
-            return server.waitForEnd()
+            let end = server.waitForEnd()
+            if case .signal = end {
+                RunNote(configuration.dataDirectory, storage: PosixStorage()).advance()
+            }
+            return end
         } catch {
             guard let peers = error.fallback else { throw error }
             write(error.notes)

@@ -150,6 +150,12 @@ struct DataDirectoryChecks {
         var findings = ConfigurationProblems()
         let note = "\(path)/member/\(DataDirectoryNote.rejoining.rawValue)"
         guard !configuration.rejoins, access(note, F_OK) != 0 else { return findings }
+        if MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+            findings.warn(
+                "\(path) has a restored log, or an earlier copy over its files. A start sorts "
+                    + "them out or refuses them, so they are not checked")
+            return findings
+        }
         do throws(DumpError) {
             let preview = try StartPreview(path, walPath: configuration.walPath, storage: storage)
             if let index = preview.lostIndex, !configuration.forcesNewCluster {

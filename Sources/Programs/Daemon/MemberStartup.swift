@@ -45,12 +45,16 @@ struct MemberStartup {
         var options = configuration.recoveryOptions
         options.logWrittenAt = DiskUsage.lastChange(in: directory.walPath)
         options.rejoins = configuration.rejoins
+        try StartError.catching { () throws(RecoveryError) in
+            try MixedFiles(directory, options).settle()
+        }
         let forced = ForcedStart(configuration)
         options.forcesNewCluster = forced.takesEffect(asking: inquiry.client)
         var startup = MemberStartup(
             configuration: configuration, directory: directory, inquiry: inquiry)
         let start = try MemberStart.run(directory, options, &startup)
         try StartError.catching { () throws(StorageError) in try forced.remember() }
+        RunNote(directory.path, storage: directory.storage).advance()
         if start.log.lastIndex > 0, !start.isRejoining {
             if !start.isFounding { startup.noteDiscoveryIgnored() }
             try StartError.catching { () throws(StorageError) in

@@ -1,0 +1,208 @@
+import Cluster
+import Logging
+import RaftModel
+import StateMachine
+package import Storage
+package import StorageIO
+
+/// Sorts out a data dir into which other files were copied, before `Recovery` reads it.
+///
+///     copied in               shown by                        what is left from before
+///     a restored dir          `RestoredLog`                   mark and notes: removed
+///                                                             segments: the start is refused
+///     an earlier copy         `RunNote`                       later segments: set aside, if the
+///                                                             member is alone
+///     a copy of etcd's dir    etcd wrote the log's end        kvd's snapshots: set aside
+///
+/// `Recovery` sets aside each snapshot that the log does not contain. All steps can be repeated
+/// after a crash.
+package struct MixedFiles<IO: FileStorage> {
+    private let directory: DataDirectory<IO>
+    private let options: Recovery<IO>.Options
+    private let snapshots: SnapshotDirectory<IO>
+
+    package init(_ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options) {
+        (self.directory, self.options) = (directory, options)
+        snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+    }
+
+    /// Whether the dir may have files that `settle` takes away. Changes nothing.
+    package static func maySettle(_ dataDirectory: String, walPath: String, storage: IO) -> Bool {
+        RunNote(dataDirectory, storage: storage).showsEarlierCopy
+            || RestoredLog(walPath, storage: storage)?.hasOtherSegments == false
+    }
+
+    private var storage: IO { directory.storage }
+
+    /// Blocks. Changes nothing in a dir that only its member has written.
+    package func settle() throws(RecoveryError) {
+        if let log = RestoredLog(directory.walPath, storage: storage) { try settleRestore(log) }
+        if let end = endOfEtcdsLog { return try settleEtcdsFiles(logEndingAt: end) }
+        if RunNote(directory.path, storage: storage).showsEarlierCopy { try settleEarlierCopy() }
+    }
+
+    // MARK: A restore
+
+    private func settleRestore(_ log: RestoredLog) throws(RecoveryError) {
+        let advice = """
+            Remove both \(directory.snapPath) and the log in \(directory.walPath), and copy the \
+            restored snap and wal there again
+            """
+        guard !log.hasOtherSegments else {
+            throw RecoveryError(
+                "etcdserver",
+                "\(directory.walPath) has a restored log beside segments of another log. \(advice)")
+        }
+        // etcd's log alone would give an empty store.
+        if log.snapshot.format == .etcd, !(try names().contains(log.snapshot)) {
+            throw RecoveryError(
+                "etcdserver",
+                "the log is a restored one, but \(snapshots.path(of: log.snapshot)) is missing. "
+                    + advice)
+        }
+        // A log of --rejoin can have the same records, but its snapshot is of a running cluster.
+        guard (try? storage.kind(of: directory.markPath)) != nil,
+            let image = try? snapshots.load(log.snapshot).image
+        else { return }
+        let state = MemberState(options: options.store)
+        state.restore(image, monotonic: options.monotonic)
+        guard state.hasOnlyUnstartedMembers else { return }
+        options.logger.notice(
+            "the log is a restored one, so the notes of the member that was here are dropped")
+        try setAside(try names().filter { $0 != log.snapshot }, because: "it is not the restore's")
+        try dropEarlierRun(hasOwnDatabase: log.snapshot.format == .etcd)
+    }
+
+    /// The vote record stays, as a higher term is always safe. The mark is last, because it shows
+    /// that something is left to drop.
+    private func dropEarlierRun(hasOwnDatabase: Bool) throws(RecoveryError) {
+        try RecoveryError.disk { () throws(StorageError) in
+            for note in DataDirectoryNote.allCases { try directory.remove(note) }
+            // A start could import a database under these names.
+            for name in directory.etcdDatabases
+            where name == .imported || (name == .current && !hasOwnDatabase) {
+                try directory.renameEtcdDatabase(name, to: .unused)
+            }
+            for path in [directory.knownKvdPeersPath, directory.markPath]
+            where try storage.kind(of: path) != nil { try storage.remove(path) }
+            try storage.syncDirectory(directory.memberPath)
+        }
+    }
+
+    // MARK: etcd's files
+
+    /// The index of the last entry, or nil if kvd has written to the last segment.
+    private var endOfEtcdsLog: UInt64? {
+        let scan = try? LogScan.run(directory.walPath, storage: storage, from: .max) {
+            $0.marker == nil
+        }
+        guard let scan, !scan.isCutShort, scan.damage.isEmpty, let last = scan.segments.last,
+            last.writer != .kvd
+        else { return nil }
+        return last.indices?.upperBound ?? last.name.firstIndex
+    }
+
+    /// etcd knows nothing of kvd's snapshots. Its log can reach their index and term by other
+    /// entries.
+    private func settleEtcdsFiles(logEndingAt end: UInt64) throws(RecoveryError) {
+        let databases = directory.etcdDatabases
+        // kvd renames the database, so one under etcd's name has come back since.
+        let isPutBack = databases.count > 1 && databases.contains(.current)
+        let mark = try appliedIndex()
+        // Without that sign, the log may have lost all that kvd wrote. `Recovery` reports it.
+        guard isPutBack || mark <= end else { return }
+        let names = try names()
+        let isWhole = (try? storage.list(directory.walPath))?.contains {
+            WALSegmentName($0)?.sequence == 0
+        }
+        guard isWhole == true || names.contains(where: { $0.format == .etcd }) else { return }
+        try setAside(names.filter { $0.format == .kvd }, because: "etcd has written the log's end")
+        guard isPutBack else { return }
+        options.logger.warning(
+            """
+            etcd's files were copied over \(directory.path). The member starts from them, without \
+            the writes that kvd has taken here
+            """)
+        try dropEarlierRun(hasOwnDatabase: true)
+    }
+
+    // MARK: An earlier copy
+
+    /// A member with peers must not forget what it has acknowledged, so its files stay as they are.
+    private func settleEarlierCopy() throws(RecoveryError) {
+        let situation = "an earlier copy of \(directory.path) was copied over it"
+        guard let (copy, snapshot, members) = try copiedLog(),
+            members == [copy.metadata.memberID]
+        else {
+            return options.logger.warning(
+                """
+                \(situation). If its cluster has gone on since, remove this member and add it \
+                again with an empty data dir. To take all members back, restore each from one backup
+                """)
+        }
+        options.logger.warning(
+            """
+            \(situation). The member starts with the copy's log, which ends at index \
+            \(copy.lastIndex). The writes after it are gone
+            """)
+        try setAside(
+            try names().filter { $0.index > copy.lastIndex }, because: "it is later than the copy")
+        if copy.needsNewSegments {
+            try Recovery.replaceLog(by: copy, after: snapshot, directory, options)
+        }
+        // The copier can have read the mark later than the log.
+        try RecoveryError.disk { () throws(StorageError) in
+            try AppliedIndexFile(directory, of: copy.metadata.memberID).write(0)
+        }
+    }
+
+    /// Returns nil if no snapshot and the log after it can be read.
+    private func copiedLog() throws(RecoveryError) -> (CopiedLog, WALSnapshotRecord, [MemberID])? {
+        // The mark is the copy's, and snapshots after it may not be.
+        let (applied, names) = (try appliedIndex(), try names())
+        let earlier: [SnapshotName?] = names.filter { $0.index <= applied }
+        let later: [SnapshotName?] = names.filter { $0.index > applied }.reversed()
+        for name in earlier + [nil] + later {
+            let loaded = name.flatMap { try? snapshots.load($0) }
+            guard name == nil || loaded != nil else { continue }
+            let record = name.map { WALSnapshotRecord(index: $0.index, term: $0.term) } ?? .none
+            let copy = try RecoveryError.log { () throws(WALError) in
+                try CopiedLog.read(
+                    directory.walPath, storage: storage, after: record,
+                    of: loaded?.header?.cluster, mark: nil)
+            }
+            guard let copy else { continue }
+            let members = loaded?.image.metadata.confState.members ?? []
+            return (copy, record, ForcedCluster.members(members, after: copy.entries))
+        }
+        return nil
+    }
+
+    // MARK: Files
+
+    private func names() throws(RecoveryError) -> [SnapshotName] {
+        try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
+    }
+
+    private func appliedIndex() throws(RecoveryError) -> UInt64 {
+        try RecoveryError.disk { () throws(StorageError) in
+            try CommitMark.look(at: directory.markPath, storage: storage)?.values.commit ?? 0
+        }
+    }
+
+    private func setAside(_ names: [SnapshotName], because reason: String) throws(RecoveryError) {
+        try snapshots.setAside(names, because: reason, options.logger)
+    }
+}
+
+extension SnapshotDirectory {
+    /// Renames snapshots of another history, so that no later start takes them for this one's.
+    func setAside(
+        _ names: [SnapshotName], because reason: String, _ logger: Logger
+    ) throws(RecoveryError) {
+        for name in names {
+            logger.warning("snapshot \(name) is set aside as \(name).broken: \(reason)")
+            try RecoveryError.disk { () throws(StorageError) in try markBroken(name) }
+        }
+    }
+}

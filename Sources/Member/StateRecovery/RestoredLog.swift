@@ -1,0 +1,53 @@
+import Cluster
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+/// A first segment as a restore writes it, on which no member has run.
+///
+///     by etcdutl     an entry for each member, in term 1 │ hard state │ snapshot record
+///     by kvd-dump    snapshot record │ hard state, in the snapshot's term
+struct RestoredLog {
+    let snapshot: SnapshotName
+    /// Whether segments follow that do not continue it.
+    let hasOtherSegments: Bool
+
+    /// Returns nil for any other log, after its first few records.
+    init?(_ walPath: String, storage: some FileStorage) {
+        var (named, state, hasEntries) = (WALSnapshotRecord.none, HardState.empty, false)
+        let scan = try? LogScan.run(walPath, storage: storage, endsAtDamage: true) { record in
+            guard record.segment.sequence == 0 else { return false }
+            switch record.type {
+            case .crc, .metadata: break
+            case .snapshot: named = (try? WALSnapshotRecord.decode(record.data)) ?? .none
+            case .state: state = (try? HardState.decode(record.data)) ?? .empty
+            case .entry:
+                hasEntries = true
+                return named.index == 0 && record.isByEtcdRestore
+            }
+            return true
+        }
+        guard let scan, !scan.isCutShort, scan.cut == nil, let first = scan.segments.first,
+            !scan.damage.contains(where: { $0.file == "\(walPath)/\(first.name)" }),
+            named.index > 0, state.commit == named.index, state.term == named.term,
+            hasEntries == (first.writer != .kvd)
+        else { return nil }
+        snapshot = SnapshotName(
+            term: named.term, index: named.index, format: hasEntries ? .etcd : .kvd)
+        hasOtherSegments = !scan.damage.isEmpty
+    }
+}
+
+extension LogRecord {
+    fileprivate var isByEtcdRestore: Bool {
+        (try? Entry.decode(data)).map { $0.kind == .confChange && $0.term == 1 } ?? false
+    }
+}
+
+extension MemberState {
+    /// Whether no member has started with this state, as after a restore.
+    var hasOnlyUnstartedMembers: Bool {
+        !membership.members.isEmpty && membership.members.allSatisfy(\.clientURLs.isEmpty)
+    }
+}

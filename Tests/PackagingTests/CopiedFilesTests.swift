@@ -1,0 +1,208 @@
+import BlockingHTTP
+import Foundation
+import ProcessSupport
+import Processes
+import Testing
+
+/// Operators and kubeadm copy restored or earlier files into a member's data dir.
+@Suite struct CopiedFilesTests {
+    private static let hasEtcd = ExternalPrograms.etcd != nil && ExternalPrograms.etcdctl != nil
+    private let cluster: KvdCluster
+
+    init() throws { cluster = try KvdCluster(size: 1) }
+
+    /// Runs a shell command beside the data dir, `m1.etcd`.
+    private func shell(_ command: String) throws {
+        _ = try Invocation(["/bin/sh", "-ec", command], in: cluster.folder.url.path).output()
+    }
+
+    private func start(_ flags: String...) throws {
+        try cluster.start(0, adding: flags)
+        try cluster.waitReady()
+    }
+
+    private func stop() {
+        cluster.members[0]?.kill(SIGTERM)
+        cluster.members[0]?.wait()
+    }
+
+    private func put(_ prefix: String, count: Int, bytes: Int = 3) throws {
+        let client = try cluster.client(0)
+        let value = Data(count: bytes).base64EncodedString()
+        for number in 0..<count {
+            let key = Data("\(prefix)\(number)".utf8).base64EncodedString()
+            let answer = try client.json(
+                "POST", "/v3/kv/put", #"{"key":"\#(key)","value":"\#(value)"}"#)
+            try #require(answer.status == 200, "\(answer.text)")
+        }
+    }
+
+    /// Returns the number of keys for each first letter.
+    private func counts() throws -> [Character: Int] {
+        let all = #"{"key":"AA==","range_end":"AA==","keys_only":true}"#
+        let keys = try cluster.client(0).json("POST", "/v3/kv/range", all).text
+            .matches(of: /"key":"(.*?)"/).compactMap { Data(base64Encoded: String($0.1))?.first }
+        return Dictionary(keys.map { (Character(UnicodeScalar($0)), 1) }, uniquingKeysWith: +)
+    }
+
+    private func expectRefusal(_ words: String) throws {
+        try cluster.start(0)
+        let member = try #require(cluster.members[0])
+        try waitUntil("a refusal; the log:\n\(member.log)") { !member.isRunning }
+        #expect(member.log.contains(words), "\(member.log)")
+    }
+
+    // MARK: An earlier copy
+
+    /// The copier reads the log first, and the mark some writes later.
+    @Test func aCopyOfARunningMemberStartsOnlyOverItsOwnDir() throws {
+        try start()
+        try put("a", count: 5)
+        try shell("cp -r m1.etcd copy")
+        try put("b", count: 5)
+        stop()
+        try shell("cp m1.etcd/member/mark copy/member; cp -r copy/. m1.etcd")
+        try start()
+        #expect(try counts() == ["a": 5])
+        stop()
+        // Nothing tells this dir from one whose log has lost its end.
+        try shell("rm -r m1.etcd; mv copy m1.etcd")
+        try expectRefusal("--force-new-cluster")
+    }
+
+    /// The later run leaves a segment and snapshots that the copy does not overwrite.
+    @Test(arguments: ["20", "100000"])
+    func laterSegmentsAreSetAside(snapshotCount: String) throws {
+        try start()
+        try put("a", count: 5)
+        stop()
+        try shell("cp -r m1.etcd copy")
+        try start("--snapshot-count", snapshotCount)
+        let padding = "value=" + String(repeating: "x", count: 1 << 20)
+        let log = cluster.folder.path("m1.etcd/member/wal")
+        try waitUntil("a second segment", within: .seconds(120)) {
+            _ = try cluster.client(0).request("PUT", "/v2/keys/padding", form: padding)
+            return try FileManager.default.contentsOfDirectory(atPath: log)
+                .contains { $0.hasPrefix("0000000000000001-") }
+        }
+        try put("b", count: 30)
+        stop()
+        try shell("cp -r copy/. m1.etcd")
+        try start()
+        #expect(try counts() == ["a": 5])
+    }
+
+    /// Both runs after the copy have the same term, and reach the same indices.
+    @Test func aSnapshotOfTheAbandonedRunNeverComesBack() throws {
+        try start()
+        try put("a", count: 5)
+        stop()
+        try shell("cp -r m1.etcd copy")
+        try start("--snapshot-count", "20")
+        try put("b", count: 25)
+        try waitUntil("a snapshot") { (try? shell("ls m1.etcd/member/snap/*.ksnap")) != nil }
+        stop()
+        try shell("cp -r copy/. m1.etcd; rm m1.etcd/member/run*")
+        try start()
+        try put("c", count: 60)
+        stop()
+        try start()
+        #expect(try counts() == ["a": 5, "c": 60])
+    }
+
+    /// A second rsync leaves the files of two runs, too.
+    @Test func aLaterCopyOverAnEarlierOneKeepsAllWrites() throws {
+        try start()
+        try put("a", count: 5)
+        try shell("cp -r m1.etcd copy")
+        try put("b", count: 5)
+        stop()
+        try shell("cp -r m1.etcd/. copy; rm -r m1.etcd; mv copy m1.etcd")
+        try start()
+        #expect(try counts() == ["a": 5, "b": 5])
+        #expect(cluster.members[0]?.log.contains("earlier copy") == false)
+    }
+
+    // MARK: A restore
+
+    /// Leaves a stopped member with keys a and b, and the dir `restored` with the keys a.
+    private func restore(byEtcd: Bool) throws {
+        try start("--snapshot-count", "10")
+        try put("a", count: 5)
+        let peer = "http://127.0.0.1:\(cluster.peerPorts[0])"
+        let member = "--name m1 --initial-cluster m1=\(peer)"
+        if byEtcd {
+            let snapshot = "ETCDCTL_API=3 \(try #require(ExternalPrograms.etcdctl).path) snapshot"
+            try shell(
+                """
+                \(snapshot) save saved --endpoints 127.0.0.1:\(cluster.clientPorts[0])
+                \(snapshot) restore saved --data-dir restored \(member) \\
+                    --initial-advertise-peer-urls \(peer)
+                """)
+        } else {
+            stop()
+            let dump = ProcessSupport.executable("kvd-dump").path
+            try shell("\(dump) restore m1.etcd --to restored \(member)")
+            try start("--snapshot-count", "10")
+        }
+        try put("b", count: 30)
+        stop()
+    }
+
+    @Test(arguments: hasEtcd ? [false, true] : [false], [false, true])
+    func restoredFoldersInTheOldDirAreServed(byEtcd: Bool, keepsOldFiles: Bool) throws {
+        try restore(byEtcd: byEtcd)
+        if !keepsOldFiles { try shell("rm -r m1.etcd/member/snap m1.etcd/member/wal") }
+        try shell("touch m1.etcd/member/REJOIN; cp -r restored/member/* m1.etcd/member")
+        try start()
+        try put("c", count: 60)
+        stop()
+        try start()
+        #expect(try counts() == ["a": 5, "c": 60])
+    }
+
+    @Test func aRestoredLogBesideOldSegmentsIsRefused() throws {
+        try restore(byEtcd: false)
+        try shell(
+            """
+            cd m1.etcd/member; mv wal/*.wal wal/0000000000000003-0000000000000000.wal
+            cp -r ../../restored/member/* .
+            """)
+        try expectRefusal("beside segments of another log")
+    }
+
+    @Test(
+        .enabled(if: hasEtcd),
+        arguments: [("snap", "is from a restore, but the log"), ("wal", ".snap is missing")])
+    func halfOfARestoreIsRefused(folder: String, words: String) throws {
+        try restore(byEtcd: true)
+        try shell("rm -r m1.etcd/member/\(folder); cp -r restored/member/\(folder) m1.etcd/member")
+        try expectRefusal(words)
+    }
+
+    /// kubeadm puts etcd's dir back after a failed switch, and the switch is tried again.
+    @Test(.enabled(if: hasEtcd))
+    func etcdsFilesOverKvdsAreImportedAgain() throws {
+        try restore(byEtcd: true)
+        let (client, peer) = (cluster.clientPorts[0], cluster.peerPorts[0])
+        try shell("rm -r m1.etcd; mv restored m1.etcd")
+        let etcd = try KvdProcess(
+            executable: try #require(ExternalPrograms.etcd),
+            arguments: [
+                "--name=m1", "--data-dir=\(cluster.folder.path("m1.etcd"))", "--enable-v2",
+                "--listen-client-urls=http://127.0.0.1:\(client)",
+                "--advertise-client-urls=http://127.0.0.1:\(client)",
+                "--listen-peer-urls=http://127.0.0.1:\(peer)",
+            ], clientPort: client, logPath: cluster.folder.path("etcd.log"))
+        try etcd.waitReady()
+        etcd.kill(SIGTERM)
+        etcd.wait()
+        try shell("cp -r m1.etcd copy")
+        try start("--snapshot-count", "10")
+        try put("b", count: 30)
+        stop()
+        try shell("cp -r copy/. m1.etcd")
+        try start()
+        #expect(try counts() == ["a": 5])
+    }
+}
