@@ -12,6 +12,8 @@ RUN groupadd --system --gid 2379 kvd \
     && rm -rf /tmp/kvd.deb /var/lib/apt/lists/* \
     && ln -s /usr/bin/kvd /usr/local/bin/etcd \
     && ln -s /usr/bin/kvctl /usr/local/bin/etcdctl
+# The usual places of etcd's data. A new named volume gets the owner of its mount point.
+RUN install -d -o kvd -g kvd -m 700 /etcd /etcd-data /var/lib/etcd
 USER 2379:2379
 VOLUME /var/lib/kvd
 EXPOSE 2379 2380
@@ -19,4 +21,6 @@ ENV ETCD_DATA_DIR=/var/lib/kvd \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     ETCD_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379 \
     ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380
-ENTRYPOINT ["/usr/bin/kvd"]
+# Flags go to the server. Other words are a command, as with etcd's image, which has no entry point.
+ENTRYPOINT ["/bin/sh", "-c", \
+    "case $1 in '' | -* | discovery) set -- kvd \"$@\" ;; esac; exec \"$@\"", "kvd"]

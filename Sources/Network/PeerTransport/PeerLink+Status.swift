@@ -13,7 +13,9 @@ extension PeerLink {
     // MARK: Dialled streams
 
     func opened(_ dialer: StreamDialer, _ features: PeerFeatures, at url: EndpointURL) {
-        transport.logger.debug("reading peer \(id)'s \(dialer.kind.rawValue) stream")
+        // Bitnami's start script waits for these words of etcd.
+        transport.logger.info(
+            "established TCP streaming connection with remote peer \(id) (\(dialer.kind.rawValue))")
         urls.worked(url)
         learn(features)
         setActive()
@@ -42,12 +44,14 @@ extension PeerLink {
                 \(ClusterVersion.etcd3Refusal)
                 """)
         case .mismatch(let text):
+            // Bitnami's start script waits for etcd's JSON field, in whichever form the log is.
             transport.logger.error(
                 """
                 peer \(id) at \(url) refuses this member: \(text). This is member \
                 \(configuration.member) of cluster \(configuration.cluster), version \
-                \(configuration.compatibility.local): check what listens at that URL
-                """)
+                \(configuration.compatibility.local): check what listens at that URL \
+                {"error":"\(text)"}
+                """, metadata: ["error": "\(text)"])
         case .faulty:
             transport.logger.error("closed \(stream): \(fault)")
         default:

@@ -1,4 +1,5 @@
 internal import HTTPServer
+internal import Logging
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
@@ -162,7 +163,16 @@ final class PeerServerHandler: ChannelInboundHandler {
     private func run(_ action: PeerServerConnection.Action, _ context: ChannelHandlerContext) {
         switch action {
         case .wait: break
-        case .answer(let answer): send(answer, context)
+        case .answer(let answer):
+            if answer.response.body.starts(with: "to field mismatch".utf8) {
+                // Bitnami's start script waits for the words of etcd before the colon.
+                transport.logger.warning(
+                    """
+                    ignored streaming request; ID mismatch: a peer expects another member at this \
+                    URL than \(transport.configuration.member). Check the data dir and the peer URLs
+                    """)
+            }
+            send(answer, context)
         case .refuseBody(let answer):
             releaseBody()
             send(answer, context)

@@ -15,7 +15,10 @@ enum CommandLineScanner {
         _ arguments: [String], _ addresses: AddressPlaceholders, into values: inout FlagValues,
         faults: inout [ConfigurationError]
     ) -> End {
-        var scanner = GoFlagScanner(arguments.map { Array($0.utf8) })
+        // A container's command names etcd before the flags, also if kvd is the entry point.
+        let namesEtcd = ["etcd", "/usr/local/bin/etcd"].contains(arguments.first)
+        let words = arguments.dropFirst(namesEtcd ? 1 : 0)
+        var scanner = GoFlagScanner(words.map { Array($0.utf8) })
         var lastBoolean: String?
         while let token = scanner.next() {
             lastBoolean = nil
