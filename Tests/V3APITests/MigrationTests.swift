@@ -104,6 +104,28 @@ struct MigrationTests {
         #expect(!kvds.contains { $0.log.contains("hashes to") || $0.log.contains("stores differ") })
     }
 
+    /// etcd 3.4 saves the disarming and the grant in its database, but not their index.
+    @Test func writesThatEtcdRefusedStayRefusedAfterTheirCauseHasEnded() throws {
+        let etcd = try startAll(0..<1, asEtcd: true)[0]
+        func send(_ path: String, _ body: String) throws -> Bool {
+            try HTTPConnection(port: ports[0]).json("POST", "/v3/\(path)", body).status == 200
+        }
+        func alarm(_ action: String) throws -> Bool {
+            try send("maintenance/alarm", #"{"action":"\#(action)","memberID":7,"alarm":1}"#)
+        }
+        for key in ["a", "b"] { try put(key, on: 0) }
+        try #require(try alarm("ACTIVATE") && send("kv/deleterange", #"{"key":"YQ=="}"#))
+        try #require(try !send("kv/put", #"{"key":"Yw=="}"#) && alarm("DEACTIVATE"))
+        try #require(try !send("kv/put", #"{"key":"ZA==","lease":5}"#))
+        try #require(try send("lease/grant", #"{"ID":5,"TTL":600}"#))
+        let before = try keys(on: 0)
+        etcd.kill(SIGTERM)
+        etcd.wait()
+        let kvd = try startAll(0..<1, asEtcd: false)[0]
+        #expect(try keys(on: 0) == before)
+        #expect(try send("kv/put", #"{"key":"ZA==","lease":5}"#), "\(kvd.log)")
+    }
+
     @Test func etcdAndKvdStartOnASnapshotOfKvd() throws {
         var running = try startAll(0..<1, asEtcd: false)
         for number in 0..<12 { try put("k\(number % 9)", bytes: 30_000 * number, on: 0) }
