@@ -126,6 +126,7 @@ import V3Model
         for line in [
             "grpc_server_started_total{\(labels)} 2",
             #"grpc_server_handled_total{grpc_code="NotFound",\#(labels)} 2"#,
+            "grpc_server_handling_seconds_count{\(labels)} 2",
             "etcd_mvcc_put_total 2", "etcd_debugging_mvcc_keys_total 1",
             "etcd_debugging_mvcc_current_revision 3", "etcd_debugging_lease_granted_total 1",
             "etcd_mvcc_db_total_size_in_bytes \(try clients[0].status().dbSize)",

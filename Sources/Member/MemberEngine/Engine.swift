@@ -348,17 +348,17 @@ extension Engine {
     ///
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
-        if let refusal = refusalOfProposals { return refuse(ticket, refusal) }
+        if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
         let demand: MemoryDemand?
         do throws(Refusal) { demand = try memory.judge(proposal, in: state, proposals) } catch {
-            return refuse(ticket, error)
+            return refuseWrite(ticket, error)
         }
         assert(!proposal.isV3 || state.v3.isOn, "its API switches v3 on first")
         if proposal.switchesV3On, let refusal = v3Support.refusal(membership, configuration) {
             return refuse(ticket, refusal)
         }
         guard queuedBytes < configuration.flow.queuedBytes else {
-            return refuse(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
+            return refuseWrite(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
         switch v3.judge(proposal, state, now: now) {
         case .admit: break
@@ -477,7 +477,7 @@ extension Engine {
     private func giveUp(_ owners: [Proposals.Owner], _ refusal: Refusal) {
         for owner in owners {
             switch owner {
-            case .client(let ticket): refuse(ticket, refusal)
+            case .client(let ticket): refuseWrite(ticket, refusal)
             case .memberChange(let ticket, let kind):
                 answer(ticket, kind, .failure(.refused(refusal)))
             case .publication: publication.giveUp()
@@ -485,6 +485,11 @@ extension Engine {
             case .timeMark: break
             }
         }
+    }
+
+    private func refuseWrite(_ ticket: Ticket, _ refusal: Refusal) {
+        counters.failedProposals += 1
+        refuse(ticket, refusal)
     }
 
     private func refuseReads(_ refusal: Refusal) {

@@ -41,11 +41,10 @@ package final class CallMeter: Sendable {
         return counter
     }
 
-    /// Leaves out the methods that were never called, and their codes that never occurred.
+    /// Leaves out the codes that never occurred, and the times of methods that were never called.
     package func write(into page: inout MetricsPage) {
         let all = series.withLock { $0 }.sorted { $0.key < $1.key }
             .map { (labels: $0.value.labels, sum: CallCounter.sum(of: $0.value.counters)) }
-            .filter { $0.sum.started > 0 }
         page.family("grpc_server_started_total", .counter, "Calls of the v3 API that began.")
         for (labels, sum) in all { page.sample(labels, sum.started) }
         page.family("grpc_server_handled_total", .counter, "Calls of the v3 API that ended.")
@@ -54,6 +53,8 @@ package final class CallMeter: Sendable {
                 page.sample([("grpc_code", name)] + labels, sum.ended[code])
             }
         }
+        page.family("grpc_server_handling_seconds", .histogram, "Time of those calls, in seconds.")
+        for (labels, sum) in all where sum.started > 0 { page.sample(labels, of: sum.durations) }
         page.counter(
             "etcd_network_client_grpc_received_bytes_total", "Bytes of gRPC requests.",
             all.reduce(0) { $0 &+ $1.sum.receivedBytes })
@@ -69,6 +70,7 @@ final class CallCounter: Sendable {
         var started: UInt64 = 0
         /// By code.
         var ended = SIMD32<UInt64>.zero
+        var durations = DurationHistogram(firstNanoseconds: 250_000, boundsCount: 16)
         var receivedBytes: UInt64 = 0
         var sentBytes: UInt64 = 0
     }
@@ -76,15 +78,22 @@ final class CallCounter: Sendable {
     private let counts = Mutex(Counts())
 
     func countStart() { counts.withLock { $0.started &+= 1 } }
-    func countEnd(code: UInt8) { counts.withLock { $0.ended[code <= 16 ? Int(code) : 2] &+= 1 } }
     func countReceived(bytes: Int) { counts.withLock { $0.receivedBytes &+= UInt64(bytes) } }
     func countSent(bytes: Int) { counts.withLock { $0.sentBytes &+= UInt64(bytes) } }
+
+    func countEnd(code: UInt8, nanoseconds: Int64) {
+        counts.withLock {
+            $0.ended[code <= 16 ? Int(code) : 2] &+= 1
+            $0.durations.record(nanoseconds: nanoseconds)
+        }
+    }
 
     static func sum(of counters: [CallCounter]) -> Counts {
         counters.reduce(into: Counts()) { sum, counter in
             let counts = counter.counts.withLock { $0 }
             sum.started &+= counts.started
             sum.ended &+= counts.ended
+            sum.durations.add(counts.durations)
             sum.receivedBytes &+= counts.receivedBytes
             sum.sentBytes &+= counts.sentBytes
         }

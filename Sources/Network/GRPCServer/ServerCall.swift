@@ -50,6 +50,8 @@ final class ServerCall: Call {
     private var session: GRPCSession?
     /// nil after the call has ended.
     private var counter: CallCounter?
+    /// In monotonic nanoseconds.
+    private var startedAt: Int64 = 0
     private var chargedBytes = 0
     /// The largest request message. The method may keep it for as long as the call is open.
     private var requestBytes = 0
@@ -81,7 +83,7 @@ final class ServerCall: Call {
     }
 
     func start(_ entry: MethodTable.Entry) {
-        counter = entry.counter
+        (counter, startedAt) = (entry.counter, MachineClock.monotonicNanoseconds)
         counter?.countStart()
         updateCharge()
         switch entry.method {
@@ -350,7 +352,8 @@ final class ServerCall: Call {
 
     private func end() {
         // A call without a status was cancelled.
-        counter.take()?.countEnd(code: status?.code ?? 1)
+        counter.take()?.countEnd(
+            code: status?.code ?? 1, nanoseconds: MachineClock.monotonicNanoseconds - startedAt)
         let handler = handler
         (isOpen, isWritable, reader, incompleteSince) = (false, false, .none, nil)
         presence.callEnded()

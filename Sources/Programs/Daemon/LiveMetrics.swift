@@ -92,6 +92,10 @@ final class LiveMetrics: MemberReporter {
         page.histogram(
             "etcd_disk_wal_fsync_duration_seconds",
             "The same under etcd 3's name.", log.syncDurations)
+        page.histogram(
+            "etcd_disk_backend_commit_duration_seconds",
+            "The same again, as that sync is the only commit that a write waits for.",
+            log.syncDurations)
         writeDiskUsage(&page)
         page.gauge(
             "etcd_wal_last_index_saved", "Last entry handed to the log.", engine.lastLogIndex)
@@ -125,7 +129,7 @@ final class LiveMetrics: MemberReporter {
         let bytes = DiskUsage.bytes(of: storagePaths)
         page.gauge("kvd_data_dir_bytes", "What log and snapshots take up on the disk.", bytes)
         // With v3 data, alerts compare etcd's names with the quota.
-        guard !engine.state.v3.isOn else { return }
+        guard !engine.hasV3Metrics else { return }
         page.gauge("etcd_mvcc_db_total_size_in_bytes", "The same under etcd's name.", bytes)
         page.gauge(
             "etcd_debugging_mvcc_db_total_size_in_bytes", "The same under its name up to etcd 3.4.",

@@ -8,7 +8,6 @@ internal import RaftModel
 struct Etcd3Metrics {
     let engine: Engine
     let lateHeartbeats: UInt64
-    let refusedProposals: UInt64
     let versions: MemberVersions
 
     func write(_ page: inout MetricsPage) {
@@ -37,7 +36,7 @@ struct Etcd3Metrics {
             UInt64(engine.pendingCount))
         page.counter(
             "etcd_server_proposals_failed_total", "Writes given up without an answer of the store.",
-            refusedProposals)
+            engine.counters.failedProposals)
         page.family("etcd_server_id", .gauge, "The id of this member.")
         page.sample([("server_id", "\(engine.configuration.member)")], UInt64(1))
         page.family("etcd_server_version", .gauge, "The version whose API this member serves.")

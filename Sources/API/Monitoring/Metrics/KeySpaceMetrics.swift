@@ -1,16 +1,23 @@
-internal import MemberEngine
+internal import Cluster
+package import MemberEngine
 internal import Metrics
 internal import StateMachine
 internal import V3Store
+
+extension Engine {
+    /// False in a cluster that tells the version of etcd 2 and has no v3 data. The size of the
+    /// database is then that of the data dir, which no quota limits.
+    package var hasV3Metrics: Bool {
+        state.v3.isOn || configuration.mode.versionForm(usesV3: false) == .etcd3
+    }
+}
 
 /// The metrics of the v3 key space and its leases, with etcd's names where it has them.
 struct KeySpaceMetrics {
     let engine: Engine
 
-    /// Writes nothing while v3 is off. The size of the database is then that of the data dir,
-    /// which no quota limits.
     func write(_ page: inout MetricsPage) {
-        guard engine.state.v3.isOn else { return }
+        guard engine.hasV3Metrics else { return }
         let (keys, counts) = (engine.state.v3.view.keys, engine.state.v3.counts)
         writeSize(keys, &page)
         page.counter("etcd_mvcc_put_total", "Puts, also in transactions.", counts.puts)

@@ -32,7 +32,6 @@ struct MemberMetrics {
         StoragePreviewMetrics.write(&page)
         Etcd3Metrics(
             engine: engine, lateHeartbeats: lateHeartbeats,
-            refusedProposals: meter.refusedProposals,
             versions: compatibility.versions(cluster: engine.clusterVersion)
         ).write(&page)
         KeySpaceMetrics(engine: engine).write(&page)

@@ -21,7 +21,7 @@ package struct Leadership: Equatable, Sendable {
     }
 }
 
-/// Appends sent and received, changes of leader, and stalls of the disk, since the start.
+/// Appends sent and received, changes of leader, and failures, since the start.
 package struct PeerCounters: Equatable, Sendable {
     package private(set) var appendsReceived: UInt64 = 0
     package private(set) var appendsSent: UInt64 = 0
@@ -30,6 +30,8 @@ package struct PeerCounters: Equatable, Sendable {
     /// How often this member has followed a new leader.
     package internal(set) var leaderChanges: UInt64 = 0
     package internal(set) var diskStalls: UInt64 = 0
+    /// Clients' writes of both APIs that ended without an answer of the store.
+    package internal(set) var failedProposals: UInt64 = 0
     /// The entries that followers were sent from the log on disk, and their data.
     package private(set) var entriesFromDisk: UInt64 = 0
     package private(set) var bytesFromDisk: UInt64 = 0
