@@ -55,6 +55,11 @@ package struct RunNote<IO: FileStorage> {
         }()
     }
 
+    /// Keeps the sign of a copy that was laid over the running member.
+    package func noteStop() {
+        if !showsEarlierCopy { advance() }
+    }
+
     func remove() throws(StorageError) {
         try remove(namedNumbers)
         if try storage.kind(of: path) != nil { try storage.remove(path) }

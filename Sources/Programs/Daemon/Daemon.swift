@@ -164,7 +164,7 @@ package enum Daemon {
             started.set { server.stop(.signal($0)) }
             let end = server.waitForEnd()
             if case .signal = end {
-                RunNote(configuration.dataDirectory, storage: PosixStorage()).advance()
+                RunNote(configuration.dataDirectory, storage: PosixStorage()).noteStop()
             }
             return end
         } catch {
