@@ -43,8 +43,17 @@ import Testing
         #expect(fieldNumbers(huge).error == WireError(.badFieldNumber, at: 0))
     }
 
-    @Test(arguments: [3, 4, 6, 7] as [UInt8])
-    func refusesGroupsAndUnknownWireTypes(_ wireType: UInt8) {
+    @Test func skipsAGroupWithAllThatItHolds() {
+        // Group 2 has a number, group 4, and bytes that look like its end.
+        let group: [UInt8] = [0x13, 0x08, 0x01, 0x23, 0x24, 0x0a, 0x01, 0x14, 0x14]
+        #expect(fieldNumbers(group + [0x18, 0x00]) == .success([2, 3]))
+        #expect(fieldNumbers(group.dropLast()).error == WireError(.truncated, at: 8))
+        let deep = [UInt8](repeating: 0x13, count: 1_000_000)
+        #expect(fieldNumbers(deep).error?.kind == .tooManyUnknownFields)
+    }
+
+    @Test(arguments: [4, 6, 7] as [UInt8])
+    func refusesTheEndOfNoGroupAndUnknownWireTypes(_ wireType: UInt8) {
         let error = fieldNumbers([0x08, 0x00, 0x10 | wireType, 0x00]).error
         #expect(error == WireError(.badWireType(wireType, field: 2), at: 3))
     }

@@ -59,6 +59,21 @@ import V3Model
         }
     }
 
+    @Test func mergesAMessageThatComesInParts() throws {
+        let (key, value) = (PutRequest(key: [1], lease: 1), PutRequest(value: [2], lease: 3))
+        let parts = RequestOp.put(key).encoded() + RequestOp.put(value).encoded()
+        #expect(try RequestOp.decode(parts) == .put(PutRequest(key: [1], value: [2], lease: 3)))
+        let other = RequestOp.range(RangeRequest(rangeEnd: [0]))
+        #expect(try RequestOp.decode(parts + other.encoded()) == other)
+
+        let first = PutResponse(header: ResponseHeader(clusterID: 1), prevKv: KeyValue(key: [1]))
+        let second = PutResponse(
+            header: ResponseHeader(revision: 2), prevKv: KeyValue(key: [], value: [2]))
+        let merged = try PutResponse.decode(first.encoded() + second.encoded())
+        #expect(merged.header == ResponseHeader(clusterID: 1, revision: 2))
+        #expect(merged.prevKv == KeyValue(key: [1], value: [2]))
+    }
+
     @Test func limitsDepthAndParts() {
         let deep = (0..<140).reduce(TxnRequest()) { inner, _ in TxnRequest(success: [.txn(inner)]) }
         #expect(throws: MessageError.tooDeep) { try TxnRequest.decode(deep.encoded()) }

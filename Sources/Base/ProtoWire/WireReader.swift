@@ -123,16 +123,37 @@ public struct WireReader {
 
     /// Skips the value of `field`, whose tag was just read.
     public mutating func skip(_ field: Field) throws(WireError) {
-        skippedCount += 1
-        guard skippedCount <= Self.skippedMax else {
-            throw WireError(.tooManyUnknownFields, at: offset)
-        }
+        try countSkipped()
         switch field.wireType {
         case 0: _ = try varint()
         case 1: try advance(8)
         case 2: _ = try lengthDelimited()
+        case 3: try skipGroup()
         case 5: try advance(4)
         default: throw wrongType(field)
+        }
+    }
+
+    /// Skips to the end of a group, with the groups in it. It takes no stack, and each field counts
+    /// against `skippedMax`, which so bounds the depth.
+    private mutating func skipGroup() throws(WireError) {
+        var depth = 1
+        while depth > 0 {
+            guard let field = try nextField() else { throw WireError(.truncated, at: offset) }
+            switch field.wireType {
+            case 3:
+                try countSkipped()
+                depth += 1
+            case 4: depth -= 1
+            default: try skip(field)
+            }
+        }
+    }
+
+    private mutating func countSkipped() throws(WireError) {
+        skippedCount += 1
+        guard skippedCount <= Self.skippedMax else {
+            throw WireError(.tooManyUnknownFields, at: offset)
         }
     }
 

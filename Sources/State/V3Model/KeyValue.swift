@@ -42,6 +42,19 @@ package struct KeyValue: WireMessage {
         do { self.init(try Fields(bytes)) } catch { throw .malformed(error) }
     }
 
+    package mutating func merge(
+        _ more: UnsafeRawBufferPointer, limits: inout DecodingLimits
+    ) throws(MessageError) {
+        guard !bytes.isEmpty else {
+            self = try KeyValue(more, limits: &limits)
+            return
+        }
+        let merged = (bytes + more).withUnsafeBytes { all in
+            Result { () throws(WireError) in KeyValue(try Fields(all)) }
+        }
+        self = try merged.mapError(MessageError.malformed).get()
+    }
+
     package init(_ fields: Fields) {
         let size = fields.encodedSize
         bytes = [UInt8](unsafeUninitializedCapacity: size) { memory, count in

@@ -71,7 +71,7 @@ package struct FieldCoder {
         _ number: Int, _ name: StaticString, _ value: inout Value
     ) {
         switch task {
-        case .read: if number == pending.number, let read = Value.read(from: &self) { value = read }
+        case .read: if number == pending.number { value.merge(from: &self) }
         case .measure, .write: if !value.isOmitted { value.add(to: &self, number: number) }
         case .list: list(number, name, Value.kind, .single)
         }
@@ -83,7 +83,9 @@ package struct FieldCoder {
         _ number: Int, _ name: StaticString, optional value: inout Value?
     ) {
         switch task {
-        case .read: if number == pending.number { value = Value.read(from: &self) }
+        case .read:
+            guard number == pending.number else { return }
+            if value == nil { value = Value.read(from: &self) } else { value?.merge(from: &self) }
         case .measure, .write: value?.add(to: &self, number: number)
         case .list: list(number, name, Value.kind, .single)
         }
@@ -112,10 +114,23 @@ package struct FieldCoder {
     ) {
         switch task {
         case .read:
-            if number == pending.number, let read = Value.read(from: &self) { choice = make(read) }
+            guard number == pending.number else { return }
+            if match(choice) != nil { return merge(into: &choice, make, match) }
+            if let read = Value.read(from: &self) { choice = make(read) }
         case .measure, .write: match(choice)?.add(to: &self, number: number)
         case .list: list(number, name, Value.kind, .choice)
         }
+    }
+
+    @inline(never)
+    private mutating func merge<Choice, Value: WireValue>(
+        into choice: inout Choice, _ make: (Value) -> Choice, _ match: (Choice) -> Value?
+    ) {
+        guard var earlier = match(choice) else { return }
+        // A second reference would make each part copy the lists of all parts before it.
+        if let empty = Value.emptyMessage { choice = make(empty) }
+        earlier.merge(from: &self)
+        choice = make(earlier)
     }
 
     /// Passes all fields at once, as their encoding. Returns false if the task needs them singly.
@@ -199,5 +214,13 @@ package struct FieldCoder {
             fail(error)
             return nil
         }
+    }
+
+    mutating func mergeMessage(into message: inout some WireMessage) {
+        guard let bytes = readBytes() else { return }
+        limits.depthLeft -= 1
+        defer { limits.depthLeft += 1 }
+        guard limits.depthLeft >= 0 else { return fail(.tooDeep) }
+        do { try message.merge(bytes, limits: &limits) } catch { fail(error) }
     }
 }

@@ -7,6 +7,11 @@ package protocol WireMessage: WireValue, Equatable, Sendable {
     /// `describe` provides this initializer, unless a message has a faster way.
     init(_ bytes: UnsafeRawBufferPointer, limits: inout DecodingLimits) throws(MessageError)
 
+    /// Adds the fields in `bytes`, as if they had followed those that the message was read from.
+    /// `describe` provides it, unless a message keeps its fields in another way.
+    mutating func merge(
+        _ bytes: UnsafeRawBufferPointer, limits: inout DecodingLimits) throws(MessageError)
+
     /// Passes each field to `fields`, in the order of their numbers.
     mutating func describe(to fields: inout FieldCoder)
 
@@ -21,6 +26,12 @@ extension WireMessage {
         _ bytes: UnsafeRawBufferPointer, limits: inout DecodingLimits
     ) throws(MessageError) {
         self.init()
+        try FieldCoder.read(bytes, into: &self, limits: &limits)
+    }
+
+    package mutating func merge(
+        _ bytes: UnsafeRawBufferPointer, limits: inout DecodingLimits
+    ) throws(MessageError) {
         try FieldCoder.read(bytes, into: &self, limits: &limits)
     }
 

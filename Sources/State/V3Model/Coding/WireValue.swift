@@ -5,10 +5,23 @@ package protocol WireValue {
     static var isVarint: Bool { get }
     /// Returns nil after it has reported malformed bytes to `coder`.
     static func read(from coder: inout FieldCoder) -> Self?
+    /// Reads a further occurrence of the field. A message takes up its fields, and any other value
+    /// is replaced.
+    mutating func merge(from coder: inout FieldCoder)
+    /// The value without fields; nil unless this is a message.
+    static var emptyMessage: Self? { get }
 
     /// Whether a plain field with this value is left out.
     var isOmitted: Bool { get }
     func add(to coder: inout FieldCoder, number: Int)
+}
+
+extension WireValue {
+    package static var emptyMessage: Self? { nil }
+
+    package mutating func merge(from coder: inout FieldCoder) {
+        if let read = Self.read(from: &coder) { self = read }
+    }
 }
 
 /// A value that is written as a varint.
@@ -84,6 +97,8 @@ extension WireMessage {
     package static var kind: MessageSchema.Kind { .message(Self.self) }
     package static var isVarint: Bool { false }
     package static func read(from coder: inout FieldCoder) -> Self? { coder.readMessage() }
+    package static var emptyMessage: Self? { Self() }
+    package mutating func merge(from coder: inout FieldCoder) { coder.mergeMessage(into: &self) }
 
     package var isOmitted: Bool { false }
     package func add(to coder: inout FieldCoder, number: Int) { coder.addMessage(number, self) }
