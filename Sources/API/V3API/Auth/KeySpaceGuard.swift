@@ -37,37 +37,16 @@ final class KeySpaceGuard {
         var methods = methods
         for (path, method) in methods where Self.services.contains(where: path.hasPrefix) {
             // Health checks read a key, and take only etcd's text as a sign of life.
-            methods[path] = guarding(
-                method, with: path.hasSuffix("/Range") ? .permissionDenied : Self.closed)
+            let refusal = path.hasSuffix("/Range") ? V3Error.permissionDenied : Self.closed
+            methods[path] = method.guarded(
+                passes: { [self] _, _ in isOpen },
+                hold: { [root] in root.admit($0, else: refusal, then: $1) })
         }
         return methods
     }
 
     private static func refusing(_ method: Method) -> Method {
-        guard case .streaming = method else { return .unary { call, _ in call.finish(off) } }
-        return .streaming { call in
-            let stream = HeldStream(call)
-            call.finish(off)
-            return stream
-        }
-    }
-
-    private func guarding(_ method: Method, with refusal: V3Error) -> Method {
-        switch method {
-        case .unary(let serve):
-            .unary { [self] call, bytes in
-                guard !isOpen else { return serve(call, bytes) }
-                let request = Array(bytes)
-                root.admit(call, else: refusal) { request.withUnsafeBytes { serve(call, $0) } }
-            }
-        case .streaming(let open):
-            .streaming { [self] call in
-                guard !isOpen else { return open(call) }
-                let stream = HeldStream(call)
-                root.admit(call, else: refusal) { if call.isOpen { stream.start(open(call)) } }
-                return stream
-            }
-        }
+        method.guarded(passes: { _, _ in false }, hold: { call, _ in call.finish(off) })
     }
 
     private var isOpen: Bool {

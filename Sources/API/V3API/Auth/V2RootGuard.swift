@@ -31,19 +31,18 @@ struct V2RootGuard {
     /// Returns the methods, with the check in front of those that need it.
     func guarding(_ methods: [String: Method]) -> [String: Method] {
         var methods = KeySpaceGuard(self).guarding(methods)
-        for case (let path, .unary(let serve)) in methods where Self.isGuarded(path) {
+        for (path, method) in methods where Self.isGuarded(path) {
             let isAlarm = path.hasSuffix("/Alarm")
-            methods[path] = .unary { call, bytes in
-                if isAlarm, let request: AlarmRequest = try? v3.decode(bytes),
-                    request.action == .get
-                {
-                    return serve(call, bytes)
-                }
-                let request = Array(bytes)
-                admit(call, else: Self.refusal) { request.withUnsafeBytes { serve(call, $0) } }
-            }
+            methods[path] = method.guarded(
+                passes: { _, request in isAlarm && request.map(listsAlarms) == true },
+                hold: { admit($0, else: Self.refusal, then: $1) })
         }
         return methods
+    }
+
+    private func listsAlarms(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        let request: AlarmRequest? = try? v3.decode(bytes)
+        return request?.action == .get
     }
 
     /// Whether v2's root guards the v3 API.

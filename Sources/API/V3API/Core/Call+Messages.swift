@@ -4,16 +4,17 @@ internal import ProtoWire
 internal import V3Model
 
 extension Call {
-    func send(_ message: some WireMessage) {
-        send(size: message.encodedSize) { memory in
+    /// - Parameter size: the message's `encodedSize`, if it is known.
+    func send(_ message: some WireMessage, size: Int? = nil) {
+        send(size: size ?? message.encodedSize) { memory in
             var writer = WireWriter(memory)
             message.encode(to: &writer)
         }
     }
 
     /// Sends the only answer, and ends the call.
-    func reply(_ message: some WireMessage) {
-        send(message)
+    func reply(_ message: some WireMessage, size: Int? = nil) {
+        send(message, size: size)
         finish(CallStatus.ok)
     }
 

@@ -35,27 +35,12 @@ struct CallGate {
     func guarding(_ methods: [String: Method]) -> [String: Method] {
         var guarded = methods
         for (path, method) in methods where path != Self.exempt {
-            guarded[path] = guarding(method, isWatch: Self.watches.contains(path))
+            let isWatch = Self.watches.contains(path)
+            guarded[path] = method.guarded(
+                passes: { call, _ in admits(call, isWatch: isWatch) },
+                hold: { hold($0, isWatch: isWatch, start: $1) })
         }
         return guarded
-    }
-
-    private func guarding(_ method: Method, isWatch: Bool) -> Method {
-        switch method {
-        case .unary(let serve):
-            .unary { call, bytes in
-                guard !admits(call, isWatch: false) else { return serve(call, bytes) }
-                let request = Array(bytes)
-                hold(call, isWatch: false) { request.withUnsafeBytes { serve(call, $0) } }
-            }
-        case .streaming(let open):
-            .streaming { call in
-                guard !admits(call, isWatch: isWatch) else { return open(call) }
-                let stream = HeldStream(call)
-                hold(call, isWatch: isWatch) { stream.start(open(call)) }
-                return stream
-            }
-        }
     }
 
     private func admits(_ call: any Call, isWatch: Bool) -> Bool {

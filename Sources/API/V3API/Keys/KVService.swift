@@ -63,14 +63,20 @@ final class KVService: V3Service {
         v3.read(isSerializable: isSerializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(.txn(request), by: caller, leases: view.keys.firstKey)
             let keys = view.keys
-            let cost = keys.comparedCount(of: request)
-            guard cost <= V3Member.comparedKeysMax else { throw .comparesTooMuch(cost) }
+            let cost = try comparedCount(of: request, in: view)
             v3.walk(keysCount: cost, for: call) { () throws(V3Error) in
                 try keys.read(request)
             } then: { [self] in
                 answer(call, with: $0, memory)
             }
         }
+    }
+
+    /// Throws if the transaction compares too many keys.
+    private func comparedCount(of request: TxnRequest, in view: V3View) throws(V3Error) -> Int {
+        let count = view.keys.comparedCount(of: request)
+        guard count <= V3Member.comparedKeysMax else { throw .comparesTooMuch(count) }
+        return count
     }
 
     /// Returns nil for a transaction that is as small as any other call.
@@ -107,8 +113,7 @@ final class KVService: V3Service {
         }
         let keys = v3.view.keys
         let memory = try reserveMemory(for: request, sortBytes: keys.sortBytes(of: request))
-        let compared = keys.comparedCount(of: request)
-        guard compared <= V3Member.comparedKeysMax else { throw .comparesTooMuch(compared) }
+        let compared = try comparedCount(of: request, in: v3.view)
         let work = Budget.Share(of: v3.member.comparedKeys)
         guard work.cover(compared) else { throw .tooManyRequests }
         v3.propose(.txn(request), by: caller, for: call) { [self] call, outcome in

@@ -46,11 +46,11 @@ struct LargeResponse: Sendable {
 
     /// Appends a message as a field.
     mutating func append(_ inner: LargeResponse, field: Int) {
-        var head = [UInt8](
-            repeating: 0, count: WireSize.bytesField(field, count: inner.size) - inner.size)
+        let part = MessagePart(field: field, fieldBytes: inner.size, bytes: [])
+        var head = [UInt8](repeating: 0, count: part.headBytes)
         head.withUnsafeMutableBytes {
             var writer = WireWriter($0)
-            writer.bytesFieldHeader(field, count: inner.size)
+            part.writeHead(to: &writer)
         }
         append(head)
         for part in inner.parts { add(part) }

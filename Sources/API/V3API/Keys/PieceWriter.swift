@@ -1,7 +1,6 @@
 internal import GRPCServer
 internal import NIOCore
 internal import ProtoWire
-internal import V3Model
 
 /// Consecutive bytes of a message, which usually belong to the store.
 struct MessagePart {
@@ -10,6 +9,16 @@ struct MessagePart {
     /// The size of that field, if it goes on in the next parts.
     var fieldBytes: Int?
     var bytes: ArraySlice<UInt8>
+
+    private var valueBytes: Int { fieldBytes ?? bytes.count }
+
+    var headBytes: Int {
+        field.map { WireSize.bytesField($0, count: valueBytes) - valueBytes } ?? 0
+    }
+
+    func writeHead(to writer: inout WireWriter) {
+        if let field { writer.bytesFieldHeader(field, count: valueBytes) }
+    }
 }
 
 /// Cuts the parts of a message into pieces. A piece may end within a value, so a call that waits
@@ -42,15 +51,6 @@ struct PieceWriter {
 }
 
 extension Call {
-    /// Sends the only response, whose size is known, and ends the call.
-    func reply(_ message: some WireMessage, size: Int) {
-        send(size: size) { (memory: UnsafeMutableRawBufferPointer) in
-            var writer = WireWriter(memory)
-            message.encode(to: &writer)
-        }
-        finish(CallStatus.ok)
-    }
-
     /// Sends one message as the client takes it. `next` is not called after `size` bytes.
     func send(size: Int, parts next: @escaping () -> MessagePart?) {
         var writer = PieceWriter(size: size)
@@ -64,14 +64,11 @@ extension Call {
 extension ByteBuffer {
     /// Writes the head of the part's field, and returns how many of its bytes follow that.
     fileprivate mutating func write(_ part: MessagePart, countMax: Int) -> Int {
-        let (count, fieldBytes) = (
-            Swift.min(part.bytes.count, countMax), part.fieldBytes ?? part.bytes.count
-        )
-        let headBytes = part.field.map { WireSize.bytesField($0, count: fieldBytes) - fieldBytes }
-        let size = (headBytes ?? 0) + count
+        let count = Swift.min(part.bytes.count, countMax)
+        let size = part.headBytes + count
         writeWithUnsafeMutableBytes(minimumWritableBytes: size) { memory in
             var writer = WireWriter(memory)
-            if let field = part.field { writer.bytesFieldHeader(field, count: fieldBytes) }
+            part.writeHead(to: &writer)
             part.bytes.withUnsafeBytes {
                 writer.raw(UnsafeRawBufferPointer(rebasing: $0[..<count]))
             }
