@@ -8,7 +8,7 @@ import PackageDescription
 ///     Programs   kvd, kvctl and kvd-dump, and what they are made of
 ///     Client     the Swift client
 ///     API        what clients ask for: the v2 API, monitoring, the proxy, discovery, the page
-///     Network    the client port, the peer port, HTTP, TLS
+///     Network    the client port, the peer port, HTTP, gRPC, TLS
 ///     Member     the engine, its driver, and a start from a data dir
 ///     State      what the log's entries add up to: members, keys, users
 ///     Core       consensus, the log and snapshots
@@ -138,7 +138,7 @@ let swiftTargets: [Target] = [
         "Sources/Network/GRPCServer",
         [
             "CGzip", "CNghttp2", "ClientPort", "HTTPServer", "MemberEngine", "Metrics", "Platform",
-            "ProtoWire", deque, nioCore,
+            "ProtoWire", "RouteServer", deque, log, nioCore, nioHTTP,
         ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
@@ -146,6 +146,12 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform", "ProtoWire",
             "RaftModel", "Sockets", "TextFormats", log, nioCore, nioHTTP, nioPosix,
+        ]),
+    module(
+        "Sources/Network/RouteServer",
+        [
+            "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform",
+            "RaftModel", "StateMachine", "TextFormats", log, nioCore, nioHTTP, nioPosix,
         ]),
     module("Sources/Network/Sockets", ["Addresses", "HTTPServer", nioCore, nioHTTP, nioPosix]),
     module(
@@ -179,9 +185,9 @@ let swiftTargets: [Target] = [
         "Sources/API/V2API",
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
-            "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "StateMachine",
-            "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log, nioCore,
-            nioHTTP, nioPosix,
+            "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "RouteServer",
+            "StateMachine", "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log,
+            nioCore, nioHTTP, nioPosix,
         ]),
     module(
         "Sources/API/V3API",
@@ -192,7 +198,7 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/API/V3Gateway",
-        ["ClientPort", "GRPCServer", "V2API", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
+        ["ClientPort", "GRPCServer", "RouteServer", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
     module(
         "Sources/API/V3Identity",
         ["CWebToken", "Passwords", "TextFormats", "V3Auth", "V3Model", deque]),
@@ -211,9 +217,10 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "ClientPort", "Cluster", "DataDirTools", "Discovery", "EtcdFiles",
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
-            "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "ServerSettings",
-            "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TLS",
-            "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore, nioPosix,
+            "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "RouteServer",
+            "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO",
+            "TLS", "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore,
+            nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -343,7 +350,8 @@ let swiftTargets: [Target] = [
         "EndToEndTests",
         [
             "BlockingHTTP", "CertificateSupport", "Chaos", "FixtureSupport", "GoldenSupport",
-            "Platform", "ProcessSupport", "Processes", "RaftModel", "Storage", "StorageIO", "V2API",
+            "Platform", "ProcessSupport", "Processes", "RaftModel", "RouteServer", "Storage",
+            "StorageIO", "V2API",
             "kvd", "kvd-dump", nioCore, nioEmbedded, nioSSL,
         ]),
     tests(
@@ -446,8 +454,9 @@ let swiftTargets: [Target] = [
         [
             "BlockingHTTP", "ClientPort", "Cluster", "FixtureSupport", "GoldenSupport",
             "HTTPServer", "Linearizability", "LogOutput", "MemberEngine", "Metrics", "Monitoring",
-            "Platform", "ProcessSupport", "Raft", "RaftModel", "StateMachine", "TextFormats",
-            "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
+            "Platform", "ProcessSupport", "Raft", "RaftModel", "RouteServer", "StateMachine",
+            "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP,
+            nioPosix,
         ]),
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
     tests("V2StoreTests", ["Platform", "V2Store"]),

@@ -2,6 +2,7 @@ import BlockingHTTP
 import Foundation
 import GoldenSupport
 import ProcessSupport
+import RouteServer
 import Testing
 
 @testable import V2API

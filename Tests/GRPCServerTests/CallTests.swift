@@ -44,6 +44,28 @@ func code(of body: () throws -> Any?) -> UInt8? {
     }
 
     @Test(arguments: [
+        (":authority", "#initially=[http://127.0.0.1:2379]"), (":authority", "http://h:2379"),
+        (":authority", "/run/etcd.sock"), (":authority", "root@h"), (":authority", ""),
+        ("te", "gzip"), ("user-agent", " padded "), ("grpc-encoding", ""),
+    ])
+    func takesTheHeadersThatGoTakes(name: String, value: String) throws {
+        try TestServer.with { _, client throws in
+            client.metadata[name] = value
+            #expect(try client.call("/test/Echo", bytes: [1]) == [1])
+        }
+    }
+
+    @Test(arguments: [("token", "a\r\nb"), ("a b", "c"), (":status", "200")])
+    func aMalformedHeaderResetsOnlyItsStream(name: String, value: String) throws {
+        try TestServer.with { _, client throws in
+            client.metadata[name] = value
+            #expect(throws: GRPCClientError.reset(1)) { try client.call("/test/Echo", bytes: []) }
+            client.metadata = [:]
+            #expect(try client.call("/test/Echo", bytes: [1]) == [1])
+        }
+    }
+
+    @Test(arguments: [
         ("content-type", "application/json", "415"),
         ("content-type", "application/grpc-web", "415"),
         (":method", "PUT", "405"), ("content-type", "application/grpc+proto", "200"),

@@ -13,6 +13,17 @@ import V3Model
         }
     }
 
+    /// libnghttp2 1.67 and 1.68 count the frames that follow each refusal.
+    @Test func refusedMessagesEndNoOtherCall() throws {
+        try TestServer.with { _, client throws in
+            let chat = try client.open("/test/Chat")
+            let large = [UInt8](repeating: 0, count: 3 << 20)
+            for _ in 0..<40 { #expect(code { try client.call("/test/Echo", bytes: large) } == 8) }
+            try chat.send(bytes: [1])
+            #expect(try chat.receiveBytes() == [1])
+        }
+    }
+
     @Test func largeHeadersResetOnlyTheirStream() throws {
         try TestServer.with { _, client throws in
             client.metadata["token"] = String(repeating: "a", count: 40_000)

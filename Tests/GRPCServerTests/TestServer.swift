@@ -111,8 +111,8 @@ private final class TestService: LoopService {
 
     init(_ grpc: GRPCService) { self.grpc = grpc }
 
-    func accept(_ channel: any Channel, isSecure: Bool) throws {
-        try grpc.accept(channel, isSecure: isSecure)
+    func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
+        try grpc.accept(channel, isSecure: isSecure, choice)
     }
 
     func refuse(_ channel: any Channel) throws { try grpc.refuse(channel) }

@@ -1,5 +1,6 @@
 import Monitoring
 import ClientPort
+import RouteServer
 import V2API
 import BlockingHTTP
 import GoldenSupport
@@ -18,7 +19,7 @@ import Testing
         _ maker: BackupMaker?, _ body: (SingleNode, HTTPConnection) throws -> Void
     ) throws {
         var configuration = ClientServerConfiguration()
-        configuration.unsentBytesMax = 1 << 20
+        configuration.http.unsentBytesMax = 1 << 20
         configuration.connections.stopTimeout = .milliseconds(200)
         try SingleNode.with(configuration) { node in
             try node.onMonitor { $0.backupProvider = maker }

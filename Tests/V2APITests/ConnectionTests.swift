@@ -3,7 +3,7 @@ import NIOCore
 import NIOHTTP1
 import Testing
 
-@testable import V2API
+@testable import RouteServer
 
 /// Tests the two state machines of a connection without a channel.
 @Suite struct RequestIntakeTests {
@@ -45,8 +45,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (RequestIntake.etcdFormBytesMax, true, false),
-        (RequestIntake.etcdFormBytesMax + 1, true, true),
+        (RouteSettings.etcdFormBytesMax, true, false),
+        (RouteSettings.etcdFormBytesMax + 1, true, true),
         (RequestIntake.otherBodyBytesMax, false, false),
         (RequestIntake.otherBodyBytesMax + 1, false, true),
     ])

@@ -1,4 +1,5 @@
 import ProcessSupport
+import RouteServer
 import V2API
 import Glibc
 import BlockingHTTP
@@ -84,7 +85,7 @@ import Testing
 
     @Test func moreThanMayBeInFlightIsAnsweredAll() throws {
         var configuration = ClientServerConfiguration()
-        configuration.inFlightMax = 4
+        configuration.http.inFlightMax = 4
         try withNode(configuration) { node in
             let client = try HTTPConnection(port: node.port)
             var text = ""

@@ -1,4 +1,5 @@
 import HTTPServer
+import RouteServer
 import V2Store
 import NIOHTTP1
 import Testing

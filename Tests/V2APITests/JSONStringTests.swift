@@ -1,3 +1,4 @@
+import RouteServer
 import Testing
 
 @testable import V2API

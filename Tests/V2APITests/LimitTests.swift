@@ -1,3 +1,4 @@
+import RouteServer
 import StateMachine
 import FixtureSupport
 import BlockingHTTP
@@ -34,7 +35,7 @@ import Testing
 
     @Test func aFormOverItsLimit() throws {
         try withNode {
-            $0.formBytesMax = 2000
+            $0.http.formBytesMax = 2000
         } _: { node in
             let client = try HTTPConnection(port: node.port)
             let value = String(repeating: "x", count: 2000 - 6)
@@ -229,7 +230,9 @@ import Testing
 
     @Test func anAnswerThatNobodyTakes() throws {
         try withNode {
-            ($0.unsentBytesMax, $0.connections.unreadAnswerTimeout) = (64 << 10, .milliseconds(10))
+            ($0.http.unsentBytesMax, $0.connections.unreadAnswerTimeout) = (
+                64 << 10, .milliseconds(10)
+            )
         } _: {
             node in
             let client = try HTTPConnection(port: node.port)

@@ -29,7 +29,7 @@ private final class LineService: LoopService {
 
     init(_ loop: ClientLoop) { self.loop = loop }
 
-    func accept(_ channel: any Channel, isSecure: Bool) throws {
+    func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
         try channel.pipeline.syncOperations.addHandler(LineConnection(self))
     }
 
@@ -62,7 +62,7 @@ private final class LineService: LoopService {
     func releaseUnusedMemory() {}
 }
 
-private final class LineConnection: ChannelInboundHandler, PortConnection {
+private final class LineConnection: ChannelInboundHandler, PortConnection, OutcomeReceiver {
     typealias InboundIn = ByteBuffer
 
     private(set) var channel: (any Channel)?
@@ -76,7 +76,7 @@ private final class LineConnection: ChannelInboundHandler, PortConnection {
     init(_ service: LineService) { self.service = service }
 
     func handlerAdded(context: ChannelHandlerContext) {
-        (channel, next) = (context.channel, loop.add(self))
+        (channel, next) = (context.channel, loop.add(self, receiver: self))
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
@@ -136,6 +136,7 @@ private final class LineConnection: ChannelInboundHandler, PortConnection {
 
     // MARK: - PortConnection
 
+    var slot: UInt32 { next.connection }
     var descriptor: CInt? { nil }
     var idleSince: Int64? { nil }
 

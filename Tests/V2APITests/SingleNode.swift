@@ -2,6 +2,7 @@ import ProcessSupport
 import HTTPServer
 import Monitoring
 import ClientPort
+import RouteServer
 import StateMachine
 import V2API
 import Cluster
@@ -167,7 +168,8 @@ final class SingleNodeLoop {
             engine: engine, eventLoop: eventLoop, clientLoops: clientLoops,
             limits: configuration.connections, wake: { wake() })
         monitor = MemberMonitor(self.port, version: "")
-        self.port.add(V2Protocol(for: self.port, monitor: monitor, configuration: configuration))
+        let v2 = V2Routes(for: self.port, monitor: monitor, configuration: configuration)
+        self.port.add(HTTPProtocol(for: self.port, configuration.http, root: v2))
         wake = { [unowned self] in self.wake() }
     }
 

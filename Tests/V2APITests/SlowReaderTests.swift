@@ -3,6 +3,7 @@ import BlockingHTTP
 import GoldenSupport
 import HTTPServer
 import ProcessSupport
+import RouteServer
 import Testing
 
 @testable import V2API
@@ -16,7 +17,9 @@ import Testing
         var configuration = ClientServerConfiguration()
         configuration.connections.unreadAnswerTimeout = .milliseconds(200)
         // The channel stays writable, so the connection begins to close at once.
-        (configuration.pipelinedBytesMax, configuration.unsentBytesMax) = (32 << 20, 32 << 20)
+        (configuration.http.pipelinedBytesMax, configuration.http.unsentBytesMax) = (
+            32 << 20, 32 << 20
+        )
         try SingleNode.with(configuration) { node in
             let client = try HTTPConnection(port: node.port)
             try client.send(

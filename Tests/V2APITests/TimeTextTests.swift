@@ -1,4 +1,5 @@
 import Cluster
+import RouteServer
 import Testing
 import TextFormats
 

@@ -1,5 +1,6 @@
 import ProcessSupport
 import ClientPort
+import RouteServer
 import StateMachine
 import V2API
 import BlockingHTTP
@@ -288,7 +289,7 @@ import Testing
     /// A stream may have more unsent bytes than the limit for pipelined answers.
     @Test func aStreamMayBeBehind() throws {
         var configuration = ClientServerConfiguration()
-        configuration.pipelinedBytesMax = 1024
+        configuration.http.pipelinedBytesMax = 1024
         configuration.connections.unreadAnswerTimeout = .milliseconds(10)
         try withNode(configuration) { node, writer in
             let slow = try HTTPConnection(port: node.port)

@@ -61,23 +61,70 @@ import V3Model
         try limited.requireWithinLimit()
     }
 
+    enum Hoard: CaseIterable { case bodies, heads, waitingRequests, answers }
+
+    /// Each connection alone is within its limits, and together they would exceed the member's.
+    @Test(arguments: Hoard.allCases)
+    func connectionsThatAreOpenAlreadyEndNoMember(hoard: Hoard) throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 48)
+        func text(_ count: Int) -> String { String(repeating: "v", count: count) }
+        func get(_ key: String) -> String { "GET /v2/keys/\(key) HTTP/1.1\r\nHost: h\r\n\r\n" }
+        func put(_ size: Int) -> String {
+            "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: \(size)\r\n\r\n"
+        }
+        let (count, request): (Int, String) =
+            switch hoard {
+            case .bodies: (800, put(64_000) + text(63_000))
+            case .heads: (200, "GET / HTTP/1.1\r\nLong: " + text(500_000))
+            case .waitingRequests:
+                (200, get("w?wait=true") + String(repeating: put(9000) + text(9000), count: 60))
+            case .answers: (30, String(repeating: get("large"), count: 10))
+            }
+        let form = "value=" + text(4_000_000)
+        if hoard == .answers {
+            try #require(
+                try limited.cluster.client(0).request("PUT", "/v2/keys/large", form: form).status
+                    == 201)
+        }
+        var connections = try (0..<count).map { _ in try limited.cluster.client(0) }
+        // The member may close any of them.
+        for connection in connections { try? connection.send(request) }
+        #expect(try limited.cluster.client(0).request("GET", "/version").status == 200)
+        try limited.requireWithinLimit()
+        connections = []
+        try waitUntil("a large write") {
+            let client = try? limited.cluster.client(0)
+            return (try? client?.request("PUT", "/v2/keys/k", form: "value=" + text(100_000)))?
+                .status ?? 500 < 300
+        }
+        try limited.requireWithinLimit()
+    }
+
     @Test func connectionsStopGrowingAtTheEndOfTheMemory() throws {
-        let cluster = try KvdCluster(size: 1, extra: ["--max-memory-bytes", "\(32 << 20)"])
+        // Only a start takes more keys than the limit allows.
+        let cluster = try KvdCluster(size: 1)
         try cluster.startAll()
         try cluster.waitReady()
-        // Each body stays below the size that counts against the cap on requests.
-        let head = "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: 64000\r\n\r\n"
+        let form = "value=" + String(repeating: "v", count: 1_000_000)
+        for key in 0..<32 {
+            _ = try cluster.client(0).request("PUT", "/v2/keys/\(key)", form: form)
+        }
+        cluster.killNine(0)
+        try cluster.start(0, adding: ["--max-memory-bytes", "\(32 << 20)"])
+        try waitUntil("the keys") {
+            (try? cluster.client(0).request("GET", "/v2/keys/none"))?.status == 404
+        }
         var connections: [HTTPConnection] = []
         try waitUntil("a refusal") {
-            for _ in 0..<20 where connections.count < 900 {
+            for _ in 0..<50 where connections.count < 900 {
                 connections.append(try cluster.client(0))
-                try connections.last?.send(head + String(repeating: "v", count: 63_000))
             }
-            return cluster.members[0]?.log.contains("are open (its memory limit)") == true
+            let response = try? cluster.client(0).request("GET", "/version")
+            return response?.status == 503 && response?.text.contains("(its memory limit)") == true
         }
         connections = []
         try waitUntil("a read") {
-            (try? cluster.client(0).request("GET", "/v2/keys/"))?.status == 200
+            (try? cluster.client(0).request("GET", "/version"))?.status == 200
         }
     }
 

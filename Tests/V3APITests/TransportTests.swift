@@ -57,14 +57,18 @@ import V3Model
         return try curl(Self.health, authority, words).hasSuffix("\u{8}\u{1} 2 200")
     }
 
-    @Test func withTLSOnlyAClientThatOffersNothingElseGetsHTTP2() throws {
+    @Test func withTLSAClientThatOffersBothGetsHTTP2() throws {
         let (flags, authority) = try secure()
         let urls = "http://127.0.0.1:\(port),https://127.0.0.1:\(otherPort)"
-        try cluster.start(0, adding: flags + ["--listen-client-urls", urls])
+        let metricsPort = try FreePorts.take(1)[0]
+        let metrics = "--listen-metrics-urls=https://127.0.0.1:\(metricsPort)"
+        try cluster.start(0, adding: flags + ["--listen-client-urls", urls, metrics])
         try cluster.waitReady()
         #expect(try chosen(from: "h2", on: otherPort) == "h2")
-        #expect(try chosen(from: "h2,http/1.1", on: otherPort) == "http/1.1")
-        #expect(try curl("/v2/keys", authority).hasSuffix(" 1.1 200"))
+        #expect(try chosen(from: "http/1.1,h2", on: otherPort) == "h2")
+        #expect(try chosen(from: "h2,http/1.1", on: metricsPort) == "http/1.1")
+        #expect(try curl("/v2/keys", authority).hasSuffix(" 2 200"))
+        #expect(try curl("/v2/keys", authority, ["--http1.1"]).hasSuffix(" 1.1 200"))
         #expect(try callsHealthWithTLS(authority))
     }
 
@@ -81,7 +85,23 @@ import V3Model
         #expect(isServing(plainPort))
         #expect(!isServing(port))
         #expect(try callsHealthWithTLS(authority))
-        #expect(try curl("/v2/keys", authority).hasSuffix(" 000"))
+        #expect(try curl("/v2/keys", authority).hasSuffix(" 2 415"))
+        #expect(try curl("/v2/keys", authority, ["--http1.1"]).hasSuffix(" 000"))
+        #expect(try GRPCClient(port: port).request("GET", "/v2/keys").status == 200)
+    }
+
+    @Test func aFullPortWithTLSRefusesInTheProtocolOfTheHandshake() throws {
+        let (flags, authority) = try secure()
+        let urls = "--listen-client-urls=http://127.0.0.1:\(port),https://127.0.0.1:\(otherPort)"
+        try cluster.start(0, adding: flags + [urls, "--max-connections=1"])
+        var watch: GRPCStream?
+        try waitUntil("a watch") {
+            watch = try? GRPCClient(port: port).start("/grpc.health.v1.Health/Watch", bytes: [])
+            return (try? watch?.receiveBytes()) == [8, 1]
+        }
+        #expect(try curl("/version", authority).hasSuffix(" 2 503"))
+        #expect(try curl("/version", authority, ["--http1.1"]).hasSuffix(" 1.1 503"))
+        watch?.cancel()
     }
 
     @Test func aFullPortForGRPCSaysSo() throws {

@@ -2,6 +2,7 @@ internal import ClientPort
 internal import Monitoring
 internal import HTTPServer
 internal import MemberEngine
+internal import RouteServer
 internal import V2Store
 internal import NIOCore
 internal import NIOHTTP1
@@ -28,8 +29,6 @@ enum Handling {
     case stream(BodyOpening)
     /// The engine has a write of the router's. Send one of the pages after its `Outcome`.
     case pageAfterWrite(PageAfterWrite)
-    /// Give the request to the `ForeignAPI`.
-    case foreign(path: String)
 }
 
 extension ClientServer {
@@ -38,12 +37,7 @@ extension ClientServer {
     /// - Parameter isReadable: the engine has said `.readable` to this request.
     func handle(_ request: ClientRequest, ticket: Ticket, isReadable: Bool) -> Handling {
         body.removeAll()
-        if request.facts.hasOrigin || !hostNames.admitsAll,
-            let refusal = refusal(of: request, ticket: ticket)
-        {
-            return .answer(refusal)
-        }
-        if request.isBodyRefused, !request.mayBeForeign { return .answer(refusalOfBody()) }
+        if request.isBodyRefused { return .answer(refusalForMemory()) }
         if let router {
             return handle(request, by: router, ticket: ticket, isReadable: isReadable)
         }
@@ -69,7 +63,7 @@ extension ClientServer {
             current.kind = .backup
             // A backup contains all keys and the hashes of all passwords.
             return checkRoot(request, ticket: ticket) ?? .report(.backup)
-        case .badTarget: return .answer(badRequest(""))
+        case .badTarget: return .answer(badRequest())
         // For unknown paths, too.
         case _ where method == .OPTIONS: return .answer(Answer(.ok, nil))
         case .endpoint(.members, let target):
@@ -89,7 +83,7 @@ extension ClientServer {
             return answer(endpoint, request, target)
         case .redirection(let target):
             return .answer(redirection(target, method))
-        case .notFound: return handleForeign(request, target: line)
+        case .notFound: return .answer(notFound())
         case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
         }
     }
@@ -115,11 +109,12 @@ extension ClientServer {
         return .page(.notFound)
     }
 
-    private func refusalOfBody() -> Answer {
+    func refusalForMemory() -> Answer {
+        body.removeAll()
         let cause =
             "etcdserver: too many requests (large ones may take "
-            + "\(configuration.requestMemory.limit) bytes of memory together); retry with a pause, "
-            + "or send a smaller one"
+            + "\(configuration.http.requestMemory.limit) bytes of memory together); retry with a "
+            + "pause, or send a smaller one"
         return keysError(.raftInternal, cause: cause, index: 0)
     }
 
@@ -130,13 +125,9 @@ extension ClientServer {
         return answer
     }
 
-    /// - Parameter reason: follows the status in the body; may be empty.
-    private func badRequest(_ reason: StaticString) -> Answer {
+    private func badRequest() -> Answer {
         body.append("400 Bad Request")
-        body.append(reason)
-        var answer = Answer(.badRequest, .plainText)
-        answer.closes = true
-        return answer
+        return .badRequest
     }
 
     private func redirection(_ target: RequestTarget, _ method: HTTPMethod?) -> Answer {
@@ -169,29 +160,13 @@ extension ClientServer {
     }
 
     /// The connection closes after the answer.
-    func handle(_ fault: RequestFault) -> Handling {
+    func handleUnknownMethod(at target: String) -> Handling {
         body.removeAll()
-        switch fault {
-        case .malformed: return .answer(badRequest(""))
-        case .missingHost: return .answer(badRequest(": missing required Host header"))
-        case .tooManyHosts: return .answer(badRequest(": too many Host headers"))
-        case .headersTooLarge:
-            body.append("431 Request Header Fields Too Large")
-            return .answer(Answer(.headersTooLarge, .plainText))
-        case .unknownExpectation: return .answer(Answer(.expectationFailed, nil))
-        case .tooSlow:
-            body.append("408 Request Timeout")
-            return .answer(Answer(.requestTimeout, .plainText))
-        case .unknownMethod(let target, _, _): return handleUnknownMethod(at: target)
-        }
-    }
-
-    private func handleUnknownMethod(at target: String) -> Handling {
         var target = target
         return target.withUTF8 { line in
             let line = UnsafeRawBufferPointer(line)
             switch RouteTable.resolve(line, .other, scratch: &pathScratch) {
-            case .badTarget: return .answer(badRequest(""))
+            case .badTarget: return .answer(badRequest())
             case .redirection(let target): return .answer(redirection(target, nil))
             case .methodNotAllowed(let route): return .answer(methodNotAllowed(route))
             // These take any method.
@@ -200,19 +175,5 @@ extension ClientServer {
             case .endpoint, .notFound: return .answer(notFound())
             }
         }
-    }
-
-    // MARK: - Encoding
-
-    /// Writes an answer with the content of `body`.
-    func write(_ answer: Answer, framing: AnswerFraming, into out: inout ByteBuffer) {
-        encoder.write(
-            answer, body: body.bytes, framing: framing, unixSeconds: Self.unixSeconds(),
-            into: &out)
-    }
-
-    func writeHeadOfStream(_ answer: Answer, framing: AnswerFraming, into out: inout ByteBuffer) {
-        encoder.writeHeadOfStream(
-            answer, framing: framing, unixSeconds: Self.unixSeconds(), into: &out)
     }
 }

@@ -1,5 +1,6 @@
 internal import LogOutput
 internal import NIOCore
+internal import RouteServer
 internal import TextFormats
 
 extension ClientServer {

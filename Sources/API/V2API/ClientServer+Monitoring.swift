@@ -2,6 +2,7 @@ internal import ClientPort
 internal import MemberEngine
 internal import Monitoring
 internal import NIOCore
+internal import RouteServer
 
 /// Serves the endpoints of the `MemberMonitor`, which works on the engine's event loop.
 extension ClientServer {

@@ -1,4 +1,5 @@
 internal import ClientPort
+internal import RouteServer
 internal import V2Auth
 internal import HTTPServer
 internal import MemberEngine

@@ -1,4 +1,5 @@
 internal import ClientPort
+internal import RouteServer
 internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine

@@ -1,27 +1,16 @@
-package import ClientPort
 package import HTTPServer
 package import LogOutput
-package import NIOCore
 package import Passwords
+package import RouteServer
 package import WebPage
 
 /// The v2 API's limits and settings.
 package struct ClientServerConfiguration: Sendable {
     package var connections = ConnectionLimits()
-    /// Requests that one connection may have in flight. Beyond that, nothing more is read from it.
-    package var inFlightMax = 128
-    /// Bytes of answers that may wait for a slow client. Beyond that, no request of the connection
-    /// starts. Bytes in the kernel's buffers do not count.
-    package var pipelinedBytesMax = 256 << 10
-    /// Bytes that may wait for a watcher for any time. With more, its client has to go on reading.
-    package var unsentBytesMax = 4 << 20
+    package var http = RouteSettings()
     /// The backlog of an event loop's streams beyond which they have to stay within the history:
-    /// see `Feeds`. A history with a lower limit lowers it, down to `unsentBytesMax`.
+    /// see `Feeds`. A history with a lower limit lowers it, down to `http.unsentBytesMax`.
     package var streamBacklogBytesMax = 64 << 20
-    /// `--max-request-bytes`, the limit of a form. With etcd's own limit, the error is etcd's, too.
-    package var formBytesMax = RequestIntake.etcdFormBytesMax
-    /// Pays for large bodies.
-    package var requestMemory = Budget.requestMemory
     /// `--max-watchers`
     package var watchersMax = Int.max
     /// `--max-key-bytes`, the limit of keys that are written or watched.
@@ -35,17 +24,10 @@ package struct ClientServerConfiguration: Sendable {
     /// Passwords that may wait to be hashed, about 3 s of work. Beyond that, requests are refused.
     package var passwordsWaitingMax = 64
 
-    /// Returns the common name in the certificate of a connection with TLS. nil if such names do
-    /// not stand for users.
-    package var commonName: (@Sendable (any Channel) -> String?)?
-
     /// Without it, the routes of etcd's v2 API answer 404. See `Endpoint.isOfV2`.
     package var servesV2 = true
     /// Whether `--enable-v2` is given. Then v3 auth does not close keys that were never used.
     package var opensUnusedKeys = false
-
-    /// Serves further paths.
-    package var foreignAPI: (any ForeignAPI)?
 
     /// False if common names stand only for users of the v3 API.
     package var hasCommonNamesForV2 = true

@@ -1,4 +1,5 @@
 package import MemberEngine
+internal import RouteServer
 package import V2Store
 
 /// Serves paths in addition to those of a member, or instead of them. Asked before the route table.

@@ -1,5 +1,6 @@
 internal import Monitoring
 internal import Platform
+internal import RouteServer
 
 /// The kind of a request and the time when it began.
 struct RequestStart {
@@ -8,6 +9,19 @@ struct RequestStart {
     var omitsNode = false
     /// Monotonic nanoseconds; 0 if the time is not measured.
     var at: Int64 = 0
+}
+
+extension RequestStart {
+    init(_ note: RequestNote) {
+        self.init(
+            kind: RequestKind(rawValue: note.kind) ?? .other, omitsNode: note.flag, at: note.at)
+    }
+}
+
+extension RequestNote {
+    init(_ start: RequestStart) {
+        self.init(at: start.at, kind: start.kind.rawValue, flag: start.omitsNode)
+    }
 }
 
 extension RequestMeter {

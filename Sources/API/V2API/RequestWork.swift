@@ -1,3 +1,4 @@
+internal import RouteServer
 package import V2Store
 
 /// Runs the client port's processing of a key request without a server, for micro-benchmarks.

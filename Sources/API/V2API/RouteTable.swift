@@ -1,6 +1,7 @@
 internal import Monitoring
 internal import HTTPServer
 internal import NIOHTTP1
+internal import RouteServer
 
 /// The methods that a route may take.
 struct MethodSet: OptionSet {
@@ -161,6 +162,13 @@ enum RouteTable {
         Route("/ui/", .exact, .get, "GET", .webPage(.file)),
         Route("/ui/", .child, .get, "GET", .webPage(.file)),
     ]
+}
+
+extension RequestTarget {
+    /// The part after `/v2/keys`, for paths that begin with it.
+    var keysPath: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: path["/v2/keys".utf8.count...])
+    }
 }
 
 extension RequestFault {

@@ -1,16 +1,12 @@
-/// etcd's v2 HTTP API. `V2Protocol` adds it to a `ClientPort`, which has the threads and
-/// connections.
+internal import RouteServer
+
+/// etcd's v2 HTTP API. `V2Routes` mounts it at the root of the `RouteServer`, which has the
+/// connections of both versions of HTTP.
 ///
 /// The way of a request:
 ///
-///     bytes ─▶ RequestReader ── usual request ──┐
-///                    │ others                   │
-///                    ▼                          │
-///              RequestDecoder ─▶ RequestIntake  │     parts become a bounded ClientRequest
-///                                      │        │
-///                                      ▼        ▼
-///                                    RequestOrder     when it may start, when its answer may leave
-///                                      │ start
+///                                 V2Connection
+///                                      │
 ///                                      ▼
 ///                  ClientServer.handle: RequestTarget ─▶ RouteTable ─▶ KeysRequest, or others
 ///                                      │
@@ -22,10 +18,7 @@
 ///       ListingWriter   SharedEvent        ByteWriter+Event     like a plain read
 ///             └──────────────┴───────┬───────────┴──────────────────┘
 ///                                    ▼
-///     bytes ◀─ one write a batch ◀─ AnswerEncoder
-///
-/// Only `ConnectionHandler` and its socket use a channel. All parts between reader and encoder
-/// are tested without one.
+///                             ClientConnection
 ///
 /// ## Threads
 ///
@@ -44,5 +37,8 @@
 /// (`BodyTransfer`).
 ///
 /// To serve another path, add a line to `RouteTable` and a case to `Endpoint`. An API with many
-/// paths of its own is a `ForeignAPI`.
+/// paths of its own is a `MountedAPI`.
 package enum V2API {}
+
+/// `V2Store` has a type of the same name.
+typealias Answer = RouteServer.Answer

@@ -1,5 +1,5 @@
 internal import GRPCServer
-internal import V2API
+internal import RouteServer
 internal import V3JSON
 
 /// Writes the messages and the status of a call as an HTTP response.
@@ -15,7 +15,7 @@ struct AnswerWriter {
     /// While memory is short, every answer and line leaves in chunks of this size.
     static let shortPieceBytes = 8 << 10
 
-    private let response: ForeignResponse
+    private let response: MountedResponse
     private let schema: JSONSchema
     let isStream: Bool
     private var translator: WireToJSON?
@@ -23,7 +23,7 @@ struct AnswerWriter {
     private var hasBegun = false
     private var unsentBytes = 0
 
-    init(_ route: GatewayRoute, _ response: ForeignResponse) {
+    init(_ route: GatewayRoute, _ response: MountedResponse) {
         (self.response, schema) = (response, route.response)
         isStream = route.traits.contains(.manyAnswers)
     }

@@ -2,11 +2,11 @@ internal import ClientPort
 internal import DequeModule
 internal import GRPCServer
 internal import NIOCore
-internal import V2API
+internal import RouteServer
 
 /// One call of the gateway. It gives the requests to the method, and queues the answers that the
 /// client cannot take yet.
-final class GatewayCall: Call, ForeignResponder {
+final class GatewayCall: Call, MountedResponder {
     /// A message that is translated piece by piece.
     private struct QueuedMessage {
         let size: Int
@@ -33,7 +33,7 @@ final class GatewayCall: Call, ForeignResponder {
         didSet { if oldValue, !isReadingPaused, requests != nil { response.requestTurn() } }
     }
 
-    private let response: ForeignResponse
+    private let response: MountedResponse
     private var writer: AnswerWriter
     private var handler: (any CallHandler)?
     /// nil once the handler knows that no more follow.
@@ -49,7 +49,7 @@ final class GatewayCall: Call, ForeignResponder {
     private var copiedBytes = 0
 
     init(
-        _ route: GatewayRoute, _ metadata: CallMetadata, _ response: ForeignResponse,
+        _ route: GatewayRoute, _ metadata: CallMetadata, _ response: MountedResponse,
         _ memory: Budget
     ) {
         (self.metadata, self.response) = (metadata, response)
@@ -149,7 +149,7 @@ final class GatewayCall: Call, ForeignResponder {
         handler.take()?.ended()
     }
 
-    // MARK: - ForeignResponder
+    // MARK: - MountedResponder
 
     func resume() {
         writer.beginTurn()

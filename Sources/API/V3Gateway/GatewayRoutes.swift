@@ -2,11 +2,11 @@ internal import ClientPort
 internal import GRPCServer
 internal import NIOCore
 internal import NIOHTTP1
-internal import V2API
+internal import RouteServer
 internal import V3JSON
 
 /// Turns the requests of one event loop into calls.
-final class GatewayRoutes: ForeignRoutes {
+final class GatewayRoutes: MountedRoutes {
     /// Each request of a stream takes memory until its call has received it.
     private static let requestsMax = 10_000
 
@@ -17,7 +17,7 @@ final class GatewayRoutes: ForeignRoutes {
         (self.gateway, self.methods) = (gateway, methods)
     }
 
-    func serve(_ request: ForeignRequest, _ response: ForeignResponse) {
+    func serve(_ request: MountedRequest, _ response: MountedResponse) {
         guard let route = GatewayRoute.all[request.path] else { return response.sendNotFound() }
         do throws(CallStatus) {
             guard let method = methods[route.method] else {
@@ -68,7 +68,7 @@ final class GatewayRoutes: ForeignRoutes {
     }
 
     /// The gateway runs within the member, so unlike etcd's it can vouch for a certificate's name.
-    private func metadata(of request: ForeignRequest) -> CallMetadata {
+    private func metadata(of request: MountedRequest) -> CallMetadata {
         let headers = request.headers
         return CallMetadata(
             token: headers.first(name: "Grpc-Metadata-Token")

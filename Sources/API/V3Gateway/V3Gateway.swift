@@ -1,17 +1,17 @@
 package import ClientPort
 package import GRPCServer
 package import NIOCore
-package import V2API
+package import RouteServer
 
-/// etcd's v3 API as JSON over HTTP/1: `POST /v3/kv/put` and so on.
+/// etcd's v3 API as JSON: `POST /v3/kv/put` and so on.
 ///
-///     ConnectionHandler ─▶ GatewayRoutes ── JSONToWire ──▶ Method, the same as for gRPC
+///     ClientConnection ──▶ GatewayRoutes ── JSONToWire ──▶ Method, the same as for gRPC
 ///            ▲                                                  │ send, finish
-///            └── ForeignResponse ◀── AnswerWriter ◀── GatewayCall ◀┘
+///            └── MountedResponse ◀── AnswerWriter ◀── GatewayCall ◀┘
 ///                                     WireToJSON
 ///
 /// A request is read whole before its call starts, so a stream's requests are all in its body.
-package struct V3Gateway: ForeignAPI {
+package struct V3Gateway: MountedAPI {
     package typealias CommonName = @Sendable (any Channel) -> String?
 
     /// Clients choose `/v3alpha/` while `/version` names an etcd 2.
@@ -37,7 +37,7 @@ package struct V3Gateway: ForeignAPI {
         (self.memory, self.methods) = (memory, methods)
     }
 
-    package func makeRoutes(on loop: ClientLoop) -> any ForeignRoutes {
+    package func makeRoutes(on loop: ClientLoop) -> any MountedRoutes {
         GatewayRoutes(self, methods: methods(loop))
     }
 }

@@ -2,23 +2,31 @@ internal import MemberEngine
 package import Platform
 internal import Synchronization
 
-/// The memory of large requests and responses: bodies of HTTP/1, calls of the gateway, long
-/// transactions, sorted ranges and lists of leases. gRPC's messages have a cap of their own.
+/// The memory of requests and responses: incomplete requests and unsent answers of HTTP, calls of
+/// the gateway, long transactions, sorted ranges and lists of leases. gRPC has a cap of its own.
 extension Budget {
     private static let bytesWithoutLimit = 2 << 30
-    private static let fullness = Atomic(false)
+    /// From this share of the memory limit on, the number of connections does not grow.
+    private static let lastPercent = 90
+    /// The share of its memory limit that the process uses; 0 without a limit.
+    private static let usedPercent = Atomic(0)
 
     /// One for the process, as its memory limit is.
     package static let requestMemory = Budget(limit: bytesWithoutLimit)
 
-    package static var isMemberFull: Bool { fullness.load(ordering: .relaxed) }
+    package static var isMemberFull: Bool {
+        usedPercent.load(ordering: .relaxed) >= MemoryLevel.fullPercent
+    }
+
+    static var isMemoryAtEnd: Bool { usedPercent.load(ordering: .relaxed) >= lastPercent }
 
     /// Follows a measurement, which is nil if the member has no limit.
     ///
     /// Either share can sort all keys, because the store leaves a reserve for each of them.
     package static func fit(to use: MemoryUse?) {
-        let isFull = use.map { $0.usedBytes >= $0.bytes(percent: MemoryLevel.fullPercent) } ?? false
-        fullness.store(isFull, ordering: .relaxed)
-        requestMemory.limit = use.map { $0.limitBytes / (isFull ? 24 : 6) } ?? bytesWithoutLimit
+        usedPercent.store(
+            use.map { $0.usedBytes * 100 / max(1, $0.limitBytes) } ?? 0, ordering: .relaxed)
+        requestMemory.limit =
+            use.map { $0.limitBytes / (isMemberFull ? 24 : 6) } ?? bytesWithoutLimit
     }
 }

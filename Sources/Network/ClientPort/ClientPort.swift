@@ -9,7 +9,8 @@ package import StateMachine
 ///
 ///     ClientProtocol     one for the port          makes a service for each event loop
 ///     LoopService        one for each event loop   sets up connections, delivers events
-///     PortConnection     one for each slot         gets the outcomes of its requests
+///     PortConnection     one for each connection   is flushed, timed and stopped
+///     OutcomeReceiver    one for each slot         gets the outcomes of its requests
 ///
 /// The owner uses it on the engine's event loop. It adds the protocols, gives `connectionSetup()`
 /// to its listeners, pumps the engine after `wake` was called, and passes each result to `deliver`.

@@ -19,13 +19,18 @@ package protocol ClientProtocol: Sendable {
 
 /// The part of a protocol that belongs to one event loop. The loop calls it for each batch, and not
 /// for each request.
-package protocol LoopService: AnyObject {
+package protocol LoopService: LoopObserver {
     /// Adds the protocol's handlers to the channel. One of them calls `ClientLoop.add`.
-    func accept(_ channel: any Channel, isSecure: Bool) throws
+    ///
+    /// - Parameter choice: the services of the listener that has accepted the channel.
+    func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws
 
     /// Reports to the client that the port is full, and closes the channel.
     func refuse(_ channel: any Channel) throws
+}
 
+/// An API on one event loop, as far as it follows the engine and the time.
+package protocol LoopObserver: AnyObject {
     /// Called before a delivery, with the answers of all protocols. No request is being handled, so
     /// the service can end watches whose access was withdrawn.
     func willDeliver(_ answers: [(Ticket, Outcome)])
@@ -40,8 +45,17 @@ package protocol LoopService: AnyObject {
     func releaseUnusedMemory()
 }
 
+/// The owner of the tickets of one slot of a `ClientLoop`.
+package protocol OutcomeReceiver: AnyObject {
+    /// Receives the engine's outcome for the ticket with this request number.
+    func receive(_ outcome: Outcome, request: UInt32)
+}
+
 /// A connection in a slot of a `ClientLoop`.
 package protocol PortConnection: AnyObject {
+    /// The `connection` of the ticket that `ClientLoop.add` has returned.
+    var slot: UInt32 { get }
+
     /// nil after the connection has closed.
     var channel: (any Channel)? { get }
 
@@ -50,9 +64,6 @@ package protocol PortConnection: AnyObject {
 
     /// The start of the last request, in monotonic nanoseconds; nil while anything is under way.
     var idleSince: Int64? { get }
-
-    /// Receives the engine's outcome for the ticket with this request number.
-    func receive(_ outcome: Outcome, request: UInt32)
 
     /// Sends the output of a batch. Follows `ClientLoop.scheduleFlush`.
     func flush()
@@ -73,10 +84,10 @@ package protocol PortConnection: AnyObject {
     func cut()
 }
 
-/// The protocols of a `ClientPort` that one of its listeners serves.
+/// The services of a `ClientPort` that one of its listeners offers.
 package enum ProtocolChoice: Sendable {
     case all
-    /// The protocol without a preface, which is HTTP/1.
-    case first
-    case others
+    /// The routes of HTTP, over either version.
+    case routes
+    case grpc
 }

@@ -1,13 +1,9 @@
-package import Platform
 internal import Synchronization
 
 /// Counts the connections of all protocols and event loops of a port.
 package final class ConnectionCounts: Sendable {
-    /// From this share of the memory limit on, the number of connections does not grow.
-    private static let lastPercent = 90
-    /// Operators and probes get in even then.
+    /// Operators and probes get in even at the end of the memory.
     private static let countMin = 256
-    private static let lacksMemory = Atomic(false)
 
     /// `--max-connections`
     private let countMax: Int
@@ -18,14 +14,8 @@ package final class ConnectionCounts: Sendable {
 
     init(limit: Int) { countMax = limit }
 
-    /// Follows a measurement of the process, which is nil if it has no memory limit.
-    package static func fit(to use: MemoryUse?) {
-        let isShort = use.map { $0.usedBytes >= $0.bytes(percent: lastPercent) } ?? false
-        lacksMemory.store(isShort, ordering: .relaxed)
-    }
-
     package var limit: Int {
-        guard Self.lacksMemory.load(ordering: .relaxed) else { return countMax }
+        guard Budget.isMemoryAtEnd else { return countMax }
         return min(countMax, max(Self.countMin, open))
     }
 

@@ -11,7 +11,7 @@ package import StateMachine
 ///     state            the current one             the one that was published last
 ///     requests         go to the engine at once    go with the next batch (`RemoteEngine`)
 ///
-/// The outcome of a request goes to `PortConnection.receive`. The caller ends its batch with
+/// The outcome of a request goes to an `OutcomeReceiver`. The caller ends its batch with
 /// `ClientLoop.flush`.
 package final class EngineAccess {
     enum Location {

@@ -10,6 +10,8 @@ extension CallStatus {
     /// Go's client reopens a stream on code 14, and gives up on code 8.
     static let streamOverloaded = CallStatus(code: 14, message: tooManyRequests.message)
     static let slowRequest = CallStatus(code: 14, message: "grpc: the request arrived too slowly")
+    static let portWithoutGRPC = CallStatus(
+        code: 12, message: "this port of --listen-client-http-urls has no gRPC; use a client URL")
 
     static func malformed(_ problem: String) -> CallStatus {
         CallStatus(code: 13, message: "grpc: \(problem)")

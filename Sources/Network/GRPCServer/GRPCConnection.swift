@@ -1,5 +1,6 @@
 internal import ClientPort
 internal import HTTPServer
+internal import Logging
 internal import MemberEngine
 internal import NIOCore
 internal import Platform
@@ -10,6 +11,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
+    private static let log = Logger(label: "etcdhttp")
     /// A larger buffer is freed after it was sent.
     private static let keptBytesMax = 64 << 10
     /// A turn counts as this many bytes at least, so that a portion has a bounded number of them.
@@ -57,8 +59,17 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
                 let isAlone = session.callsCount == 1
                 timeouts.began(at: loop.beginRequest(slot: ticket.connection, isAlone: isAlone))
             },
-            hasDeadline: { [self] in scheduleCheck(ofDeadline: $0) })
+            hasDeadline: { [self] in scheduleCheck(ofDeadline: $0) },
+            refused: { [self] in logRefusal(of: $0, detail: $1) })
         if loop.isStopping { session.stop() }
+    }
+
+    /// The detail is metadata, so that the log merges the lines of one client and kind.
+    private func logRefusal(of what: String, detail: String) {
+        let client = context?.remoteAddress?.ipAddress ?? "an unknown address"
+        Self.log.warning(
+            "HTTP/2 from \(client): refused \(what)",
+            metadata: detail.isEmpty ? nil : ["reason": "\(detail)"])
     }
 
     func handlerRemoved(context: ChannelHandlerContext) { leave() }
@@ -203,11 +214,9 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
 
     // MARK: - PortConnection
 
+    var slot: UInt32 { ticket.connection }
     var descriptor: CInt? { context == nil ? nil : socket.descriptor }
     var idleSince: Int64? { session.callsCount == 0 && !isClosing ? timeouts.lastUsedAt : nil }
-
-    /// Drops a late answer for an earlier connection in this slot. Services have their own tickets.
-    func receive(_ outcome: Outcome, request: UInt32) {}
 
     func stop() { session.stop() }
 

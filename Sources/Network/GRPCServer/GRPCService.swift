@@ -1,7 +1,8 @@
 package import ClientPort
 package import NIOCore
+internal import RouteServer
 
-/// Serves gRPC on the connections of one event loop.
+/// Serves the HTTP/2 connections of one event loop.
 package final class GRPCService {
     /// The first bytes of each HTTP/2 connection.
     package static let preface = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
@@ -24,7 +25,7 @@ package final class GRPCService {
     }
 
     /// Serves a connection whose TLS handshake, if any, is complete.
-    package func accept(_ channel: any Channel, isSecure: Bool) throws {
+    package func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
         try channel.syncOptions?.setOption(
             .recvAllocator,
             value: AdaptiveRecvByteBufferAllocator(
@@ -34,9 +35,12 @@ package final class GRPCService {
             try? channel.syncOptions?.setOption(
                 .tcpOption(.unsentLowWater), value: Self.kernelUnsentBytesMax)
         }
+        let routes = choice == .grpc ? nil : loop.service(RouteService.self)
         let session = GRPCSession(
-            methods, settings, memory, isSecure: isSecure,
-            commonName: isSecure ? settings.commonName?(channel) : nil)
+            choice == .routes ? MethodTable(refusing: .portWithoutGRPC) : methods, settings, memory,
+            isSecure: isSecure,
+            commonName: isSecure ? settings.commonName?(channel) : nil,
+            routes: routes.map { .init(service: $0, channel: channel, isSecure: isSecure) })
         try channel.pipeline.syncOperations.addHandler(
             GRPCConnection(loop, session, isSecure: isSecure))
     }

@@ -1,8 +1,12 @@
 package import NIOCore
+internal import NIOHTTP1
 internal import Platform
+internal import RouteServer
 
-/// One gRPC connection without its I/O: it takes the client's bytes, runs the calls, and gives the
-/// bytes to send. Times are monotonic nanoseconds.
+/// One HTTP/2 connection without its I/O: it takes the client's bytes, runs the calls, passes all
+/// other requests to the routes, and gives the bytes to send.
+///
+/// Times are monotonic nanoseconds.
 ///
 /// The owner must call `close`, because the session and its calls refer to each other.
 package final class GRPCSession {
@@ -16,7 +20,19 @@ package final class GRPCSession {
         var willHandleRequest: () -> Void = {}
         /// `expireDeadlines` has to be called at this time.
         var hasDeadline: (Int64) -> Void = { _ in }
+        /// A request or the connection is refused. Only the second text may quote the client.
+        var refused: (_ what: String, _ detail: String) -> Void = { _, _ in }
     }
+
+    /// The server of the requests that are not gRPC's.
+    struct Routes {
+        let service: RouteService
+        let channel: any Channel
+        let isSecure: Bool
+    }
+
+    static let exhaustion =
+        "a request, because the open ones take too much memory. Look for clients that do not read"
 
     let settings: GRPCSettings
     let memory: CallMemory
@@ -24,15 +40,21 @@ package final class GRPCSession {
     /// The time of the last input or check.
     private(set) var now: Int64 = 0
     private(set) var http2: HTTP2Session?
+    /// nil if the connection serves only gRPC, and after `close`.
+    private(set) var routes: Routes?
+    private(set) var routeStreams: [Int32: RouteStream] = [:]
 
     private let methods: MethodTable
     private let commonName: String?
     private var calls: [ServerCall] = []
-    /// The calls that have sent their share of this round.
-    private var yielded: [ServerCall] = []
-    private var resumable: [ServerCall] = []
+    /// The streams that have sent their share of this round.
+    private var yielded: [any TurnTaker] = []
+    private var resumable: [any TurnTaker] = []
     /// The fields of the one header block that can be open.
     private var headers = RequestHeaders()
+    private var syntax = FieldSyntax()
+    private var fields = RouteFields()
+    private var fieldsCharge = 0
     private var trailerBytes = 0
     private var heldBytes = 0
     private var earliestDeadline = Int64.max
@@ -49,13 +71,13 @@ package final class GRPCSession {
 
     init(
         _ methods: MethodTable, _ settings: GRPCSettings, _ memory: CallMemory, isSecure: Bool,
-        commonName: String?
+        commonName: String?, routes: Routes? = nil
     ) {
         (self.methods, self.settings, self.memory) = (methods, settings, memory)
-        self.commonName = commonName
+        (self.commonName, self.routes) = (commonName, routes)
         pings = PingPolicy(intervalMin: settings.pingIntervalMin, isSecure: isSecure)
         resetsLeft = settings.resetsMax
-        http2 = HTTP2Session(owner: self, settings)
+        http2 = HTTP2Session(owner: self, settings, headerBytesMax: headerBytesMax)
     }
 
     /// Makes a session that shares its memory with no other.
@@ -68,7 +90,8 @@ package final class GRPCSession {
 
     // MARK: - For the owner
 
-    package var callsCount: Int { calls.count }
+    /// The open calls and other requests.
+    package var callsCount: Int { calls.count + routeStreams.count }
 
     /// Whether the connection should close after the output that `produce` gives.
     package var isOver: Bool { isDead || isDismissed || http2?.isOver ?? true }
@@ -79,8 +102,12 @@ package final class GRPCSession {
     package func receive(_ bytes: UnsafeRawBufferPointer, now: Int64) {
         guard let http2, !isDead, !isDismissed, !isBusy else { return }
         (self.now, isBusy) = (now, true)
-        if !http2.receive(bytes) { isDead = true }
+        if let failure = http2.receive(bytes) {
+            isDead = true
+            events.refused("a connection: \(failure)", "")
+        }
         isBusy = false
+        charge(fields.extraBytes - exchange(&fieldsCharge, with: fields.extraBytes))
         announceOutput()
     }
 
@@ -96,7 +123,7 @@ package final class GRPCSession {
             }
             if frame.isEmpty {
                 guard !yielded.isEmpty else { return false }
-                for call in yielded { call.beginRound() }
+                for stream in yielded { stream.beginRound() }
                 yielded.removeAll(keepingCapacity: true)
             } else {
                 output.writeBytes(frame)
@@ -109,7 +136,7 @@ package final class GRPCSession {
     package func resumeCalls() {
         let due = resumable
         resumable = []
-        for call in due { call.resume() }
+        for stream in due { stream.resume() }
     }
 
     /// Ends the calls whose deadline has passed.
@@ -151,6 +178,9 @@ package final class GRPCSession {
         (isDead, events, yielded, resumable) = (true, Events(), [], [])
         // The calls stay in the list, because a running libnghttp2 still points to them.
         for call in calls { call.detach() }
+        for stream in exchange(&routeStreams, with: [:]).values { stream.detach() }
+        charge(-exchange(&fieldsCharge, with: 0))
+        routes = nil
     }
 
     private func goAway(_ reason: HTTP2Session.Reason, _ text: String) {
@@ -173,33 +203,64 @@ package final class GRPCSession {
 
     // MARK: - From libnghttp2
 
-    func headersBegan() { (headers, trailerBytes) = (RequestHeaders(), 0) }
+    /// The limit of the open header block, which depends on its content type.
+    private var headerBytesMax: Int {
+        guard let routes, !headers.isGRPC, !isExhausted else { return settings.headerBytesMax }
+        return min(routes.service.headerBytesMax, RouteFields.bytesMax)
+    }
 
-    /// Returns false if the headers are too large, which resets the stream.
+    func headersBegan() {
+        (headers, syntax, trailerBytes) = (RequestHeaders(), FieldSyntax(), 0)
+        fields.removeAll()
+    }
+
+    /// Returns false after it has reset the stream.
     func receiveField(
         name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, stream id: Int32,
         isOfRequest: Bool
     ) -> Bool {
-        if isOfRequest {
-            headers.add(name: name, value: value, methods)
-        } else {
+        guard isOfRequest else {
             trailerBytes += name.count + value.count + 32
+            if trailerBytes <= settings.headerBytesMax { return true }
+            return refuse(id, .enhanceYourCalm, "its trailers are too large")
         }
-        if max(headers.bytesCount, trailerBytes) <= settings.headerBytesMax { return true }
-        http2?.reset(id, .enhanceYourCalm)
+        if let fault = syntax.fault(name: name, value: value) {
+            return refuse(id, .protocolError, fault)
+        }
+        headers.add(name: name, value: value, methods)
+        let count = headers.bytesCount
+        guard count <= settings.headerBytesMax || count <= headerBytesMax else {
+            return refuse(id, .enhanceYourCalm, "its headers exceed \(headerBytesMax) bytes")
+        }
+        if routes != nil, !headers.isGRPC { fields.add(name: name, value: value) }
+        return true
+    }
+
+    /// Resets a stream whose request is malformed. Returns false.
+    @discardableResult
+    private func refuse(_ id: Int32, _ reason: HTTP2Session.Reason, _ fault: String) -> Bool {
+        events.refused("a request: \(fault)", "")
+        http2?.reset(id, reason)
+        fields.removeAll()
         countReset()
         return false
     }
 
     func headersEnded(stream id: Int32) {
         guard let http2, !isDead else { return }
-        // The GOAWAY tells the client that it may repeat this call.
+        defer { fields.removeAll() }
+        // The GOAWAY tells the client that it may repeat this request.
         guard !isGoingAway else { return http2.reset(id, .refusedStream) }
-        if let refusal = headers.refusal {
+        guard !isExhausted else {
+            events.refused(Self.exhaustion, "")
+            return http2.respond(id, httpStatus: headers.isGRPC ? "200" : "503", .tooManyRequests)
+        }
+        if let routes, !headers.isGRPC { return startRequest(id, for: routes) }
+        if let refusal = headers.refusal(methods) {
+            events.refused("a request that is no call of a method", refusal.status.message)
             return http2.respond(id, httpStatus: refusal.httpStatus, refusal.status)
         }
         guard let method = headers.method else { return http2.reset(id, .internalError) }
-        guard !isExhausted else { return http2.respond(id, .tooManyRequests) }
         let metadata = CallMetadata(
             token: headers.token, requiresLeader: headers.requiresLeader, commonName: commonName)
         let deadline = headers.timeout.map { now + $0 } ?? .max
@@ -211,8 +272,19 @@ package final class GRPCSession {
         call.start(method)
     }
 
+    private func startRequest(_ id: Int32, for routes: Routes) {
+        guard let head = fields.head() else {
+            refuse(id, .protocolError, "it has no :method or no :path")
+            return
+        }
+        events.willHandleRequest()
+        let stream = RouteStream(id, self)
+        routeStreams[id] = stream
+        stream.start(head, bytesCount: headers.bytesCount, routes)
+    }
+
     func receivePing() {
-        if !pings.allowsPing(hasCalls: !calls.isEmpty, now: now) { dismiss("too_many_pings") }
+        if !pings.allowsPing(hasCalls: callsCount > 0, now: now) { dismiss("too_many_pings") }
     }
 
     func responseWasSent() { pings.responseWasSent() }
@@ -224,6 +296,12 @@ package final class GRPCSession {
         calls.removeLast()
         if call.isOpen { countReset() }
         call.detach()
+    }
+
+    func routeStreamClosed(_ id: Int32) {
+        guard let stream = routeStreams.removeValue(forKey: id) else { return }
+        if !stream.isEnded { countReset() }
+        stream.detach()
     }
 
     private func countReset() {
@@ -247,10 +325,10 @@ package final class GRPCSession {
         events.hasOutput()
     }
 
-    func yield(_ call: ServerCall) { yielded.append(call) }
+    func yield(_ stream: any TurnTaker) { yielded.append(stream) }
 
-    func scheduleResume(of call: ServerCall) {
-        resumable.append(call)
+    func scheduleResume(of stream: any TurnTaker) {
+        resumable.append(stream)
         if resumable.count == 1 { events.hasCallsToResume() }
     }
 }

@@ -6,6 +6,7 @@ struct HTTP2Session {
     /// HTTP/2's error codes.
     enum Reason: UInt32 {
         case noError = 0
+        case protocolError = 1
         case internalError = 2
         case refusedStream = 7
         case enhanceYourCalm = 11
@@ -18,22 +19,18 @@ struct HTTP2Session {
     private let pointer: OpaquePointer
 
     /// Returns nil without memory. `owner` must call `free` before it ends.
-    init?(owner: GRPCSession, _ settings: GRPCSettings) {
+    init?(owner: GRPCSession, _ settings: GRPCSettings, headerBytesMax: Int) {
         var (session, options): (OpaquePointer?, OpaquePointer?)
         guard let callbacks = Self.callbacks, nghttp2_option_new(&options) == 0 else { return nil }
         defer { nghttp2_option_del(options) }
-        nghttp2_option_set_no_auto_window_update(options, 1)
-        nghttp2_option_set_no_closed_streams(options, 1)
-        // The library's own limit starts calls that its GOAWAY then declares as never started, and
-        // clients repeat those. `GRPCSession` has a limit without that fault.
-        nghttp2_option_set_stream_reset_rate_limit(options, 1 << 40, 1 << 30)
+        HTTP2Options.set(in: options)
         let context = Unmanaged.passUnretained(owner).toOpaque()
         guard nghttp2_session_server_new2(&session, callbacks, context, options) == 0, let session
         else { return nil }
         pointer = session
         let values = [
             (NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, Self.streamWindow),
-            (NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, UInt32(clamping: settings.headerBytesMax)),
+            (NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, UInt32(clamping: headerBytesMax)),
             (
                 NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
                 min(settings.streamsMax ?? .max, 1 << 31 - 1)
@@ -50,10 +47,10 @@ struct HTTP2Session {
 
     // MARK: - Bytes
 
-    /// Returns false if the connection is broken beyond a GOAWAY.
-    func receive(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
-        return nghttp2_session_mem_recv(pointer, start, bytes.count) >= 0
+    /// Returns the reason if the connection is broken beyond a GOAWAY.
+    func receive(_ bytes: UnsafeRawBufferPointer) -> String? {
+        let result = nghttp2_session_mem_recv(pointer, bytes.octets, bytes.count)
+        return result >= 0 ? nil : String(cString: nghttp2_strerror(Int32(result)))
     }
 
     /// Returns the next frame, which is valid until the next call. It is empty if there is none,
@@ -84,6 +81,31 @@ struct HTTP2Session {
     func beginResponse(_ id: Int32) {
         var provider = nghttp2_data_provider(source: .init(), read_callback: Self.readData)
         nghttp2_submit_response(pointer, id, Self.successFields, 2, &provider)
+    }
+
+    /// Sends the headers of a route's response. Its body is then pulled from the `RouteStream`.
+    ///
+    /// - Parameter lines: the header lines of HTTP/1, each with its end.
+    func beginResponse(_ id: Int32, status: Int, lines: UnsafeRawBufferPointer) {
+        var status = String(status)
+        status.withUTF8 { status in
+            var fields = [Self.field(":status", status)]
+            for line in lines.assumingMemoryBound(to: UInt8.self).split(separator: 0x0A) {
+                guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
+                let name = UnsafeBufferPointer(rebasing: line[..<colon])
+                var field = Self.field("", .init(rebasing: line[colon...].dropFirst(2).dropLast()))
+                // The library copies such a name, in lower case.
+                (field.name, field.namelen) = (.init(mutating: name.baseAddress), name.count)
+                field.flags = 0
+                fields.append(field)
+            }
+            var provider = nghttp2_data_provider(source: .init(), read_callback: Self.readData)
+            nghttp2_submit_response(pointer, id, fields, fields.count, &provider)
+        }
+    }
+
+    func sendContinue(_ id: Int32) {
+        nghttp2_submit_headers(pointer, 0, id, nil, [Self.field(":status", "100")], 1, nil)
     }
 
     /// Sends a response that has only a status.
@@ -166,7 +188,8 @@ extension HTTP2Session {
         var table: OpaquePointer?
         guard nghttp2_session_callbacks_new(&table) == 0 else { return nil }
         setHeaderCallbacks(in: table)
-        setFrameCallbacks(in: table)
+        setInputCallbacks(in: table)
+        setOutputCallbacks(in: table)
         return table
     }()
 
@@ -186,23 +209,45 @@ extension HTTP2Session {
         }
     }
 
-    private static func setFrameCallbacks(in table: OpaquePointer?) {
+    private static func setInputCallbacks(in table: OpaquePointer?) {
         nghttp2_session_callbacks_set_on_frame_recv_callback(table) { session, frame, context in
             guard let frame, let owner = owner(context) else { return 0 }
             let head = frame.pointee.hd
             if frame.isRequest { owner.headersEnded(stream: head.stream_id) }
-            if head.endsStream { call(session, head.stream_id)?.endInput() }
+            if head.endsStream {
+                if let call = call(session, head.stream_id) {
+                    call.endInput()
+                } else {
+                    owner.routeStreams[head.stream_id]?.endInput()
+                }
+            }
             if head.has(NGHTTP2_PING), !head.has(NGHTTP2_FLAG_ACK) { owner.receivePing() }
             return 0
         }
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(table) {
-            session, _, id, bytes, count, _ in
+            session, _, id, bytes, count, context in
             // A stream that waits must not use up the window of the others.
             nghttp2_session_consume_connection(session, count)
-            call(session, id)?.receive(UnsafeRawBufferPointer(start: bytes, count: count))
+            let bytes = UnsafeRawBufferPointer(start: bytes, count: count)
+            if let call = call(session, id) {
+                call.receive(bytes)
+            } else {
+                owner(context)?.routeStreams[id]?.receive(bytes)
+            }
             return 0
         }
+        nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(table) { _, _, code, context in
+            let reason = String(cString: nghttp2_strerror(code))
+            owner(context)?.events.refused("a frame: \(reason)", "")
+            return 0
+        }
+    }
+
+    private static func setOutputCallbacks(in table: OpaquePointer?) {
         nghttp2_session_callbacks_set_on_frame_send_callback(table) { session, frame, context in
+            if let reason = frame?.reasonForClosing {
+                owner(context)?.events.refused("a connection: \(reason)", "")
+            }
             guard let head = frame?.pointee.hd, head.isOfMessage else { return 0 }
             owner(context)?.responseWasSent()
             // The stream would stay open for as long as the client keeps its side open.
@@ -214,21 +259,24 @@ extension HTTP2Session {
             return 0
         }
         nghttp2_session_callbacks_set_on_stream_close_callback(table) { session, id, _, context in
-            if let call = call(session, id) { owner(context)?.streamClosed(of: call) }
+            if let call = call(session, id) {
+                owner(context)?.streamClosed(of: call)
+            } else {
+                owner(context)?.routeStreamClosed(id)
+            }
             return 0
         }
     }
 
     private static let readData: nghttp2_data_source_read_callback = {
-        session, id, room, count, flags, _, _ in
-        switch call(session, id)?.pull(
-            into: UnsafeMutableRawBufferPointer(start: room, count: count))
-        {
+        session, id, room, count, flags, _, context in
+        let room = UnsafeMutableRawBufferPointer(start: room, count: count)
+        let call = call(session, id)
+        switch call?.pull(into: room) ?? owner(context)?.routeStreams[id]?.pull(into: room) {
         case .bytes(let count, let isLast)?:
-            if isLast {
-                flags?.pointee |=
-                    NGHTTP2_DATA_FLAG_EOF.rawValue | NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue
-            }
+            if isLast { flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue }
+            // A call ends with its trailers.
+            if isLast, call != nil { flags?.pointee |= NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue }
             return count
         case .later?: return Int(NGHTTP2_ERR_DEFERRED.rawValue)
         case .broken?, nil: return Int(NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE.rawValue)
@@ -249,6 +297,15 @@ private func call(_ session: OpaquePointer?, _ id: Int32) -> ServerCall? {
 extension UnsafePointer<nghttp2_frame> {
     fileprivate var isRequest: Bool {
         pointee.hd.has(NGHTTP2_HEADERS) && pointee.headers.cat == NGHTTP2_HCAT_REQUEST
+    }
+
+    /// nil unless this is a GOAWAY with an error.
+    fileprivate var reasonForClosing: String? {
+        guard pointee.hd.has(NGHTTP2_GOAWAY), pointee.goaway.error_code != 0 else { return nil }
+        let notice = pointee.goaway
+        let text = UnsafeBufferPointer(start: notice.opaque_data, count: notice.opaque_data_len)
+        let code = String(cString: nghttp2_http2_strerror(notice.error_code))
+        return text.isEmpty ? code : "\(code), \(String(decoding: text, as: UTF8.self))"
     }
 }
 

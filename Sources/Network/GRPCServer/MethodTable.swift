@@ -10,7 +10,7 @@ package struct MethodTable {
 
     /// Indexed by the length of the path.
     private var entries: [[Entry]] = []
-    private let refusal: CallStatus?
+    let refusal: CallStatus?
 
     /// Serves `methods` and the health service.
     package init(_ methods: [String: Method], meter: CallMeter? = nil) {
@@ -29,16 +29,18 @@ package struct MethodTable {
     /// Ends every call with `status`.
     init(refusing status: CallStatus) { refusal = status }
 
-    func method(at path: UnsafeRawBufferPointer) -> Result<Entry, CallStatus> {
+    func method(at path: UnsafeRawBufferPointer) -> Entry? {
         if path.count < entries.count, let start = path.baseAddress {
             for entry in entries[path.count] where memcmp(entry.path, start, path.count) == 0 {
-                return .success(entry)
+                return entry
             }
         }
-        return .failure(refusal ?? unknown(path.prefix(200)))
+        return nil
     }
 
-    private func unknown(_ path: some Collection<UInt8>) -> CallStatus {
+    /// Returns the status of a call whose path has no method.
+    func status(ofUnknown path: [UInt8]) -> CallStatus {
+        if let refusal { return refusal }
         let parts = path.split(separator: UInt8(ascii: "/"))
         let names = parts.map { String(decoding: $0, as: UTF8.self) }
         guard names.count == 2 else {

@@ -11,7 +11,9 @@ struct RequestHeaders {
     /// The size of the fields, counted as HTTP/2 does.
     private(set) var bytesCount = 0
     private var isPost = false
-    private var isGRPC = false
+    private(set) var isGRPC = false
+    /// The beginning of a path that has no method.
+    private var unknownPath: [UInt8] = []
     private var hasTokenField = false
     private var fault: CallStatus?
 
@@ -20,10 +22,8 @@ struct RequestHeaders {
     ) {
         bytesCount += name.count + value.count + 32
         if name.equals(":path") {
-            switch methods.method(at: value) {
-            case .success(let found): method = found
-            case .failure(let status): fault = status
-            }
+            method = methods.method(at: value)
+            if method == nil { unknownPath = Array(value.prefix(200)) }
         } else if name.equals(":method") {
             isPost = value.equals("POST")
         } else if name.equals("content-type") {
@@ -40,19 +40,21 @@ struct RequestHeaders {
             requiresLeader = value.equals("true")
         } else if name.equals("grpc-encoding") {
             isGzip = value.equals("gzip")
-            guard !isGzip, !value.equals("identity") else { return }
+            guard !isGzip, !value.isEmpty, !value.equals("identity") else { return }
             let text = "grpc: Decompressor is not installed for grpc-encoding \(value.quoted)"
             fault = CallStatus(code: 12, message: text)
         }
     }
 
     /// Why the request is no call that can be served; nil if it is one.
-    var refusal: (httpStatus: StaticString, status: CallStatus)? {
+    func refusal(_ methods: MethodTable) -> (httpStatus: StaticString, status: CallStatus)? {
         guard isGRPC else {
-            let text = "this port serves only application/grpc over HTTP/2; use HTTP/1.1"
+            if let status = methods.refusal, status.code == 14 { return ("503", status) }
+            let text = "this port serves only application/grpc over HTTP/2"
             return ("415", CallStatus(code: 3, message: text))
         }
         guard isPost else { return ("405", .malformed("the method of a call must be POST")) }
+        guard method != nil else { return ("200", methods.status(ofUnknown: unknownPath)) }
         return fault.map { ("200", $0) }
     }
 
@@ -90,7 +92,7 @@ struct RequestHeaders {
 }
 
 extension UnsafeRawBufferPointer {
-    @inline(__always) fileprivate func equals(_ text: StaticString) -> Bool {
+    @inline(__always) func equals(_ text: StaticString) -> Bool {
         guard count == text.utf8CodeUnitCount, let baseAddress else { return false }
         return memcmp(baseAddress, text.utf8Start, count) == 0
     }

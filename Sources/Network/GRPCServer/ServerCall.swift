@@ -4,14 +4,7 @@ internal import Platform
 
 /// A call on one HTTP/2 stream. It is open until its status is set, and its stream lives on until
 /// the client has taken the messages before that status.
-final class ServerCall: Call {
-    enum Pulled {
-        case bytes(Int, isLast: Bool)
-        /// `HTTP2Session.resume` follows.
-        case later
-        case broken
-    }
-
+final class ServerCall: Call, TurnTaker {
     private enum Reader {
         /// The one request has not arrived.
         case unary((any Call, UnsafeRawBufferPointer) -> Void)
@@ -19,18 +12,8 @@ final class ServerCall: Call {
         case none
     }
 
-    private enum Response {
-        case unstarted
-        /// libnghttp2 pulls when the windows allow it.
-        case flowing
-        case waitingForMessage
-        case waitingForRound
-    }
-
     /// With this much unsent, the call is not writable until all of it is sent.
     private static var unsentBytesMax: Int { 128 << 10 }
-    /// What a stream sends before the others of its connection have their turn.
-    private static var roundBytes: Int { 32 << 10 }
 
     let id: Int32
     let metadata: CallMetadata
@@ -69,7 +52,7 @@ final class ServerCall: Call {
     private var incompleteSince: Int64?
 
     private var queue = SendQueue()
-    private var response = Response.unstarted
+    private var response = ResponseFlow.unstarted
     private var status: CallStatus?
     private var sentInRound = 0
     /// The first check since the client last took bytes of a complete response.
@@ -155,6 +138,7 @@ final class ServerCall: Call {
                 try frame.withMessage(isGzip: isGzip, bytesMax: bytesMax, deliver)
             }
         } catch {
+            session.events.refused("a message of a gRPC call", error.message)
             finish(error)
         }
         return used
@@ -189,6 +173,7 @@ final class ServerCall: Call {
         guard isReading else { return }
         if unread != nil {
             guard !session.isExhausted else {
+                session.events.refused(GRPCSession.exhaustion, "")
                 return finish(isStreaming ? .streamOverloaded : .tooManyRequests)
             }
             incompleteSince = isReadingPaused ? nil : incompleteSince ?? session.now
@@ -246,7 +231,7 @@ final class ServerCall: Call {
         updateCharge()
         switch response {
         case .unstarted: session.http2?.beginResponse(id)
-        case .waitingForMessage: session.http2?.resume(id)
+        case .waitingForBytes: session.http2?.resume(id)
         case .flowing, .waitingForRound: return
         }
         response = .flowing
@@ -269,7 +254,7 @@ final class ServerCall: Call {
     /// Gives libnghttp2 the payload of the next DATA frame.
     func pull(into room: UnsafeMutableRawBufferPointer) -> Pulled {
         guard let session else { return .broken }
-        guard sentInRound < Self.roundBytes else {
+        guard sentInRound < ResponseFlow.roundBytes else {
             response = .waitingForRound
             session.yield(self)
             return .later
@@ -289,7 +274,7 @@ final class ServerCall: Call {
         }
         if !isWritable { scheduleResume() }
         guard count == 0 else { return .bytes(count, isLast: false) }
-        response = .waitingForMessage
+        response = .waitingForBytes
         return .later
     }
 

@@ -6,16 +6,27 @@ package final class ConnectionRefusal: ChannelInboundHandler {
     package typealias OutboundOut = ByteBuffer
 
     private let limit: Int
+    private let cause: String
     private let server: StaticString
+    private var hasResponded = false
 
-    package init(limit: Int, by server: StaticString = "member") {
-        (self.limit, self.server) = (limit, server)
+    /// - Parameter cause: names the reason for `limit`.
+    package init(
+        limit: Int, cause: String = "--max-connections", by server: StaticString = "member"
+    ) {
+        (self.limit, self.cause, self.server) = (limit, cause, server)
     }
 
-    package func channelActive(context: ChannelHandlerContext) {
+    package func channelActive(context: ChannelHandlerContext) { respond(context) }
+
+    /// Ignores the request. A handler that is added to an active channel responds here.
+    package func channelRead(context: ChannelHandlerContext, data: NIOAny) { respond(context) }
+
+    private func respond(_ context: ChannelHandlerContext) {
+        guard !exchange(&hasResponded, with: true) else { return }
         let body =
             "{\"message\":\"\(limit) connections are open, the most this \(server) takes "
-            + "(--max-connections); try again later, or another one\"}\n"
+            + "(\(cause)); try again later, or another one\"}\n"
         let answer =
             "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
             + "Retry-After: 1\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
@@ -25,7 +36,4 @@ package final class ConnectionRefusal: ChannelInboundHandler {
             context.closeGracefully(.refusal, expectsInput: true)
         }
     }
-
-    /// Ignores the request.
-    package func channelRead(context: ChannelHandlerContext, data: NIOAny) {}
 }

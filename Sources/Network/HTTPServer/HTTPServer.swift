@@ -8,5 +8,5 @@
 ///     ConnectionCloser                          closes without cutting a response, on all ports
 ///     ConnectionSocket                          sends past the channel, also for peer streams
 ///
-/// `V2API` and `Proxy` handle the requests.
+/// `RouteServer` and `Proxy` handle the requests.
 package enum HTTPServer {}

@@ -169,6 +169,8 @@ package final class DecoderLeftover {
     private var hadBytes = false
     /// The number of parts that have reached the next handler.
     package var partsCount = 0
+    /// The number of bytes that have arrived since the owner has last set it.
+    package var bytesCount = 0
 
     package init() {}
 

@@ -29,6 +29,16 @@ package struct RequestHead: Sendable {
         (isHTTP10, fields) = (false, .lines(lines))
     }
 
+    /// The memory that the head takes, roughly.
+    package var bytesCount: Int {
+        let fixed = 256 + target.readableBytes
+        switch fields {
+        case .decoded(let headers):
+            return headers.reduce(fixed) { $0 + $1.name.utf8.count + $1.value.utf8.count + 32 }
+        case .lines(let lines): return fixed + lines.readableBytes
+        }
+    }
+
     package var headers: HTTPHeaders {
         switch fields {
         case .decoded(let headers): return headers

@@ -13,6 +13,9 @@ struct Credentials: Sendable {
     let verifier: ChainVerifier?
     /// For accepted connections, or nil without a certificate.
     private(set) var server: NIOSSLContext?
+    /// Like `server`, for the client ports that have no routes over HTTP/2: a proxy's, and those
+    /// for metrics. nil on other ports.
+    private(set) var serverOfHTTP1: DeferredContext?
     private let serverConfiguration: TLSConfiguration?
     /// When `server` was made, in Unix seconds.
     private var sessionsSince = PortSecurity.unixSeconds()
@@ -41,6 +44,7 @@ struct Credentials: Sendable {
         own = serving.facts
         verifier = ChainVerifier(trusted, revoked: revoked, files, now: PortSecurity.unixSeconds())
         serverConfiguration = serving.pair.map { Self.serverConfiguration(files, $0, trust) }
+        serverOfHTTP1 = Self.contextOfHTTP1(serverConfiguration)
         do throws(TLSError) {
             server = try serverConfiguration.map { configuration throws(TLSError) in
                 try Self.context(configuration, files, serving)
@@ -71,7 +75,15 @@ struct Credentials: Sendable {
         else { return nil }
         var new = self
         (new.server, new.sessionsSince) = (context, now)
+        new.serverOfHTTP1 = Self.contextOfHTTP1(serverConfiguration)
         return new
+    }
+
+    /// Such a port still takes HTTP/2, so that it can tell a gRPC client why it is refused.
+    private static func contextOfHTTP1(_ configuration: TLSConfiguration?) -> DeferredContext? {
+        guard var configuration, !configuration.applicationProtocols.isEmpty else { return nil }
+        configuration.applicationProtocols = ["http/1.1", "h2"]
+        return DeferredContext(configuration)
     }
 
     private static func serverConfiguration(
@@ -86,8 +98,8 @@ struct Credentials: Sendable {
             configuration.certificateVerification = .noHostnameVerification
             configuration.trustRoots = trust
         }
-        // HTTP/2 serves only gRPC. Its clients offer nothing else, and all others get HTTP/1.1.
-        if files.port == .client { configuration.applicationProtocols = ["http/1.1", "h2"] }
+        // A proxy that offers both protocols needs HTTP/2 for gRPC.
+        if files.port == .client { configuration.applicationProtocols = ["h2", "http/1.1"] }
         return bounded(configuration, files)
     }
 

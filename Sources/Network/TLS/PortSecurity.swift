@@ -114,9 +114,12 @@ package final class PortSecurity: Sendable {
 
     /// Adds TLS to an accepted connection, before all other handlers. Call it on the channel's
     /// loop.
-    package func accept(_ channel: any Channel) throws {
+    ///
+    /// - Parameter prefersHTTP2: for a client that offers both versions of HTTP.
+    package func accept(_ channel: any Channel, prefersHTTP2: Bool = false) throws {
         let credentials = credentials
-        guard let context = credentials.server else {
+        let ofHTTP1 = prefersHTTP2 ? nil : try credentials.serverOfHTTP1?.get()
+        guard let context = ofHTTP1 ?? credentials.server else {
             throw HandshakeError(.other("there is no certificate"), host: nil, credentials.files)
         }
         let plain = PlainHTTPGuard(self)

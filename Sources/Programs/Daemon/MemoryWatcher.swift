@@ -72,7 +72,6 @@ private struct MemorySampler {
         let use = limit.flatMap { meter.measure(limitBytes: $0) }
         // Requests must feel it even while the engine's thread is busy.
         Budget.fit(to: use)
-        ConnectionCounts.fit(to: use)
         return use
     }
 

@@ -1,4 +1,5 @@
 import Addresses
+import RouteServer
 import Sockets
 import ClientPort
 import Monitoring
@@ -182,15 +183,16 @@ final class Server: Sendable {
         _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
     ) -> (ClientPort, MemberMonitor, MetricsPort) {
         var settings = seed.configuration.clientPort()
-        settings.foreignAPI = seed.configuration.gateway
         settings.v3Passwords = seed.security.authenticator.passwords
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: wake)
         let monitor = MemberMonitor(port, version: ProductVersion.own)
         let router = seed.configuration.makeRouter()
-        let v2 = V2Protocol(for: port, monitor: monitor, configuration: settings, router: router)
-        port.add(v2)
+        let v2 = V2Routes(for: port, monitor: monitor, configuration: settings, router: router)
+        // A router has all paths.
+        let gateway = router == nil ? seed.configuration.gateway : nil
+        port.add(HTTPProtocol(for: port, settings.http, root: v2, mounted: gateway))
         port.add(makeV3(seed, engine, monitor))
         return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
     }
@@ -288,10 +290,10 @@ final class Server: Sendable {
                 loop.submit { try running.value.parts.peers.adopt(listener) }.wait())
             log.info("listening for peers on \(listener.url)")
         }
-        let choice: ProtocolChoice = ports.grpc.isEmpty ? .all : .first
+        let choice: ProtocolChoice = ports.grpc.isEmpty ? .all : .routes
         let (accept, acceptGRPC) = try loop.submit {
             let clients = running.value.parts.clients
-            return (clients.connectionSetup(for: choice), clients.connectionSetup(for: .others))
+            return (clients.connectionSetup(for: choice), clients.connectionSetup(for: .grpc))
         }.wait()
         let listeners = (ports.clients + ports.metrics + ports.grpc).map(\.listener)
         try loop.submit { running.value.listeners = listeners }.wait()
@@ -303,7 +305,7 @@ final class Server: Sendable {
         }
         for port in ports.grpc { try serveGRPC(on: port, security, acceptGRPC) }
         for port in ports.clients {
-            try port.serve(secure: security.acceptClient, accept)
+            try port.serve(secure: security.clientSetup(prefersHTTP2: true), accept)
             for url in port.urls { log.info("listening for client requests on \(url)") }
         }
     }
@@ -318,7 +320,7 @@ final class Server: Sendable {
             log.warning("\(port.listener.url) serves nothing: set --cert-file and --key-file")
             return try port.serve { $0.close(promise: nil) }
         }
-        try port.serve(secure: security.acceptClient, accept)
+        try port.serve(secure: security.clientSetup(prefersHTTP2: true), accept)
         for url in port.urls { log.info("listening for gRPC requests on \(url)") }
     }
 

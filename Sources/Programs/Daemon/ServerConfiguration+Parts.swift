@@ -1,5 +1,6 @@
 import Addresses
 import Cluster
+import RouteServer
 import V2API
 import Discovery
 import HTTPServer
@@ -59,7 +60,7 @@ extension ServerConfiguration {
         var port = ClientServerConfiguration()
         port.connections.allowedOrigins = allowedOrigins.origins
         port.connections.hostNames = hostNames
-        port.formBytesMax = formBytesMax
+        port.http.formBytesMax = formBytesMax
         port.keyBytesMax = keyBytesMax
         port.watchersMax = watchersMax ?? .max
         port.webPage = webPage
@@ -67,7 +68,7 @@ extension ServerConfiguration {
         port.servesV2 = servesV2
         port.opensUnusedKeys = setFlags.contains("enable-v2")
         if clientTLS.isCertificateDemandedByFlag {
-            port.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
+            port.http.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
         let kept = DescriptorLimit.kept + uncountedConnectionsMax
         let room = (DescriptorLimit.raise() - kept) / descriptorsEach

@@ -162,9 +162,12 @@ struct ServerSecurity: Sendable {
 
     // MARK: - Connections
 
-    var acceptClient: (@Sendable (any Channel) throws -> Void)? {
+    /// For the ports that have no routes over HTTP/2.
+    var acceptClient: Listener.Setup? { clientSetup(prefersHTTP2: false) }
+
+    func clientSetup(prefersHTTP2: Bool) -> Listener.Setup? {
         guard let client else { return nil }
-        return { channel in try client.accept(channel) }
+        return { channel in try client.accept(channel, prefersHTTP2: prefersHTTP2) }
     }
 
     var transport: TransportSecurity {

@@ -52,6 +52,17 @@ package final class GRPCStream {
         try receiveBytes(timeout: timeout).map { try Response.decode($0) }
     }
 
+    /// Returns the next bytes of a response that is not gRPC's, or nil at its end.
+    package func receiveUnframed() throws -> [UInt8]? {
+        try client.session.run(within: client.timeout) { !state.unread.isEmpty || state.hasEnded }
+        guard state.unread.isEmpty else {
+            client.session.credit(state)
+            return Array(exchange(&state.unread, with: []))
+        }
+        if let code = state.closeCode, code != 0 { throw GRPCClientError.reset(code) }
+        return nil
+    }
+
     package func receiveBytes(timeout: Duration? = nil) throws -> [UInt8]? {
         try client.session.run(within: timeout ?? client.timeout) {
             if state.nextMessageSize != nil || state.hasEnded { return true }

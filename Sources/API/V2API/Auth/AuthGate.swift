@@ -36,13 +36,6 @@ struct AuthGate {
     static let deniedText = "Insufficient credentials"
 }
 
-/// The result of checking the credentials of a request.
-struct CheckedCredentials {
-    /// The stored hash they were checked against; nil if there was no such user.
-    var hash: [UInt8]?
-    var isRight: Bool
-}
-
 /// The access of a watch. It is checked again whenever a user, a role or the switch changes.
 struct WatchAccess {
     var identity: AuthDirectory.Identity

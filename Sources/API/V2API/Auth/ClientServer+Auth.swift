@@ -1,4 +1,5 @@
 internal import ClientPort
+internal import RouteServer
 internal import StateMachine
 internal import Passwords
 internal import V2Auth

@@ -1,5 +1,6 @@
 internal import ClientPort
 internal import Passwords
+internal import RouteServer
 internal import V2Auth
 internal import HTTPServer
 internal import MemberEngine
@@ -40,8 +41,8 @@ extension ClientServer {
 
     /// Returns the common name in the caller's own certificate, if it may stand for a user.
     func commonName(of request: ClientRequest, _ ticket: Ticket) -> [UInt8]? {
-        guard configuration.commonName != nil, !request.isForwarded else { return nil }
-        return connection(of: ticket)?.commonName
+        guard configuration.http.commonName != nil, !request.isForwarded else { return nil }
+        return connection(of: ticket)?.http.commonName
     }
 
     /// Returns the user that the common name names, if any.

@@ -7,6 +7,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import Passwords
 internal import Platform
+internal import RouteServer
 internal import StateMachine
 internal import V2Store
 internal import V3Auth

@@ -1,5 +1,6 @@
 internal import Monitoring
 internal import ClientPort
+internal import RouteServer
 internal import StateMachine
 internal import HTTPServer
 internal import MemberEngine
@@ -44,7 +45,7 @@ extension ClientServer {
         var form = FormBody()
         if mediaType.isForm, request.isBodyTooLarge {
             form.sizeFault = .formTooLarge(
-                request.facts.bodyBytesCount, limit: configuration.formBytesMax)
+                request.facts.bodyBytesCount, limit: configuration.http.formBytesMax)
         }
         form.mediaTypeProblem = mediaType.problem
         guard mediaType.isForm, let bytes = request.body else { return try body(form) }

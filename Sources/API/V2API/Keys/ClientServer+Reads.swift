@@ -1,6 +1,7 @@
 internal import Monitoring
 internal import ClientPort
 internal import MemberEngine
+internal import RouteServer
 internal import V2Store
 internal import Platform
 internal import Synchronization

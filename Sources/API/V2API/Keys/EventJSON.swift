@@ -1,3 +1,4 @@
+internal import RouteServer
 internal import V2Store
 
 /// The times that `expiration` and `ttl` are computed from.

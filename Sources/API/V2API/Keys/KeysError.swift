@@ -1,4 +1,5 @@
 internal import Monitoring
+internal import RouteServer
 internal import V2Store
 
 /// Why a request for `/v2/keys` was refused before it came to the store. The answer has index 0.
@@ -18,7 +19,7 @@ struct KeysError: Error, Equatable {
     /// - Parameter size: nil if the client did not announce it.
     static func formTooLarge(_ size: Int?, limit: Int) -> KeysError {
         // Clients may look for etcd's text.
-        if limit == RequestIntake.etcdFormBytesMax { return form("http: POST too large") }
+        if limit == RouteSettings.etcdFormBytesMax { return form("http: POST too large") }
         let size = size.map { "\($0)" } ?? "more than \(limit)"
         var fault = form(
             "the form has \(size) bytes; this member takes \(limit) (--max-request-bytes)")

@@ -1,4 +1,5 @@
 internal import Monitoring
+internal import RouteServer
 internal import V2Store
 internal import RaftModel
 

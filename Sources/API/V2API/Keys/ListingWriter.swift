@@ -1,3 +1,4 @@
+internal import RouteServer
 internal import V2Store
 
 /// The form of an answer to a GET.

@@ -5,7 +5,9 @@ internal import HTTPServer
 internal import MemberEngine
 internal import NIOCore
 internal import NIOHTTP1
+internal import Platform
 internal import RaftModel
+internal import RouteServer
 internal import TextFormats
 
 /// `POST`, `PUT` and `DELETE` below `/v2/members`. Source: `reference/client-api.md` §8.
@@ -33,7 +35,8 @@ extension ClientServer {
         switch request.head.method {
         case .POST:
             let urls = try peerURLs(request)
-            let member = Member(added: urls, atUnixSeconds: Self.unixSeconds())
+            let member = Member(
+                added: urls, atUnixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
             return ConfChange(
                 kind: .add, member: member.id, context: MemberJSON.context(member))
         case .PUT:

@@ -4,6 +4,7 @@ internal import HTTPServer
 internal import MemberEngine
 internal import NIOHTTP1
 internal import RaftModel
+internal import RouteServer
 internal import StateMachine
 
 /// The members of the cluster, and their version. Source: `reference/client-api.md` §8 and §10.
@@ -54,9 +55,7 @@ extension ClientServer {
 
     /// For a text that may need escaping.
     func message(text: String, _ answer: Answer) -> Answer {
-        body.append("{\"message\":")
-        body.append(jsonString: text)
-        body.append("}")
+        body.append(jsonMessage: text)
         return answer
     }
 }

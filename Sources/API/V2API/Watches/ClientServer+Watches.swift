@@ -49,15 +49,14 @@ extension ClientServer {
     }
 
     /// Ends a stream that did not get all past events before the history dropped them.
-    func endWatch(of connection: ConnectionHandler, _ error: StoreError) {
+    func endWatch(of connection: V2Connection, _ error: StoreError) {
         let cause = String(decoding: error.cause, as: UTF8.self)
         connection.endWatch(events.ending(error.code, cause: cause, index: error.index))
         meter.countClearedWatch()
     }
 
     /// Ends a stream that could not follow. Its client gets the events before `next`.
-    func endStream(of connection: ConnectionHandler, before next: UInt64, _ history: HistoryBounds)
-    {
+    func endStream(of connection: V2Connection, before next: UInt64, _ history: HistoryBounds) {
         guard let id = connection.watch?.id else { return }
         cancelWatch(id)
         let cause =

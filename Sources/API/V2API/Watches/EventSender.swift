@@ -1,5 +1,6 @@
 internal import ClientPort
 internal import NIOCore
+internal import RouteServer
 internal import StateMachine
 internal import V2Store
 
@@ -17,7 +18,7 @@ final class EventSender {
     var sharedEvent = SharedEvent()
     private let loop: ClientLoop
     private let configuration: ClientServerConfiguration
-    private var watches = WatchTable<ConnectionHandler>()
+    private var watches = WatchTable<V2Connection>()
     private let feeds: Feeds
     private var cache = BlockCache()
     /// At most one for each connection.
@@ -33,8 +34,8 @@ final class EventSender {
     private static let stepSendCount = 8
     private static let stepBytes = 256 << 10
     private static let backlogCheckBytes = 1 << 20
-    /// The bytes that a stream gives to TLS at a time: one record.
-    private static let encryptedBytes = 16 << 10
+    /// The bytes that a stream gives to TLS or HTTP/2 at a time: one record or frame.
+    private static let framedBytes = 16 << 10
     /// A channel gets a copy of up to so many bytes, because a slice would keep the whole block.
     private static let copiedBytesMax = 32 << 10
 
@@ -45,15 +46,15 @@ final class EventSender {
     // MARK: - Watches
 
     /// The connections that hold a watch.
-    var connections: [ConnectionHandler] { watches.holders }
+    var connections: [V2Connection] { watches.holders }
 
-    func connection(of id: WatchID) -> ConnectionHandler? { watches[id] }
+    func connection(of id: WatchID) -> V2Connection? { watches[id] }
 
     /// Returns nil if the loop has no more ids.
     ///
     /// - Parameter feed: nil for a long poll.
     func addWatch(
-        of connection: ConnectionHandler, feed: Feed.Key?
+        of connection: V2Connection, feed: Feed.Key?
     ) -> (id: WatchID, stream: EventStream?)? {
         guard let id = loop.makeWatchID() else { return nil }
         let stream = feed.flatMap { feeds.addStream(id, $0, of: connection) }
@@ -171,9 +172,7 @@ final class EventSender {
         guard let stream = streamsReady.popFirst() else { return 0 }
         stream.state = .idle
         // The head of the answer is first. Its write may fail, which ends the stream.
-        if let connection = stream.connection, connection.outgoing.readableBytes > 0 {
-            connection.flush(all: true)
-        }
+        stream.connection?.http.flushWritten()
         guard let connection = stream.connection else { return 0 }
         guard let cursor = stream.past ?? stream.live else {
             connection.askForPast()
@@ -183,23 +182,23 @@ final class EventSender {
     }
 
     private func send(
-        from cursor: EventStream.Cursor, of stream: EventStream, on connection: ConnectionHandler
+        from cursor: EventStream.Cursor, of stream: EventStream, on connection: V2Connection
     ) -> Int {
         let block = cursor.block
         cache.keep(block)
         var bytes = block.text(from: cursor.position) { event in
             sharedEvent.encode(event, wallOffset: loop.engine.wallOffset)
-            return sharedEvent.slice(isStream: true, isHTTP10: stream.feed.key.isHTTP10)
+            return sharedEvent.slice(isStream: true, isUnchunked: stream.feed.key.isUnchunked)
         }
         let start = bytes.readerIndex
-        connection.sendPastChannel(&bytes)
+        connection.http.sendPastChannel(&bytes)
         guard bytes.readableBytes > 0 else {
             feeds.advance(stream, to: block.events.count)
             wake(stream)
             return bytes.writerIndex - start
         }
         // The channel takes the rest of one event, and reports when the socket has room again.
-        let wanted = connection.isSecure ? Self.encryptedBytes : 1
+        let wanted = connection.http.hasPlainSocket ? 1 : Self.framedBytes
         let end = block.end(atOrAfter: bytes.readerIndex + wanted)
         bytes.moveWriterIndex(to: end.offset)
         feeds.advance(stream, to: end.position)
@@ -212,7 +211,7 @@ final class EventSender {
         shared?.beginSharing()
         stream.state = .blocked
         let queued = shared == nil ? ByteBuffer(bytes: bytes.readableBytesView) : bytes
-        stream.connection?.sendThroughChannel(queued) { [self] isSent in
+        stream.connection?.http.sendThroughChannel(queued) { [self] isSent in
             shared?.endSharing()
             guard isSent else { return }
             stream.state = .idle
@@ -226,7 +225,7 @@ final class EventSender {
         let history = loop.engine.historyBounds
         let limit = min(
             configuration.streamBacklogBytesMax,
-            max(history.bytesMax, configuration.unsentBytesMax))
+            max(history.bytesMax, configuration.http.unsentBytesMax))
         defer { backlogCheckedAt = feeds.backlogBytes }
         guard feeds.backlogBytes > limit else { return }
         for stream in feeds.streams(before: history.oldestIndex) where feeds.backlogBytes > limit {

@@ -22,7 +22,7 @@ final class EventStream {
     let id: WatchID
     let feed: Feed
     /// nil when the watch has ended.
-    var connection: ConnectionHandler?
+    var connection: V2Connection?
     var state = State.idle
     /// Events from the store's history. They are sent before those of the feed.
     var past: Cursor?
@@ -33,7 +33,7 @@ final class EventStream {
     /// Its position in `Feed.caughtUp`.
     fileprivate var slot: Int?
 
-    init(_ id: WatchID, _ feed: Feed, _ connection: ConnectionHandler) {
+    init(_ id: WatchID, _ feed: Feed, _ connection: V2Connection) {
         (self.id, self.feed, self.connection) = (id, feed, connection)
     }
 }
@@ -49,7 +49,7 @@ final class Feed {
     struct Key: Hashable {
         let path: [UInt8]
         let isRecursive: Bool
-        let isHTTP10: Bool
+        let isUnchunked: Bool
     }
 
     let id: WatchID

@@ -21,8 +21,7 @@ final class Feeds {
     subscript(id: WatchID) -> Feed? { byID[id] }
 
     /// Returns a stream that has not joined its feed yet, or nil if the loop has no more ids.
-    func addStream(_ id: WatchID, _ key: Feed.Key, of connection: ConnectionHandler) -> EventStream?
-    {
+    func addStream(_ id: WatchID, _ key: Feed.Key, of connection: V2Connection) -> EventStream? {
         guard let feed = byKey[key] ?? addFeed(key) else { return nil }
         let stream = EventStream(id, feed, connection)
         feed.streams[id] = stream

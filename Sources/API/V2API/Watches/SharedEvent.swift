@@ -1,3 +1,4 @@
+internal import RouteServer
 internal import V2Store
 internal import NIOCore
 
@@ -8,7 +9,7 @@ internal import NIOCore
 ///     +-----------+--------------+------+-----------+
 ///     |<------ a stream's chunk ------->|
 ///     |<--------- a long poll's whole rest -------->|
-///                 |<- HTTP/1.0 ->|
+///                 |<- unchunked >|
 ///
 /// All watchers get slices of the same memory. Each client thread encodes the event for itself:
 /// encoding costs less than sharing a reference count between processors.
@@ -69,16 +70,11 @@ struct SharedEvent {
     }
 
     /// Returns the bytes for a watcher of this kind.
-    func slice(isStream: Bool, isHTTP10: Bool) -> ByteBuffer {
-        let range = isHTTP10 ? json : 0..<(isStream ? chunkEnd : bytes.writerIndex)
+    func slice(isStream: Bool, isUnchunked: Bool) -> ByteBuffer {
+        let range = isUnchunked ? json : 0..<(isStream ? chunkEnd : bytes.writerIndex)
         guard let slice = bytes.getSlice(at: range.lowerBound, length: range.count) else {
             preconditionFailure("an event was encoded")
         }
         return slice
     }
-}
-
-/// The end of a chunked body.
-enum ChunkEnd {
-    static let text = "0\r\n\r\n"
 }

@@ -33,8 +33,8 @@ package final class V3LoopService: LoopService {
         grpc = GRPCService(loop: v3.loop, settings: transport, methods: v3.methods)
     }
 
-    package func accept(_ channel: any Channel, isSecure: Bool) throws {
-        try grpc.accept(channel, isSecure: isSecure)
+    package func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
+        try grpc.accept(channel, isSecure: isSecure, choice)
     }
 
     package func refuse(_ channel: any Channel) throws { try grpc.refuse(channel) }

@@ -1,10 +1,9 @@
 internal import ClientPort
 internal import MemberEngine
-internal import NIOCore
 
 /// The continuations of one event loop that wait for the engine. They share one slot of the loop,
 /// because a call of any transport may wait several times. The engine limits their number.
-final class Waiters {
+final class Waiters: OutcomeReceiver {
     private var waiting: [UInt32: Waiter] = [:]
     private var next = Ticket.unanswered
 
@@ -17,22 +16,8 @@ final class Waiters {
     }
 
     func remove(_ ticket: Ticket) { waiting[ticket.request] = nil }
-}
-
-extension Waiters: PortConnection {
-    var channel: (any Channel)? { nil }
-    var descriptor: CInt? { nil }
-    var idleSince: Int64? { nil }
 
     func receive(_ outcome: Outcome, request: UInt32) {
         waiting.removeValue(forKey: request)?.receive(outcome)
     }
-
-    // The calls' own connections have the output, and are stopped by the loop.
-    func flush() {}
-    func runTurn() -> Int { 0 }
-    func checkTimeouts(now: Int64) {}
-    func stop() {}
-    func evict() {}
-    func cut() {}
 }

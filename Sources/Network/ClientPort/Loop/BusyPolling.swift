@@ -25,7 +25,7 @@ struct BusyPolling {
 
     private let isPossible: Bool
     /// The connection of the last request.
-    private(set) var slot: UInt32 = .max
+    private var slot: UInt32 = .max
     private var streak = 0
     private var backoff = PollBackoff()
 

@@ -1,4 +1,4 @@
-internal import HTTPServer
+package import HTTPServer
 internal import Logging
 package import MemberEngine
 package import NIOCore
@@ -14,13 +14,11 @@ package final class ClientLoop {
     package private(set) var now = MachineClock.monotonicNanoseconds
     package private(set) var isStopping = false
 
-    private let limits: ConnectionLimits
+    package let limits: ConnectionLimits
     private var services: [any LoopService] = []
     /// One for each service.
     private var prefaces: [[UInt8]] = []
     private var slots: ConnectionSlots
-    /// The slots that hold no connection.
-    private var receiverSlots: [UInt32] = []
     private var watchIDs: WatchIDs
     private var unflushed: [any PortConnection] = []
     private var deferred = DeferredConnections()
@@ -49,20 +47,22 @@ package final class ClientLoop {
     // MARK: - Connections
 
     func accept(_ channel: any Channel, isSecure: Bool, _ choice: ProtocolChoice) throws {
-        guard let usual = services.dropFirst(choice == .others ? 1 : 0).first else {
-            return channel.close(promise: nil)
+        guard !services.isEmpty else { return channel.close(promise: nil) }
+        let hasRoom = makeRoom()
+        // With TLS the handshake may have promised HTTP/2, so a refusal waits for the first bytes.
+        guard services.count > 1, hasRoom || isSecure else {
+            let usual = services[choice == .grpc ? services.count - 1 : 0]
+            return try hasRoom
+                ? usual.accept(channel, isSecure: isSecure, choice) : usual.refuse(channel)
         }
-        guard makeRoom() else { return try usual.refuse(channel) }
-        guard services.count > 1, choice != .first else {
-            return try usual.accept(channel, isSecure: isSecure)
-        }
-        let selector = ProtocolSelector(self, prefaces, timeout: limits.headTimeout) { [services] in
-            guard $0 > 0 || choice == .all else {
+        let selector = ProtocolSelector(self, prefaces, isRefused: !hasRoom) { [services] in
+            guard hasRoom else { return try services[$0].refuse(channel) }
+            guard $0 > 0 || choice != .grpc else {
                 Self.log.warning(
                     "closed a connection: with --listen-client-http-urls its port is for gRPC only")
                 throw ChannelError.operationUnsupported
             }
-            try services[$0].accept(channel, isSecure: isSecure)
+            try services[$0].accept(channel, isSecure: isSecure, choice)
         }
         try channel.pipeline.syncOperations.addHandler(selector)
     }
@@ -87,28 +87,34 @@ package final class ClientLoop {
 
     /// Gives the connection a slot, and returns the ticket for its first request. The connection
     /// numbers its further requests from there, wrapping.
-    package func add(_ connection: any PortConnection) -> Ticket {
-        counts.countOpened()
-        return slots.add(connection)
+    ///
+    /// - Parameters:
+    ///   - receiver: nil if the connection uses no ticket.
+    ///   - isCounted: whether it counts against the limit of connections.
+    package func add(
+        _ connection: any PortConnection, receiver: (any OutcomeReceiver)? = nil,
+        isCounted: Bool = true
+    ) -> Ticket {
+        var slot = ConnectionSlots.Slot(connection, receiver)
+        slot.isCounted = isCounted
+        if isCounted { counts.countOpened() }
+        return slots.add(slot)
     }
 
-    /// Gives a slot to a receiver of outcomes that is no connection. It keeps the slot for good.
-    package func add(receiver: any PortConnection) -> Ticket {
-        let ticket = slots.add(receiver)
-        receiverSlots.append(ticket.connection)
-        return ticket
-    }
+    /// Gives a slot to a receiver that answers on any connection. It keeps the slot for good.
+    package func add(receiver: any OutcomeReceiver) -> Ticket { slots.add(.init(nil, receiver)) }
 
     /// Frees a connection's slot.
     ///
     /// - Parameter next: the first ticket that the connection has not used.
     package func remove(next: Ticket) {
-        slots.remove(next: next)
-        counts.countClosed()
+        if slots.remove(next: next).isCounted { counts.countClosed() }
     }
 
-    /// Returns the connection in the ticket's slot, which may be a later one than the ticket's.
-    package func connection(of ticket: Ticket) -> (any PortConnection)? { slots[ticket.connection] }
+    /// Returns the receiver in the ticket's slot, which may be a later one than the ticket's.
+    package func receiver(of ticket: Ticket) -> (any OutcomeReceiver)? {
+        slots.receiver(in: ticket.connection)
+    }
 
     /// Returns nil if this loop has `WatchID.indicesMax` watches.
     package func makeWatchID() -> WatchID? { watchIDs.make() }
@@ -136,7 +142,9 @@ package final class ClientLoop {
 
     /// Polls for the next request if the connection is the only active one. See `BusyPolling`.
     package func pollForNextRequest(slot: UInt32) {
-        guard busyPolling.isWorthwhile(after: slot), let socket = slots[slot]?.descriptor else {
+        guard busyPolling.isWorthwhile(after: slot),
+            let socket = slots.connection(in: slot)?.descriptor
+        else {
             return
         }
         busyPolling.wait(for: socket)
@@ -148,8 +156,6 @@ package final class ClientLoop {
 
     /// Flushes the connection at the end of the batch. Call it once until then.
     package func scheduleFlush(of connection: any PortConnection) { unflushed.append(connection) }
-
-    package var unflushedCount: Int { unflushed.count }
 
     /// Ends a batch: sends the answers, and wakes the engine if it has work.
     package func flush() {
@@ -190,14 +196,12 @@ package final class ClientLoop {
         for service in services { service.willDeliver(answers) }
         for reply in replies { reply() }
         for (ticket, outcome) in answers {
-            slots[ticket.connection]?.receive(outcome, request: ticket.request)
+            slots.receiver(in: ticket.connection)?.receive(outcome, request: ticket.request)
         }
+        let answered = answers.count == 1 ? unflushed.last?.slot : nil
         flush()
         if !changes.isEmpty { for service in services { service.deliver(changes) } }
-        guard answers.count == 1, !changes.namesWatches else { return }
-        // A receiver answers on another connection. With a lone client, that made the last request.
-        let slot = answers[0].0.connection
-        pollForNextRequest(slot: receiverSlots.contains(slot) ? busyPolling.slot : slot)
+        if let answered, !changes.namesWatches { pollForNextRequest(slot: answered) }
     }
 
     /// Called at least twice a second. Runs the idle check about once a second.

@@ -1,11 +1,18 @@
 package import MemberEngine
 
-/// The connections of one event loop, by the slots that their tickets name.
+/// The connections and receivers of one event loop, by the slots that their tickets name.
 struct ConnectionSlots {
-    private struct Slot {
+    struct Slot {
         var connection: (any PortConnection)?
+        var receiver: (any OutcomeReceiver)?
+        /// Whether it counts against the limit of connections.
+        var isCounted = false
         /// A free slot keeps the number of the next request, so that no ticket is used twice.
-        var nextRequest: UInt32
+        fileprivate var nextRequest: UInt32 = 0
+
+        init(_ connection: (any PortConnection)?, _ receiver: (any OutcomeReceiver)?) {
+            (self.connection, self.receiver) = (connection, receiver)
+        }
     }
 
     private var slots: [Slot] = []
@@ -14,26 +21,32 @@ struct ConnectionSlots {
 
     init(thread: UInt8) { threadBits = UInt32(thread) << Ticket.slotBits }
 
-    /// Returns the ticket for the connection's first request.
-    mutating func add(_ connection: any PortConnection) -> Ticket {
+    /// Returns the ticket for the slot's first request.
+    mutating func add(_ slot: Slot) -> Ticket {
         guard let index = free.popLast() else {
-            slots.append(Slot(connection: connection, nextRequest: 0))
+            slots.append(slot)
             return Ticket(connection: threadBits | UInt32(slots.count - 1), request: 0)
         }
-        slots[Int(index)].connection = connection
-        return Ticket(connection: threadBits | index, request: slots[Int(index)].nextRequest)
+        let request = exchange(&slots[Int(index)], with: slot).nextRequest
+        return Ticket(connection: threadBits | index, request: request)
     }
 
-    mutating func remove(next: Ticket) {
+    mutating func remove(next: Ticket) -> Slot {
         let index = next.connection & Ticket.slotMask
         precondition(slots[Int(index)].connection != nil, "a connection is removed once")
-        slots[Int(index)] = Slot(connection: nil, nextRequest: next.request)
         free.append(index)
+        defer { slots[Int(index)].nextRequest = next.request }
+        return exchange(&slots[Int(index)], with: Slot(nil, nil))
     }
 
-    subscript(slot: UInt32) -> (any PortConnection)? {
+    func connection(in slot: UInt32) -> (any PortConnection)? {
         let index = Int(slot & Ticket.slotMask)
         return index < slots.count ? slots[index].connection : nil
+    }
+
+    func receiver(in slot: UInt32) -> (any OutcomeReceiver)? {
+        let index = Int(slot & Ticket.slotMask)
+        return index < slots.count ? slots[index].receiver : nil
     }
 
     /// Visits the connections that are open at the call. `body` may add and remove connections.

@@ -1,3 +1,4 @@
+internal import HTTPServer
 internal import MemberEngine
 internal import NIOCore
 internal import Platform
@@ -10,23 +11,28 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
 
+    /// The time that a refused client gets for its handshake.
+    private static let refusalTimeout = Duration.seconds(2)
+
     private let loop: ClientLoop
     private let prefaces: [[UInt8]]
-    private let timeout: Duration
+    private let isRefused: Bool
     private let select: (Int) throws -> Void
-    private var slot: (context: ChannelHandlerContext, ticket: Ticket)?
+    private var entry: (context: ChannelHandlerContext, ticket: Ticket)?
     private var received = ByteBuffer()
     /// When the connection was accepted, and then when its first byte came.
     private var since = MachineClock.monotonicNanoseconds
 
     /// - Parameters:
-    ///   - timeout: from the first byte to the end of a preface.
+    ///   - isRefused: the port is full, and `select` only says so.
     ///   - select: adds the handlers of the protocol with this index.
     init(
-        _ loop: ClientLoop, _ prefaces: [[UInt8]], timeout: Duration,
+        _ loop: ClientLoop, _ prefaces: [[UInt8]], isRefused: Bool,
         select: @escaping (Int) throws -> Void
     ) {
-        (self.loop, self.prefaces, self.timeout, self.select) = (loop, prefaces, timeout, select)
+        (self.loop, self.prefaces, self.isRefused, self.select) = (
+            loop, prefaces, isRefused, select
+        )
     }
 
     /// Returns the index of the protocol, or nil if that needs more bytes.
@@ -37,18 +43,18 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
-        slot = (context, loop.add(self))
+        entry = (context, loop.add(self, isCounted: !isRefused))
         if loop.isStopping { cut() }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) { freeSlot() }
 
     private func freeSlot() {
-        if let ticket = slot.take()?.ticket { loop.remove(next: ticket) }
+        if let ticket = entry.take()?.ticket { loop.remove(next: ticket) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard slot != nil else { return context.fireChannelRead(data) }
+        guard entry != nil else { return context.fireChannelRead(data) }
         if received.readableBytes == 0 { since = MachineClock.monotonicNanoseconds }
         received.writeImmutableBuffer(unwrapInboundIn(data))
         guard let index = Self.match(received.readableBytesView, prefaces) else { return }
@@ -62,22 +68,21 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
 
     // MARK: - PortConnection
 
-    var channel: (any Channel)? { slot?.context.channel }
+    var slot: UInt32 { (entry?.ticket ?? .unanswered).connection }
+    var channel: (any Channel)? { entry?.context.channel }
     var descriptor: CInt? { nil }
-    var idleSince: Int64? { received.readableBytes == 0 ? since : nil }
-
-    /// Drops a late answer for an earlier connection in this slot.
-    func receive(_ outcome: Outcome, request: UInt32) {}
+    var idleSince: Int64? { received.readableBytes == 0 && !isRefused ? since : nil }
 
     // The selector has no output.
     func flush() {}
     func runTurn() -> Int { 0 }
 
     func checkTimeouts(now: Int64) {
-        if received.readableBytes > 0, now - since > timeout.inNanoseconds { cut() }
+        let timeout = isRefused ? Self.refusalTimeout : loop.limits.headTimeout
+        if isRefused || received.readableBytes > 0, now - since > timeout.inNanoseconds { cut() }
     }
 
     func stop() { cut() }
     func evict() { cut() }
-    func cut() { slot?.context.close(promise: nil) }
+    func cut() { entry?.context.close(promise: nil) }
 }

@@ -1,0 +1,59 @@
+internal import NIOCore
+internal import NIOHTTP1
+
+/// Keeps the fields of a request until it is known whether the request is gRPC's or a route's.
+struct RouteFields {
+    /// The limit of all fields together. libnghttp2 takes no single field above 64 KiB.
+    static var bytesMax: Int { 128 << 10 }
+    private static var keptBytesMax: Int { 2 << 10 }
+
+    /// For each field two lengths, its name and its value.
+    private var bytes = ByteBuffer()
+
+    /// The memory beyond the usual.
+    var extraBytes: Int { max(0, bytes.capacity - Self.keptBytesMax) }
+
+    mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+        bytes.writeMultipleIntegers(UInt32(name.count), UInt32(value.count))
+        bytes.writeBytes(name)
+        bytes.writeBytes(value)
+    }
+
+    mutating func removeAll() {
+        if extraBytes > 0 { bytes = ByteBuffer() } else { bytes.clear() }
+    }
+
+    /// Returns the request as HTTP/1.1 would have it, or nil if it lacks its method or its path.
+    func head() -> HTTPRequestHead? {
+        var head = HTTPRequestHead(version: .http1_1, method: .RAW(value: ""), uri: "")
+        var (rest, host) = (bytes, String?.none)
+        while let (nameCount, valueCount) = rest.readMultipleIntegers(as: (UInt32, UInt32).self),
+            let name = rest.readString(length: Int(nameCount)),
+            let value = rest.readSlice(length: Int(valueCount))
+        {
+            switch name {
+            case ":method": head.method = HTTPMethod(rawValue: String(buffer: value))
+            case ":path": head.uri = Self.escaped(value)
+            case ":authority", "host": host = host ?? String(buffer: value)
+            // These describe a connection of HTTP/1, and mean nothing on a stream.
+            case ":scheme", "connection", "transfer-encoding", "upgrade": break
+            default: head.headers.add(name: name, value: String(buffer: value))
+            }
+        }
+        head.headers.add(name: "host", value: host ?? "")
+        return head.method.rawValue.isEmpty || head.uri.isEmpty ? nil : head
+    }
+
+    /// Escapes the bytes that a request line cannot hold.
+    private static func escaped(_ path: ByteBuffer) -> String {
+        var text: [UInt8] = []
+        for byte in path.readableBytesView {
+            if (0x21...0x7E).contains(byte) {
+                text.append(byte)
+            } else {
+                text += ((byte < 16 ? "%0" : "%") + String(byte, radix: 16)).utf8
+            }
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+}

@@ -1,0 +1,46 @@
+internal import ClientPort
+internal import HTTPServer
+internal import Logging
+internal import NIOCore
+
+/// Keeps the memory of all connections within the budget. See `HeldMemory`.
+extension ClientConnection {
+    /// The bytes that the channel or the stream has not sent.
+    var queuedBytes: Int {
+        stream?.unsentBytes ?? (socket.mayHaveQueued ? context?.channel.queuedBytes ?? 0 : 0)
+    }
+
+    /// Called after each read and each flush. It may close the connection.
+    @inline(__always)
+    func chargeMemory() {
+        let input = held.headBytes + order.heldBytes + (intake.isIdle ? 0 : intake.heldBytes)
+        if input + held.answerBytes + held.chargedBytes > HeldMemory.freeBytes { charge(input) }
+    }
+
+    @inline(never)
+    private func charge(_ input: Int) {
+        guard isOpen else { return }
+        // A buffer stays whole until its last byte is sent.
+        let unsent = queuedBytes + (outgoing.readableBytes > 0 ? outgoing.writerIndex : 0)
+        held.answerBytes = min(held.answerBytes, unsent)
+        guard held.charge(input + held.answerBytes, to: service.settings.requestMemory) else {
+            RouteService.log.warning(
+                """
+                closed a client's connection: incomplete requests and unread answers take too much \
+                memory. Look for clients that do not read, or raise the memory limit
+                """)
+            return cut()
+        }
+        if held.chargedBytes > 0 { fitBuffers() }
+    }
+
+    /// Keeps the buffers of the connection small while the member is short of memory.
+    func fitBuffers() {
+        let isShort = Budget.isMemberFull || service.settings.requestMemory.isExceeded
+        guard isShort != hasSmallBuffers, let channel = context?.channel else { return }
+        hasSmallBuffers = isShort
+        if isShort, outgoing.readableBytes == 0 { outgoing = ByteBuffer() }
+        // It fails only on a closed channel.
+        try? RouteService.setReadSize(of: channel, isSmall: isShort)
+    }
+}
