@@ -59,7 +59,7 @@ import Testing
         func output(_ line: String) throws -> [String] { try session.run(Self.plain + line) }
         #expect(
             try output(
-                "e -w simple put k 3; e --no-sync set put 2; e get put; "
+                "e -w simple put k 3; e --no-sync set put 2; e get put 2>/dev/null; "
                     + "ETCDCTL_API=3 e get k; e auth status | head -1"
             )
                 == ["1|OK", "1|2", "1|2", "1|k", "1|3", "1|Authentication Status: false"])
@@ -70,9 +70,19 @@ import Testing
             "ETCDCTL_API=3 e ls", "ETCDCTL_API=3 e member nosuch",
         ]
         for line in unknown { #expect(try output(line).last?.hasPrefix("exit") == true, "\(line)") }
+        #expect(try output("e get --prefix k") == ["1|k", "1|3"])
         #expect(
-            try output("e get --prefix k").suffix(2).first?.hasSuffix("Set ETCDCTL_API=3 for it.")
-                == true)
+            try output("ETCDCTL_API=2 e get --prefix k").suffix(2).first?
+                .hasSuffix("Set ETCDCTL_API=3 for it.") == true)
+    }
+
+    @Test(arguments: [
+        ("compact 1", "compaction 1"), ("user del x", "user delete x"), ("del d", "del d"),
+        ("en he", "endpoint health"), ("role g", "role g"), ("d x", "d x"), ("comp", "comp"),
+    ])
+    func onlyAUniqueBeginningNamesACommand(_ typed: String, _ whole: String) {
+        let words = typed.split(separator: " ").map(String.init)
+        #expect(Etcdctl3Command.expand(words).joined(separator: " ") == whole)
     }
 
     @Test func savesChecksAndRestoresASnapshot() throws {

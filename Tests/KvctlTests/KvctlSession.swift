@@ -14,15 +14,18 @@ struct KvctlSession {
     init(_ cluster: KvdCluster) throws {
         endpoints = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }.joined(separator: ",")
         folder = try TemporaryFolder()
-        try FileManager.default.createSymbolicLink(
-            atPath: folder.path("kvctl"),
-            withDestinationPath: ProcessSupport.executable("kvctl").path)
+        for name in ["kvctl", "etcdctl"] {
+            try FileManager.default.createSymbolicLink(
+                atPath: folder.path(name),
+                withDestinationPath: ProcessSupport.executable("kvctl").path)
+        }
     }
 
     /// Starts a cluster, which ends when the caller releases it.
-    static func started(size: Int = 1, extra: [String] = calm) throws -> (KvdCluster, KvctlSession)
-    {
-        let cluster = try KvdCluster(size: size, extra: extra)
+    static func started(
+        size: Int = 1, extra: [String] = calm, server: URL = ProcessSupport.executable("kvd")
+    ) throws -> (KvdCluster, KvctlSession) {
+        let cluster = try KvdCluster(size: size, extra: extra, executable: server)
         try cluster.startAll()
         try cluster.waitReady()
         return (cluster, try KvctlSession(cluster))

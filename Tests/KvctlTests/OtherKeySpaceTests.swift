@@ -33,7 +33,7 @@ import Testing
 
     @Test func authAndSnapshotsOfV3NameTheV2Keys() throws {
         try kvctl.expect(
-            "ln -s kvctl etcdctl; etcdctl snapshot save s >/dev/null", "", errors: "lacks the v2")
+            "etcdctl snapshot save s >/dev/null", "", errors: "lacks the v2")
         try kvctl.expect(
             "export KVCTL_API=3; kvctl user add root:pw; kvctl auth enable", "", errors: "--api 2")
         try kvctl.expect("kvctl export >/dev/null", "", errors: "may have keys")

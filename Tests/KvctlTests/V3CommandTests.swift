@@ -44,7 +44,7 @@ import Testing
         try expect("kvctl set /three 3; kvctl ls --api 2", "", errors: "v3 API has keys")
         try expect("kvctl get /three --api 2", "", status: 1, errors: "Add --api 3")
         try expect("kvctl set /two 2 --api 2; kvctl get /two", "", status: 1, errors: "Add --api 2")
-        #expect(try !kvctl.run("kvctl get /none").errors.contains("--api"))
+        #expect(try !kvctl.run("kvctl get /none").errors.contains("Add --api"))
     }
 
     @Test func anExportKeepsBytesAndLeases() throws {

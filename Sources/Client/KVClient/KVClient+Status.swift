@@ -23,6 +23,30 @@ extension KVClient {
         public let storeIndex: UInt64
         /// Empty if the member reports no problems.
         public let problems: [Problem]
+        /// nil for a kvd that does not report them.
+        public let v3: V3Figures?
+        /// nil for a kvd that does not report it.
+        public let memory: Memory?
+
+        /// The state of the v3 key space.
+        public struct V3Figures: Equatable, Sendable, Decodable {
+            public let revision: Int64
+            public let keys: Int
+            /// The size of keys, history and leases, which the quota limits.
+            public let sizeBytes: Int
+            /// nil if there is no quota.
+            public let quotaBytes: Int?
+            /// Whether v3's auth is on.
+            public let auth: Bool
+            /// The reason why the cluster cannot take its first v3 write; nil if there is none.
+            public let refusal: String?
+        }
+
+        public struct Memory: Equatable, Sendable, Decodable {
+            public let usedBytes: Int
+            /// nil if the member has no limit.
+            public let limitBytes: Int?
+        }
 
         public struct Problem: Equatable, Sendable, Codable {
             public let name: String

@@ -72,10 +72,13 @@ package struct ChildProcess: Sendable {
     /// Waits for the child to exit. Returns its exit code, or 128 plus the signal number, as a
     /// shell does.
     @discardableResult
-    package func wait() -> Int32 {
+    package func wait() -> Int32 { Self.exitCode(waitForStatus()) }
+
+    /// Waits for the child to exit, and returns the status that `waitpid` reports.
+    package func waitForStatus() -> Int32 {
         var status: Int32 = 0
         while waitpid(id, &status, 0) < 0, errno == EINTR {}
-        return Self.exitCode(status)
+        return status
     }
 
     /// Converts the status that `waitpid` reports for a child that has exited.

@@ -6,7 +6,8 @@ enum AuthCommands {
     static func turn(_ context: EtcdctlContext, on isOn: Bool) async throws {
         try context.expectNoArguments()
         try await context.authClient().turnAuth(on: isOn, until: context.deadline)
-        Console.print("Authentication \(isOn ? "Enabled" : "Disabled")")
+        guard isOn else { return Console.print("Authentication Disabled") }
+        try await EtcdctlCommands.reportAuth(enabledFor: .v2, context.surveyConfiguration)
     }
 
     static func list(_ context: EtcdctlContext, _ kind: ClusterClient.AuthKind) async throws {

@@ -14,6 +14,33 @@ struct EtcdctlApp {
 
     init(program: String, _ line: [CommandWord]) { (self.program, self.line) = (program, line) }
 
+    /// The flags and arguments of the line; nil if it has no command, or a flag that is invalid.
+    var context: EtcdctlContext? {
+        let global = GoFlagSet(EtcdctlCommand.globalFlags, parsing: line)
+        var (words, commands) = (global.arguments[...], EtcdctlCommand.all)
+        while !global.isBroken, let name = words.first?.text,
+            let command = commands.first(where: { $0.names.contains(name) })
+        {
+            guard !command.subcommands.isEmpty else {
+                let own = GoFlagSet(command.flags + [.help], parsing: Self.flagsFirst(Array(words)))
+                return own.isBroken ? nil : EtcdctlContext(global: global, own: own)
+            }
+            (words, commands) = (words.dropFirst(), command.subcommands)
+        }
+        return nil
+    }
+
+    /// Whether etcdctl 2 has the command or the group that begins with these words.
+    func knows(_ names: [String]) -> Bool {
+        guard let name = names.first,
+            let command = EtcdctlCommand.all.first(where: { $0.names.contains(name) })
+        else { return false }
+        guard !command.subcommands.isEmpty, let second = names.dropFirst().first else {
+            return true
+        }
+        return command.subcommands.contains { $0.names.contains(second) }
+    }
+
     func run() async -> Int32 {
         let level = EtcdctlLevel(
             name: "etcdctl", helpName: program, usage: "A simple command line client for etcd.",
@@ -34,6 +61,8 @@ struct EtcdctlApp {
         } else {
             do { try await run(global.arguments, at: level, global) } catch let exit as Exit {
                 return exit.code
+            } catch is CancellationError {
+                return 1
             } catch {
                 // Errors of the member, user and role commands are printed here.
                 Console.error("\(error)")

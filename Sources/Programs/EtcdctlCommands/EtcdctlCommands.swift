@@ -1,12 +1,12 @@
 internal import CommandSupport
-internal import Foundation
+internal import KVClient
 
 /// Implements the program `kvctl` when it is called `etcdctl`.
 ///
 ///     ETCDCTL_API   commands of
 ///     2             etcdctl 2.3.8, to the byte
 ///     3             etcdctl 3.5
-///     not set       etcdctl 2.3.8 if it has the command, and etcdctl 3.5 otherwise
+///     not set       the version that `DialectChoice` finds for the line and the cluster
 ///
 /// `EtcdctlApp` parses a command line of version 2 and finds the command in `EtcdctlCommand.all`.
 /// Its commands send their requests through `ClusterClient`, which fails over as etcd's Go client
@@ -20,32 +20,30 @@ package enum EtcdctlCommands {
 
     /// Runs a command line without the program's name, and returns the exit code.
     package static func run(_ words: [CommandWord], program: String) async -> Int32 {
-        switch ProcessInfo.processInfo.environment["ETCDCTL_API"] ?? "" {
+        switch givenVersion {
+        case nil: return await DialectChoice(program: program, words).run()
+        case "2": return await EtcdctlApp(program: program, words).run()
         case "3": return await Etcdctl3App(words).run()
-        case "" where isOnlyOfVersion3(words): return await Etcdctl3App(words).run()
-        case "", "2": return await EtcdctlApp(program: program, words).run()
-        case let version:
+        case let version?:
             Console.error("unsupported API version: \(version)")
             return 1
         }
     }
 
-    private static func isOnlyOfVersion3(_ words: [CommandWord]) -> Bool {
-        let global = GoFlagSet(EtcdctlCommand.globalFlags, parsing: words)
-        if !global.isBroken, hasCommand(global.arguments.prefix(2).map(\.text)) { return false }
-        let app = Etcdctl3App(words)
-        guard let name = app.names.first, app.isKnown else { return false }
-        return !hasCommand(app.command?.path ?? [name])
-    }
+    private static var givenVersion: String? { Environment.value(of: "ETCDCTL_API") }
 
-    /// Whether etcdctl 2 has the command that begins with these words.
-    private static func hasCommand(_ names: [String]) -> Bool {
-        guard let name = names.first,
-            let command = EtcdctlCommand.all.first(where: { $0.names.contains(name) })
-        else { return false }
-        guard !command.subcommands.isEmpty, let second = names.dropFirst().first else {
-            return true
+    /// Ends `auth enable`. It fails if the other API has open keys, unless the user has chosen the
+    /// API and so knows that there are two.
+    static func reportAuth(enabledFor api: APIVersion, _ configuration: KVClient.Configuration?)
+        async throws
+    {
+        if let configuration,
+            await OpenKeys.note(
+                beside: api, like: configuration, as: "etcdctl", option: DialectChoice.option),
+            givenVersion == nil
+        {
+            throw Exit(1)
         }
-        return command.subcommands.contains { $0.names.contains(second) }
+        Console.print("Authentication Enabled")
     }
 }

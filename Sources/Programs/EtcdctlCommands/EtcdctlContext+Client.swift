@@ -127,7 +127,16 @@ extension EtcdctlContext {
         return urls
     }
 
-    func transport() throws(ClusterError) -> HTTPTransport {
+    /// The endpoints and certificates, for `KeySpaceSurvey`; nil if they are invalid.
+    var surveyConfiguration: KVClient.Configuration? {
+        guard let urls = try? endpoints(), let files = try? tlsFiles() else { return nil }
+        var configuration = KVClient.Configuration(endpoints: urls.map(\.text), tls: files)
+        configuration.learnsMembers = false
+        configuration.answerTimeout = global.duration("total-timeout")
+        return configuration
+    }
+
+    private func tlsFiles() throws(ClusterError) -> TLSFiles {
         let authorities = setting("ca-file", "ETCDCTL_CA_FILE")
         let certificate = setting("cert-file", "ETCDCTL_CERT_FILE")
         let key = setting("key-file", "ETCDCTL_KEY_FILE")
@@ -149,7 +158,11 @@ extension EtcdctlContext {
         }
         // A file without certificates is not an error. The client then trusts no server.
         if !authorities.isEmpty { files.trustedAuthorities = authorities }
-        let limit = global.duration("total-timeout")
+        return files
+    }
+
+    func transport() throws(ClusterError) -> HTTPTransport {
+        let (files, limit) = (try tlsFiles(), global.duration("total-timeout"))
         do throws(TransportError) {
             return try HTTPTransport(
                 tls: files,

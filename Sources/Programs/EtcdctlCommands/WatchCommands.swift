@@ -83,6 +83,7 @@ enum WatchCommands {
                     index = Int(truncatingIfNeeded: answer.node.modifiedIndex) &+ 1
                     return answer
                 } catch {
+                    try Task.checkCancellation()
                     // A member that stops ends its watches without an event.
                     guard error == .emptyBody else { throw context.fail(error, code: 4) }
                 }

@@ -22,13 +22,22 @@ struct ConnectionOptions: ParsableArguments {
         completion: .file())
     var passwordFile: String?
     @Option(
-        help: "Certificates that servers are trusted by. Default: $ETCDCTL_CA_FILE.",
+        help: ArgumentHelp(
+            "Certificates that servers are trusted by. Also --cacert.",
+            discussion: "Default: $ETCDCTL_CA_FILE, or $ETCDCTL_CACERT."),
         completion: .file())
     var caFile: String?
-    @Option(help: "This client's certificate. Default: $ETCDCTL_CERT_FILE.", completion: .file())
+    @Option(
+        help: ArgumentHelp(
+            "This client's certificate. Also --cert.",
+            discussion: "Default: $ETCDCTL_CERT_FILE, or $ETCDCTL_CERT."), completion: .file())
     var certFile: String?
-    @Option(help: "Its key. Default: $ETCDCTL_KEY_FILE.", completion: .file())
+    @Option(
+        help: ArgumentHelp(
+            "Its key. Also --key.", discussion: "Default: $ETCDCTL_KEY_FILE, or $ETCDCTL_KEY."),
+        completion: .file())
     var keyFile: String?
+    @OptionGroup var etcdctl3: Etcdctl3Certificates
     @Option(
         help: ArgumentHelp(
             "How long each member may take to answer, such as 3 or 500ms. Default: 10 seconds.",
@@ -36,8 +45,13 @@ struct ConnectionOptions: ParsableArguments {
     var timeout: TimeLimit?
     @Option(
         help: ArgumentHelp(
-            "The API, each with keys and users of its own: 2 or 3. Default: $KVCTL_API, or 2.",
-            valueName: "version"))
+            "The API, each with keys and users of its own: 2 or 3.",
+            discussion: "Default: $KVCTL_API, or 3 if v3 has data and v2 has no keys, or 2.",
+            valueName: "version"), completion: .list(APIVersion.allCases.map(\.rawValue)),
+        transform: { text in
+            if let version = APIVersion(rawValue: text) { return version }
+            throw ValidationError("Give 2 or 3.")
+        })
     var api: APIVersion?
     @Option(name: [.long, .customShort("o")], help: "How to print: plain or json.")
     var output = OutputFormat.plain
@@ -59,7 +73,7 @@ struct ConnectionOptions: ParsableArguments {
             ("api", api?.rawValue),
         ]
         return options.compactMap { name, value in value.map { "--\(name)=\($0)" } }
-            + (curl ? ["--curl"] : [])
+            + etcdctl3.words + (curl ? ["--curl"] : [])
     }
 
     var isV3: Bool { (api?.rawValue ?? Environment.value(of: "KVCTL_API")) == "3" }
@@ -79,23 +93,40 @@ struct ConnectionOptions: ParsableArguments {
     func v3() throws -> V3KeySpace { V3KeySpace(try client().v3) }
 
     var otherKeySpace: OtherKeySpace? {
-        OtherKeySpace(like: KVClient.Configuration(endpoints: endpointList, tls: tls), usesV3: isV3)
+        OtherKeySpace(like: anonymous, usesV3: isV3)
+    }
+
+    /// The endpoints, certificates and time limits, without a user.
+    var anonymous: KVClient.Configuration {
+        let text =
+            endpoints ?? Environment.value(of: "ETCDCTL_ENDPOINTS") ?? Environment.value(
+                of: "ETCDCTL_ENDPOINT")
+            ?? Environment.value(of: "ETCDCTL_PEERS") ?? "http://127.0.0.1:2379"
+        let (files, isOfEtcdctl3) = etcdctl3.filling(
+            TLSFiles(trustedAuthorities: caFile, certificate: certFile, key: keyFile),
+            mayUseTLS: Self.urls(text, scheme: "https").contains { $0.hasPrefix("https") })
+        // With certificates, etcdctl 3 uses TLS for an endpoint without a scheme.
+        var configuration = KVClient.Configuration(
+            endpoints: Self.urls(text, scheme: isOfEtcdctl3 ? "https" : "http"), tls: files)
+        configuration.learnsMembers = false
+        if let limit = timeout?.duration {
+            (configuration.connectTimeout, configuration.answerTimeout) = (limit, limit)
+        }
+        return configuration
     }
 
     /// - Parameters:
     ///   - learnsMembers: true for long-running commands, which may outlive a member.
     ///   - answerTimeout: the command's default for `--timeout`.
     func client(learnsMembers: Bool = false, answerTimeout: Duration? = nil) throws -> KVClient {
-        var configuration = KVClient.Configuration(endpoints: endpointList)
+        var configuration = anonymous
         configuration.learnsMembers = learnsMembers
-        if let limit = timeout?.duration ?? answerTimeout { configuration.answerTimeout = limit }
-        if let timeout { configuration.connectTimeout = timeout.duration }
+        if timeout == nil, let answerTimeout { configuration.answerTimeout = answerTimeout }
         configuration.credentials = try credentials()
-        configuration.tls = tls
         if curl {
             let line = CurlLine(
-                tls: tls, user: configuration.credentials?.user,
-                sockets: endpointList.compactMap(SocketEndpoint.init))
+                tls: configuration.tls, user: configuration.credentials?.user,
+                sockets: configuration.endpoints.compactMap(SocketEndpoint.init))
             configuration.observer = { Console.error(line.text($0)) }
         }
         do throws(KVClientError) { return try KVClient(configuration) } catch {
@@ -106,7 +137,23 @@ struct ConnectionOptions: ParsableArguments {
     /// Whether `credentials` would ask for a password.
     var asksForPassword: Bool { passwordFile == nil && userText?.contains(":") == false }
 
-    private var userText: String? { user ?? Environment.value(of: "ETCDCTL_USERNAME") }
+    private var userText: String? {
+        user ?? Environment.value(of: "ETCDCTL_USERNAME") ?? (isV3 ? Self.userOfEtcdctl3 : nil)
+    }
+
+    /// These options for members and backups, which v3's root may manage by either API.
+    var forAdministration: ConnectionOptions {
+        var options = self
+        if userText == nil, passwordFile == nil { options.user = Self.userOfEtcdctl3 }
+        return options
+    }
+
+    /// `USER:PASSWORD` from etcdctl 3's variables; nil unless they have both.
+    private static var userOfEtcdctl3: String? {
+        guard let user = Environment.value(of: "ETCDCTL_USER") else { return nil }
+        if let password = Environment.value(of: "ETCDCTL_PASSWORD") { return "\(user):\(password)" }
+        return user.contains(":") ? user : nil
+    }
 
     func credentials() throws -> KVClient.Credentials? {
         // The file takes the place of a password in the variable.
@@ -116,24 +163,11 @@ struct ConnectionOptions: ParsableArguments {
         return try Self.credentials(name, passwordFile: passwordFile)
     }
 
-    private var endpointList: [String] {
-        let text =
-            endpoints ?? Environment.value(of: "ETCDCTL_ENDPOINTS") ?? Environment.value(
-                of: "ETCDCTL_ENDPOINT")
-            ?? Environment.value(of: "ETCDCTL_PEERS") ?? "http://127.0.0.1:2379"
-        return Self.urls(text)
-    }
-
-    /// Splits a list of URLs. The scheme defaults to `http`.
-    static func urls(_ text: String) -> [String] {
-        text.split(separator: ",").map { $0.contains("://") ? String($0) : "http://\($0)" }
-    }
-
-    private var tls: TLSFiles {
-        TLSFiles(
-            trustedAuthorities: caFile ?? Environment.value(of: "ETCDCTL_CA_FILE"),
-            certificate: certFile ?? Environment.value(of: "ETCDCTL_CERT_FILE"),
-            key: keyFile ?? Environment.value(of: "ETCDCTL_KEY_FILE"))
+    /// Splits a list of URLs.
+    ///
+    /// - Parameter scheme: for those that have none.
+    static func urls(_ text: String, scheme: String = "http") -> [String] {
+        text.split(separator: ",").map { $0.contains("://") ? String($0) : "\(scheme)://\($0)" }
     }
 
     /// Parses `USER` or `USER:PASSWORD`. Asks for the password if there is neither one nor a file.
@@ -159,11 +193,6 @@ struct ConnectionOptions: ParsableArguments {
         let password = parts.count > 1 ? parts[1] : Password.askQuietly("(\(text)) Password: ")
         return KVClient.Credentials(user: parts[0], password: password)
     }
-}
-
-enum APIVersion: String, ExpressibleByArgument, CaseIterable {
-    case v2 = "2"
-    case v3 = "3"
 }
 
 enum OutputFormat: String, ExpressibleByArgument, CaseIterable { case plain, json }

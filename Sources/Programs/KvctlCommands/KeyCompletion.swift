@@ -29,6 +29,11 @@ enum KeyCompletion {
         var connection = command.connection
         connection.user = connection.user ?? user
         (connection.timeout, connection.curl) = (TimeLimit(argument: "2s"), false)
+        if let subject = command.subject,
+            (try? await connection.chooseAPI(for: subject, isQuiet: true)) == nil
+        {
+            return []
+        }
         guard !connection.asksForPassword, let space = try? connection.keySpace(),
             var names = try? await space.names(beginningWith: typed)
         else { return [] }

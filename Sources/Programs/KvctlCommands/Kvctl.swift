@@ -9,7 +9,11 @@ struct Kvctl: AsyncParsableCommand {
         commandName: "kvctl",
         abstract: "Read, write, watch and look after kvd and etcd.",
         discussion: """
-            Without a command on a terminal it is a shell. Called etcdctl, it is etcdctl 2.3.8.
+            The v2 and the v3 API have separate keys and users. Without --api, a command uses v3 \
+            if that has data and v2 has no keys, and v2 otherwise.
+
+            Without a command on a terminal it is a shell. Called etcdctl, it takes the commands \
+            of etcdctl 3.5 and 2.3.8.
 
             Exit codes: 0 all went well; 1 it did not; 2 the command makes no sense.
             """,
@@ -61,20 +65,6 @@ struct Kvctl: AsyncParsableCommand {
         return [command, words[..<start], words[command.endIndex...]].flatMap(\.self)
     }
 
-    /// After a listing, or a key that is not found, says whether the other API has it.
-    private static func runWithHint(_ command: some KeyCommand) async throws {
-        var command = command
-        do { try await command.run() } catch {
-            var isMissing = error is KeyNotFound || (error as? KVClientError)?.code == .keyNotFound
-            if case KVClientError.notEtcd = error { isMissing = true }
-            guard isMissing else { throw error }
-            Console.note("kvctl: \(error)")
-            await command.connection.hintAtOtherAPI(command.key)
-            throw Exit(1)
-        }
-        if command is any DirectoryCommand { await command.connection.hintAtOtherAPI(command.key) }
-    }
-
     /// Runs one command line, and returns the exit code.
     ///
     /// Runs on the main actor, because completions block their thread while they wait for a task.
@@ -91,8 +81,8 @@ struct Kvctl: AsyncParsableCommand {
                 throw CommandError.usage("there is no command \(name). See kvctl --help")
             }
             var command = try parseAsRoot(commandFirst(words))
-            if let command = command as? any KeyCommand {
-                try await runWithHint(command)
+            if var command = command as? any ClusterCommand {
+                try await command.runOnCluster()
             } else if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {

@@ -3,7 +3,8 @@
 ///     Kvctl        the root command, and the exit codes
 ///     Commands/    the subcommands, by topic
 ///     KeySpace/    the keys of each API, for the commands that work alike on both
-///     V3/          what the commands do with `--api 3`
+///     V3/          what the commands do in v3
+///     Lock/        the locks of `lock`, and the process group of its command
 ///     Import/      the format of `export`, and `import`
 ///     Status/      the state of members and cluster
 ///     Shell/       the interactive shell and its line editor

@@ -3,9 +3,15 @@ internal import CommandSupport
 internal import KVClient
 
 /// A command that takes a key or a directory, which can be completed.
-protocol KeyCommand: AsyncParsableCommand {
-    var connection: ConnectionOptions { get }
+protocol KeyCommand: ClusterCommand {
     var key: String { get }
+    /// Whether the command line makes sense only in v2.
+    var isOnlyOfV2: Bool { get }
+}
+
+extension KeyCommand {
+    var isOnlyOfV2: Bool { false }
+    var subject: KeySpaceChoice.Subject? { isOnlyOfV2 ? nil : .keys(key) }
 }
 
 /// A command that shows a directory. It is followed by a hint if the other API has keys there.
@@ -14,17 +20,24 @@ protocol DirectoryCommand: KeyCommand {}
 /// A command whose key and connection are in a group of arguments.
 protocol GroupedKeyCommand: KeyCommand {
     associatedtype Arguments: KeyAndConnection
-    var arguments: Arguments { get }
+    var arguments: Arguments { get set }
 }
 
 protocol KeyAndConnection: ParsableArguments {
-    var connection: ConnectionOptions { get }
+    var connection: ConnectionOptions { get set }
     var key: String { get }
 }
 
 extension GroupedKeyCommand {
-    var connection: ConnectionOptions { arguments.connection }
+    var connection: ConnectionOptions {
+        get { arguments.connection }
+        set { arguments.connection = newValue }
+    }
     var key: String { arguments.key }
+}
+
+extension GroupedKeyCommand where Arguments == DirectoryArguments {
+    var isOnlyOfV2: Bool { true }
 }
 
 struct KeyArguments: KeyAndConnection {

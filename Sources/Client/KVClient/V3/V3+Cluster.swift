@@ -30,6 +30,8 @@ extension KVClient.V3 {
         public let raftIndex: UInt64
         /// The bytes that count against the quota.
         public let size: Int
+        /// The limit of `size`; nil if there is none, or if the member does not report it.
+        public let quota: Int?
         /// Alarms and other problems, as text.
         public let errors: [String]
     }
@@ -67,7 +69,8 @@ extension KVClient.V3 {
         return Status(
             member: status.header.memberID, leader: status.leader == 0 ? nil : status.leader,
             version: status.version, revision: status.header.revision, raftTerm: status.raftTerm,
-            raftIndex: status.raftIndex, size: Int(status.dbSize), errors: status.errors)
+            raftIndex: status.raftIndex, size: Int(status.dbSize),
+            quota: status.dbSizeQuota > 0 ? Int(status.dbSizeQuota) : nil, errors: status.errors)
     }
 
     /// Returns the bytes of a snapshot file of etcd's format, piece by piece. The file is whole

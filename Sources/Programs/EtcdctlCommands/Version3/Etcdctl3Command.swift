@@ -23,7 +23,23 @@ struct Etcdctl3Command: Sendable {
     static let all: [Etcdctl3Command] =
         Key3Commands.all + [Txn3Command.command, Watch3Command.command] + Lease3Commands.all
         + Endpoint3Commands.all + Member3Commands.all + Snapshot3Commands.all + User3Commands.all
-        + Role3Commands.all + [version]
+        + Role3Commands.all + Lock3Commands.all + [version]
+
+    /// The other commands of etcdctl 3.5. They make the same abbreviations ambiguous as there.
+    private static let absent = [["check"], ["completion"], ["help"], ["make-mirror"]]
+
+    /// Replaces each word that begins exactly one command or group by its whole name.
+    static func expand(_ words: [String]) -> [String] {
+        var (paths, expanded) = (all.map(\.path) + absent, words)
+        for (level, word) in words.prefix(2).enumerated() {
+            let names = Set(paths.filter { $0.count > level }.map { $0[level] })
+            let matches = names.contains(word) ? [word] : names.filter { $0.hasPrefix(word) }
+            guard let name = matches.first, matches.count == 1, !word.isEmpty else { break }
+            expanded[level] = name
+            paths = paths.filter { $0.count > level && $0[level] == name }
+        }
+        return expanded
+    }
 
     private static let version = Etcdctl3Command(
         "version", "prints the version of etcdctl that this follows"

@@ -37,6 +37,10 @@ struct Etcdctl3Cluster: Sendable {
         try self.init(try Self.endpoints(flags), flags, Self.credentials(flags))
     }
 
+    init(withoutUser flags: PosixFlags) throws {
+        try self.init(try Self.endpoints(flags), flags, nil)
+    }
+
     private init(_ endpoints: [String], _ flags: PosixFlags, _ credentials: KVClient.Credentials?)
         throws
     {

@@ -64,18 +64,9 @@ enum Snapshot3Commands {
             throw Etcdctl3Error(error, .interrupted)
         }
         Console.print("Snapshot saved at \(path)")
-        guard await mayHaveV2Keys(cluster.client.client.configuration) else { return }
+        let survey = try? await KeySpaceSurvey.first(like: cluster.client.client.configuration)
+        guard await survey?.v2().hasData == true else { return }
         Console.error("the snapshot lacks the v2 keys: `kvctl backup` saves both key spaces")
-    }
-
-    /// Sends no password, because v2 has users of its own.
-    private static func mayHaveV2Keys(_ configuration: KVClient.Configuration) async -> Bool {
-        var configuration = configuration
-        configuration.credentials = nil
-        guard let client = try? KVClient(configuration) else { return false }
-        var pages = client.pages(of: "/", size: 1).makeAsyncIterator()
-        if let page = try? await pages.next() { return !page.isEmpty }
-        return (try? await client.isAuthEnabled()) == true
     }
 
     private static func download(from client: KVClient.V3, to file: some StorageFile) async throws {

@@ -124,7 +124,7 @@ enum User3Commands {
             try await cluster.client.grant(role: "root", to: "root")
             try await cluster.client.enableAuth()
         }
-        Console.print("Authentication Enabled")
+        try await EtcdctlCommands.reportAuth(enabledFor: .v3, cluster.client.client.configuration)
     }
 
     private static func status(_ context: Etcdctl3Context) async throws {

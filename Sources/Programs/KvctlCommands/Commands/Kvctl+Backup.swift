@@ -22,7 +22,7 @@ extension Kvctl {
             guard try storage.kind(of: file) ?? .file == .file else {
                 throw CommandError.usage("\(file) is no regular file. Give the name of one.")
             }
-            let client = try connection.client()
+            let client = try connection.forAdministration.client()
             let stream = try await client.download("/v2/admin/backup")
             let output = try storage.open(temporary, for: .replacing)
             var count = 0

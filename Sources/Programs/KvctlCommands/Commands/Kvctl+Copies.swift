@@ -27,7 +27,7 @@ extension Kvctl {
         }
     }
 
-    struct Import: AsyncParsableCommand {
+    struct Import: ClusterCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write keys from JSON.",
             discussion: """
@@ -45,6 +45,7 @@ extension Kvctl {
         var dryRun = false
         @Flag(help: "Let each ttl count from now, however old the export is.")
         var restartTtls = false
+        var subject: KeySpaceChoice.Subject? { .keys("") }
 
         func run() async throws {
             // A password may be the first line of standard input.

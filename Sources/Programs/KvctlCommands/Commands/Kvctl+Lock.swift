@@ -4,15 +4,16 @@ internal import Foundation
 internal import KVClient
 
 extension Kvctl {
-    struct Lock: AsyncParsableCommand {
+    struct Lock: ClusterCommand {
         static let configuration = CommandConfiguration(
             abstract: "Run a command while holding a lock.",
             discussion: """
-                The lock is the key /_locks/NAME. It has a TTL, which is renewed as long as the \
-                command runs, so that it is free again soon after this machine is lost. The \
-                command gets KVCTL_LOCK_TOKEN: a number that grows with each holder. What the \
-                command writes to should refuse a lower one than it has seen. If the lock is lost \
-                or kvctl is killed, the command's process group gets SIGTERM, and then SIGKILL.
+                In v2 the lock is the key /_locks/NAME, and in v3 it is that of etcdctl lock \
+                NAME. It has a TTL, which is renewed as long as the command runs, so that it is \
+                free again soon after this machine is lost. The command gets KVCTL_LOCK_TOKEN: a \
+                number that grows with each holder. What the command writes to should refuse a \
+                lower one than it has seen. If the lock is lost or kvctl is killed, the command's \
+                process group gets SIGTERM, and then SIGKILL.
 
                 Exit codes: the command's own; 1 if the lock is held and --no-wait is given; 75 if \
                 it was lost.
@@ -35,10 +36,6 @@ extension Kvctl {
             guard parts.contains(where: { $0 != "." }), !parts.contains("..") else {
                 throw ValidationError("The name of a lock must not be empty or contain /../.")
             }
-            guard !connection.isV3 else {
-                throw ValidationError(
-                    "This lock is a key of v2, which v3 clients do not see. Add --api 2.")
-            }
             guard ttl >= 3 else { throw ValidationError("--ttl is at least 3 seconds.") }
             guard ttl <= Int32.max else {
                 throw ValidationError("--ttl is at most \(Int32.max) seconds.")
@@ -56,33 +53,52 @@ extension Kvctl {
             if let given = connection.timeout?.duration, given > .seconds(ttl) / 3 {
                 connection.timeout = nil
             }
+            let apis = try await Self.apis(&connection)
             let client = try connection.client(
                 learnsMembers: true, answerTimeout: .seconds(min(ttl, 30)) / 3)
-            let lock = KeyLock(client: client, name: name, ttl: .seconds(ttl))
-            guard let holding = try await lock.acquire(waits: !noWait) else {
-                throw CommandError("\(name) is held by \(await lock.holder() ?? "another client")")
+            let lock: CommandLock
+            do {
+                lock = try await CommandLock.acquire(
+                    name, in: apis, by: client, ttl: .seconds(ttl), waits: !noWait)
+            } catch {
+                if let signal = Interrupts.last { throw Exit(128 + signal) }
+                throw error is Contender.Expired
+                    ? CommandError("the lock \(name) expired before the command began") : error
             }
             let group: ProcessGroup
             do {
                 group = try ProcessGroup.start(
                     words,
                     adding: [
-                        ("KVCTL_LOCK_TOKEN", "\(holding.token)"), ("KVCTL_LOCK_KEY", lock.key),
+                        ("KVCTL_LOCK_TOKEN", "\(lock.token)"), ("KVCTL_LOCK_KEY", lock.key),
                     ], graceSeconds: Int(killAfter))
             } catch {
                 await lock.release()
                 throw CommandError("\(error)")
             }
-            throw Exit(await supervise(group, lock, holding))
+            throw Exit(await supervise(group, lock))
+        }
+
+        /// Returns the APIs whose locks are needed.
+        ///
+        /// The choice of v3 ends with the first key of v2. So v2's lock is taken too, as long as
+        /// that API is open: a later holder may wait only there.
+        private static func apis(_ connection: inout ConnectionOptions) async throws
+            -> Swift.Set<APIVersion>
+        {
+            let isGiven = connection.isAPIGiven
+            try await connection.chooseAPI(for: .keys(""))
+            guard connection.isV3 else { return [.v2] }
+            guard !isGiven else { return [.v3] }
+            let survey = try await KeySpaceSurvey.first(like: connection.anonymous)
+            return await survey.isV2Readable() ? [.v2, .v3] : [.v3]
         }
 
         /// Holds the lock until the command has ended, and returns the exit code.
-        private func supervise(
-            _ group: ProcessGroup, _ lock: KeyLock, _ holding: KeyLock.Holding
-        ) async -> Int32 {
+        private func supervise(_ group: ProcessGroup, _ lock: CommandLock) async -> Int32 {
             SignalForwarding.begin(toGroup: group.id)
             let renewal = Task { () -> Bool in
-                let isLost = await lock.renewUntilLost(holding)
+                let isLost = await lock.renewUntilLost()
                 if isLost { await group.terminate() }
                 return isLost
             }

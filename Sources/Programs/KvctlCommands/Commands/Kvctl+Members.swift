@@ -11,7 +11,7 @@ extension Kvctl {
             ], defaultSubcommand: MemberList.self)
     }
 
-    struct MemberList: AsyncParsableCommand {
+    struct MemberList: ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the members.")
         @OptionGroup var connection: ConnectionOptions
@@ -36,7 +36,7 @@ extension Kvctl {
         }
     }
 
-    struct MemberAdd: AsyncParsableCommand {
+    struct MemberAdd: ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Add a member, and say how to start it.")
         @OptionGroup var connection: ConnectionOptions
@@ -46,7 +46,7 @@ extension Kvctl {
         var peerURLs: [String]
 
         func run() async throws {
-            let client = try connection.client()
+            let client = try connection.forAdministration.client()
             let added = try await MemberAccess(client, isV3: connection.isV3).add(
                 peerURLs: peerURLs)
             if connection.output == .json { return try JSONOutput.show(added) }
@@ -65,7 +65,7 @@ extension Kvctl {
         }
     }
 
-    struct MemberRemove: AsyncParsableCommand {
+    struct MemberRemove: ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a member, which then stops.",
             discussion: "kvd refuses if the members that remain and answer would be no quorum.")
@@ -81,7 +81,7 @@ extension Kvctl {
         }
     }
 
-    struct MemberUpdate: AsyncParsableCommand {
+    struct MemberUpdate: ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "update", abstract: "Change the peer URLs of a member.")
         @OptionGroup var connection: ConnectionOptions

@@ -15,7 +15,8 @@ extension Kvctl {
                 Keys whose names begin with _ are not in listings: name their directories with \
                 --hidden.
 
-                With --api 3 it copies v3 keys to v3 keys, in either direction, with their leases.
+                With --api 3 it copies v3 keys to v3 keys, in either direction, with their leases. \
+                So it does without --api and --prune if the source has v3 data and no v2 keys.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Option(help: ArgumentHelp("Client URLs of the store to copy.", valueName: "urls"))
@@ -50,10 +51,18 @@ extension Kvctl {
         }
 
         func run() async throws {
+            let urls = ConnectionOptions.urls(from ?? to ?? "")
+            var connection = connection
+            // A source without v2 keys must not make --prune remove the target's v3 keys.
+            if !prune, hidden.isEmpty {
+                let source = from.map { _ in KVClient.Configuration(endpoints: urls, tls: other.tls)
+                }
+                try await connection.chooseAPI(
+                    for: .keys(directory ?? ""), in: source, isQuiet: true)
+            }
             let own = try await MirrorEnds.client(like: connection.client())
             let remote = try await MirrorEnds.client(
-                like: other.client(
-                    ConnectionOptions.urls(from ?? to ?? ""), timeout: connection.timeout))
+                like: other.client(urls, timeout: connection.timeout))
             let source = (from == nil ? own : remote).configuration
             let omission = await OtherKeySpace(like: source, usesV3: connection.isV3)?
                 .noteOmission(below: directory ?? "")
@@ -69,7 +78,7 @@ extension Kvctl {
                     "\(skipped.count) not copied. Raise the target's --max-request-bytes.")
             }
             // A script switches the source off when the check succeeds.
-            if check, from != nil, !connection.isAPIGiven, omission ?? .nothing != .nothing {
+            if check, from != nil, !self.connection.isAPIGiven, omission ?? .nothing != .nothing {
                 throw CommandError(
                     "the v3 keys are not compared. Check with --api 2, and with --api 3.")
             }

@@ -24,7 +24,7 @@ extension Kvctl {
             ], defaultSubcommand: RoleList.self)
     }
 
-    struct RoleList: AsyncParsableCommand {
+    struct RoleList: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the roles and what they may do.",
             aliases: ["get"])
@@ -59,43 +59,43 @@ extension Kvctl {
         }
     }
 
-    struct RoleAdd: AsyncParsableCommand {
+    struct RoleAdd: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Add a role.")
-        @OptionGroup var role: NameArguments
+        @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await role.client().createRole(role.name) }
+        func run() async throws { try await arguments.client().createRole(arguments.name) }
     }
 
-    struct RoleRemove: AsyncParsableCommand {
+    struct RoleRemove: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a role.")
-        @OptionGroup var role: NameArguments
+        @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await role.client().deleteRole(role.name) }
+        func run() async throws { try await arguments.client().deleteRole(arguments.name) }
     }
 
-    struct RoleGrant: AsyncParsableCommand {
+    struct RoleGrant: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Let a role read or write more.")
-        @OptionGroup var role: NameArguments
+        @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 
         func run() async throws {
-            try await role.client()
-                .grant(read: patterns.read, write: patterns.write, to: role.name)
+            try await arguments.client()
+                .grant(read: patterns.read, write: patterns.write, to: arguments.name)
         }
     }
 
-    struct RoleRevoke: AsyncParsableCommand {
+    struct RoleRevoke: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Let a role read or write less.")
-        @OptionGroup var role: NameArguments
+        @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 
         func run() async throws {
-            try await role.client()
-                .revoke(read: patterns.read, write: patterns.write, from: role.name)
+            try await arguments.client()
+                .revoke(read: patterns.read, write: patterns.write, from: arguments.name)
         }
     }
 }

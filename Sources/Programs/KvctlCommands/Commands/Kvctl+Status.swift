@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandSupport
+internal import DataDirTools
 internal import KVClient
 internal import V3Model
 
@@ -8,14 +9,16 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             commandName: "status", abstract: "Say whether the cluster works, and what is wrong.",
             discussion: """
-                A verdict in one line, the problems with the gravest first, and all members. Exit \
-                code 1 if there is a problem.
+                A verdict in one line, the problems with the gravest first, and all members. \
+                REVISION, SIZE and QUOTA are those of the v3 keys. MEMORY is followed by its \
+                limit, if there is one. Exit code 1 if there is a problem.
                 """, aliases: ["cluster-health"])
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
             let report = try await ClusterReport(
-                connection.client(answerTimeout: .seconds(5)), isV3: connection.isV3)
+                connection.forAdministration.client(answerTimeout: .seconds(5)),
+                isV3: connection.isV3)
             let isWell = report.hasQuorum && report.problems.isEmpty
             if connection.output == .json {
                 for member in report.members { try JSONOutput.show(member) }
@@ -30,17 +33,29 @@ extension Kvctl {
             if Console.showsColor { Console.draw("\u{1b}[1;\(color)m") }
             Console.print(lines: [Array(report.verdict.utf8)])
             if Console.showsColor { Console.draw("\u{1b}[0m") }
-            Console.print(lines: report.problems.map { Array("- \($0.text)".utf8) } + [[]])
+            let lines =
+                [report.wayOut, report.v3Refusal].compactMap(\.self)
+                + report.problems.map { $0.text + $0.adviceWithQuorum }
+            Console.print(lines: lines.map { Array("- \($0)".utf8) } + [[]])
             var table = Table(
-                "NAME", "ID", "STATE", "TERM", "RAFT INDEX", "STORE INDEX", "CLIENT URL")
+                "NAME", "ID", "STATE", "TERM", "RAFT INDEX", "STORE INDEX", "CLIENT URL",
+                "REVISION", "SIZE", "QUOTA", "MEMORY")
             for member in report.members {
+                let limit = member.memoryLimitBytes.map { "/" + Self.size($0) } ?? ""
                 table.add(
                     member.name.isEmpty ? "-" : member.name, member.id, member.state.rawValue,
                     member.term.map(String.init) ?? "-", member.raftIndex.map(String.init) ?? "-",
                     member.storeIndex.map(String.init) ?? "-", member.url ?? "-",
+                    member.revision.map(String.init) ?? "-", Self.size(member.sizeBytes),
+                    Self.size(member.quotaBytes), Self.size(member.memoryBytes) + limit,
                     isAlarming: member.state == .unreachable || member.state == .unhealthy)
             }
             table.show()
+        }
+
+        /// One word, such as `1.5MB`, so that a script can split the row at spaces.
+        private static func size(_ bytes: Int?) -> String {
+            bytes.map { ByteText.size($0).replacing(" ", with: "") } ?? "-"
         }
     }
 
@@ -62,7 +77,7 @@ extension Kvctl {
         }
 
         func run() async throws {
-            let client = try connection.client()
+            let client = try connection.forAdministration.client()
             var table = Table("MEMBER", "CLIENT URL", "READ", "QUORUM")
             var isSilent = false
             let access = try await MemberAccess(client, isV3: connection.isV3)

@@ -10,7 +10,7 @@ extension Kvctl {
             defaultSubcommand: AuthStatus.self)
     }
 
-    struct AuthStatus: AsyncParsableCommand {
+    struct AuthStatus: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "status", abstract: "Say whether auth is on.")
         @OptionGroup var connection: ConnectionOptions
@@ -23,18 +23,21 @@ extension Kvctl {
         }
     }
 
-    struct AuthEnable: AsyncParsableCommand {
+    struct AuthEnable: ClusterCommand {
         static let configuration = CommandConfiguration(
-            commandName: "enable", abstract: "Turn auth on. There must be a user root.")
+            commandName: "enable", abstract: "Turn auth on. There must be a user root.",
+            discussion: "Without --api it ends with 1 if the keys of the other API stay open.")
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
-            try await connection.users().enableAuth()
-            await connection.noteOpenKeysOfOtherAPI()
+            var chosen = connection
+            try await chosen.chooseAPI(for: .users)
+            try await chosen.users().enableAuth()
+            if await chosen.noteOpenKeysOfOtherAPI(), !connection.isAPIGiven { throw Exit(1) }
         }
     }
 
-    struct AuthDisable: AsyncParsableCommand {
+    struct AuthDisable: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "disable", abstract: "Turn auth off.")
         @OptionGroup var connection: ConnectionOptions
@@ -51,7 +54,7 @@ extension Kvctl {
             ], defaultSubcommand: UserList.self)
     }
 
-    struct UserList: AsyncParsableCommand {
+    struct UserList: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the users and their roles.", aliases: ["get"])
         @OptionGroup var connection: ConnectionOptions
@@ -76,53 +79,53 @@ extension Kvctl {
         private struct UserOutput: Encodable { var user: String; var roles: [String] }
     }
 
-    struct UserAdd: AsyncParsableCommand {
+    struct UserAdd: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Add a user: NAME, or NAME:PASSWORD.")
-        @OptionGroup var user: NameArguments
+        @OptionGroup var arguments: NameArguments
 
         func run() async throws {
-            guard let new = try ConnectionOptions.credentials(user.name) else { return }
-            try await user.client().createUser(new.user, password: new.password)
+            guard let new = try ConnectionOptions.credentials(arguments.name) else { return }
+            try await arguments.client().createUser(new.user, password: new.password)
         }
     }
 
-    struct UserRemove: AsyncParsableCommand {
+    struct UserRemove: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a user.")
-        @OptionGroup var user: NameArguments
+        @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await user.client().deleteUser(user.name) }
+        func run() async throws { try await arguments.client().deleteUser(arguments.name) }
     }
 
-    struct UserPassword: AsyncParsableCommand {
+    struct UserPassword: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "passwd", abstract: "Change a password, which is asked for.")
-        @OptionGroup var user: NameArguments
+        @OptionGroup var arguments: NameArguments
 
         func run() async throws {
-            let client = try user.client()
-            try await client.setPassword(Password.askQuietly("New password: "), of: user.name)
+            let client = try arguments.client()
+            try await client.setPassword(Password.askQuietly("New password: "), of: arguments.name)
         }
     }
 
-    struct UserGrant: AsyncParsableCommand {
+    struct UserGrant: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Give a user roles.")
-        @OptionGroup var user: NameArguments
+        @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]
 
-        func run() async throws { try await user.client().grant(roles, to: user.name) }
+        func run() async throws { try await arguments.client().grant(roles, to: arguments.name) }
     }
 
-    struct UserRevoke: AsyncParsableCommand {
+    struct UserRevoke: NameCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Take roles from a user.")
-        @OptionGroup var user: NameArguments
+        @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]
 
-        func run() async throws { try await user.client().revoke(roles, from: user.name) }
+        func run() async throws { try await arguments.client().revoke(roles, from: arguments.name) }
     }
 }

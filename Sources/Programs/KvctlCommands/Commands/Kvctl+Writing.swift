@@ -33,6 +33,7 @@ extension Kvctl {
         @OptionGroup var arguments: WriteArguments
         @Flag(help: "Add it to the directory <key>, under a name that comes after all others.")
         var inOrder = false
+        var isOnlyOfV2: Bool { inOrder }
 
         func run() async throws {
             guard !connection.isV3 else {

@@ -72,11 +72,10 @@ extension ConnectionOptions {
         Console.note("kvctl: the v\(other.version) API has \(name). Add --api \(other.version).")
     }
 
-    /// Says so if all callers can read keys of the other API.
-    func noteOpenKeysOfOtherAPI() async {
-        guard let other = otherKeySpace, await other.look(for: "") == .keys else { return }
-        Console.note(
-            "kvctl: the v\(other.version) API has keys that are read without a password. It has "
-                + "users of its own: add --api \(other.version).")
+    /// Says so if the other API has keys that need no password. Returns whether it has.
+    @discardableResult
+    func noteOpenKeysOfOtherAPI() async -> Bool {
+        await OpenKeys.note(
+            beside: isV3 ? .v3 : .v2, like: anonymous, as: "kvctl", option: Self.option)
     }
 }

@@ -2,7 +2,7 @@ internal import KVClient
 
 /// The state of all members, and what follows from it for clients.
 struct ClusterReport {
-    let members: [MemberReport]
+    private(set) var members: [MemberReport]
     let hasQuorum: Bool
 
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
@@ -27,6 +27,34 @@ struct ClusterReport {
             }
         }
         self.hasQuorum = hasQuorum
+        guard !hasQuorum else { return }
+        for member in members.indices {
+            for problem in members[member].problems.indices {
+                members[member].problems[problem].adviceWithQuorum = ""
+            }
+        }
+    }
+
+    /// What to do about a lost quorum; nil if there is a quorum.
+    var wayOut: String? {
+        guard !hasQuorum else { return nil }
+        let answering = started.filter(\.answers)
+        guard answering.count <= started.count / 2 else {
+            return "A majority runs, and has no leader. If that lasts, see that the members reach "
+                + "each other's peer URLs, and start those that were added."
+        }
+        let newest = answering.max { $0.raftIndex ?? 0 < $1.raftIndex ?? 0 }?.name
+        return "Members cannot be removed without a quorum. Start the missing ones. If they are "
+            + "lost for good, stop the others, start \(newest ?? "the one with the longest log") "
+            + "with --force-new-cluster, and add the others anew: see \"Lost quorum\" in the "
+            + "manual's operations.md."
+    }
+
+    /// A sentence if a member refuses the cluster's first v3 write. It is no problem of a cluster
+    /// that serves only v2.
+    var v3Refusal: String? {
+        guard hasQuorum else { return nil }
+        return members.compactMap(\.v3Refusal).first.map { "v3 writes are refused: \($0)" }
     }
 
     /// The gravest problem first. A problem that several members report is listed once.
@@ -57,7 +85,9 @@ struct ClusterReport {
         guard hasQuorum else { return "No quorum: writes fail. \(count)." }
         let kinds = Set(problems.map(\.kind))
         if kinds.contains("alarm-corrupt") { return "An alarm is raised: v3 serves no keys." }
-        if kinds.contains("memory-full") { return "Memory is full: new keys are refused." }
+        if kinds.contains("memory-full") || kinds.contains("memory") {
+            return "Memory is full: new keys are refused."
+        }
         if kinds.contains("alarm-nospace") { return "The quota is used up: v3 refuses puts." }
         let refusing = members.filter {
             $0.problems.contains { ["disk-full", "disk-stalled"].contains($0.name) }
@@ -66,12 +96,13 @@ struct ClusterReport {
             let names = refusing.map(\.name).joined(separator: ", ")
             return "A disk is full or stalls: writes fail on \(names)."
         }
+        let works = v3Refusal == nil ? "Writes work" : "v2 takes writes and v3 does not"
         if answering < started.count {
             let isLast = answering == started.count / 2 + 1
-            return "Writes work, but only \(count)."
+            return "\(works), \(v3Refusal == nil ? "but" : "and") only \(count)."
                 + (isLast ? " One more failure stops them." : "")
         }
         guard !problems.isEmpty else { return "All is well." }
-        return "Writes work. \(problems.count) \(problems.count == 1 ? "problem" : "problems"):"
+        return "\(works). \(problems.count) \(problems.count == 1 ? "problem" : "problems"):"
     }
 }

@@ -12,6 +12,13 @@ struct MemberReport: Encodable, Sendable {
     var term: UInt64?
     var raftIndex: UInt64?
     var storeIndex: UInt64?
+    var revision: Int64?
+    var sizeBytes: Int?
+    var quotaBytes: Int?
+    var memoryBytes: Int?
+    var memoryLimitBytes: Int?
+    /// The reason why the cluster cannot take its first v3 write.
+    var v3Refusal: String?
     var problems: [Problem] = []
     /// Whether a majority has just confirmed a read through this member.
     var hasQuorum = false
@@ -22,24 +29,31 @@ struct MemberReport: Encodable, Sendable {
         var name: String
         /// In full sentences.
         var text: String
+        /// The advice at the end of the text, if following it needs a quorum.
+        var adviceWithQuorum = ""
 
         var kind: Substring { name.prefix { $0 != " " } }
 
-        func encode(to encoder: any Encoder) throws { try text.encode(to: encoder) }
+        func encode(to encoder: any Encoder) throws {
+            try (text + adviceWithQuorum).encode(to: encoder)
+        }
     }
 
     private enum CodingKeys: CodingKey {
         case id, name, state, url, term, raftIndex, storeIndex, problems
+        case revision, sizeBytes, quotaBytes, memoryBytes, memoryLimitBytes, v3Refusal
     }
 
     init(_ member: Member, _ client: KVClient) async {
         (id, name, url) = (member.id, member.name, member.clientURLs.first)
         guard !member.name.isEmpty else {
             state = .unstarted
-            let text =
-                "Member \(id) has been added and has not started. Start it, or remove it with "
-                + "kvctl member remove \(id)"
-            problems = [Problem(name: "not-started \(id)", text: text)]
+            problems = [
+                Problem(
+                    name: "not-started \(id)",
+                    text: "Member \(id) has been added and has not started. Start it",
+                    adviceWithQuorum: ", or remove it with kvctl member remove \(id)")
+            ]
             return
         }
         var reasons: [String] = []
@@ -53,10 +67,12 @@ struct MemberReport: Encodable, Sendable {
                 reasons.append("\(endpoint): \(error)")
             }
         }
-        let text =
-            "\(name) cannot be reached: \(reasons.joined(separator: "; ")). Start it, or replace "
-            + "it after kvctl member remove \(name)"
-        problems = [Problem(name: "down", text: text)]
+        let reason = reasons.isEmpty ? "it has no client URL yet" : reasons.joined(separator: "; ")
+        problems = [
+            Problem(
+                name: "down", text: "\(name) cannot be reached: \(reason). Start it",
+                adviceWithQuorum: ", or replace it after kvctl member remove \(name)")
+        ]
     }
 
     var answers: Bool { state != .unreachable && state != .unstarted }
@@ -73,9 +89,15 @@ struct MemberReport: Encodable, Sendable {
     private mutating func ask(_ endpoint: String, _ client: KVClient, isHealthy: Bool) async {
         var knowsLeader = isHealthy
         if let status = try? await client.status(of: endpoint) {
-            knowsLeader =
-                !status.leader.isEmpty && !status.problems.contains { $0.name == "no-leader" }
+            knowsLeader = status.knowsLeader
             (term, raftIndex, storeIndex) = (status.term, status.raftIndex, status.storeIndex)
+            (memoryBytes, memoryLimitBytes) = (status.memory?.usedBytes, status.memory?.limitBytes)
+            if let v3 = status.v3 {
+                (revision, sizeBytes, quotaBytes) = (v3.revision, v3.sizeBytes, v3.quotaBytes)
+                v3Refusal = v3.refusal
+            } else {
+                await askForFigures(endpoint, client)
+            }
             state = status.leader == id ? .leader : .follower
             problems = status.problems.map { problem in
                 let help = problem.help.prefix(1).uppercased() + problem.help.dropFirst()
@@ -84,7 +106,11 @@ struct MemberReport: Encodable, Sendable {
                     text: "\(name): \(problem.problem), since \(problem.since). \(help)")
             }
         } else {
+            // It answers, even if it tells this user nothing.
+            state = .follower
             await askEtcd(endpoint, client)
+            await askByV3(endpoint, client)
+            await readMetrics(endpoint, client)
             // An alarm also makes an etcd 3 unhealthy.
             if state == .leader { knowsLeader = true }
         }
@@ -97,18 +123,41 @@ struct MemberReport: Encodable, Sendable {
         }
     }
 
+    /// Asks the v3 API of an etcd or an older kvd. Returns nil if it does not tell this user.
+    @discardableResult
+    private mutating func askForFigures(_ endpoint: String, _ client: KVClient) async
+        -> KVClient.V3.Status?
+    {
+        guard let status = try? await client.v3.status(of: endpoint) else { return nil }
+        (revision, sizeBytes, quotaBytes) = (status.revision, status.size, status.quota)
+        return status
+    }
+
     private mutating func askByV3(_ endpoint: String, _ client: KVClient) async {
-        // It answers, even if it tells this user nothing.
-        state = .follower
-        guard let status = try? await client.v3.status(of: endpoint) else { return }
+        guard let status = await askForFigures(endpoint, client) else { return }
         if status.leader == status.member { state = .leader }
-        (term, raftIndex, storeIndex) = (
-            status.raftTerm, status.raftIndex, UInt64(clamping: status.revision)
-        )
-        problems = status.errors.map {
-            Problem(
-                name: $0.contains("NOSPACE") ? "alarm-nospace" : "error", text: "\(name): \($0)")
+        (term, raftIndex) = (status.raftTerm, status.raftIndex)
+        storeIndex = storeIndex ?? UInt64(clamping: status.revision)
+        let kinds = ["NOSPACE": "alarm-nospace", "CORRUPT": "alarm-corrupt"]
+        problems = status.errors.map { error in
+            let kind = kinds.first { error.contains($0.key) }?.value
+            return Problem(name: kind ?? "error", text: "\(name): \(error)")
         }
+    }
+
+    /// An etcd has these figures only in its metrics.
+    private mutating func readMetrics(_ endpoint: String, _ client: KVClient) async {
+        guard let page = try? await client.ask(endpoint, "/metrics") else { return }
+        let lines = page.body.split(separator: UInt8(ascii: "\n"))
+        func value(_ name: String) -> Int? {
+            guard let line = lines.first(where: { $0.starts(with: "\(name) ".utf8) }) else {
+                return nil
+            }
+            let number = Double(String(decoding: line.dropFirst(name.count + 1), as: UTF8.self))
+            return number.flatMap { $0 > 0 ? Int(exactly: $0.rounded()) : nil }
+        }
+        memoryBytes = value("process_resident_memory_bytes")
+        quotaBytes = quotaBytes ?? value("etcd_server_quota_backend_bytes")
     }
 
     private mutating func askEtcd(_ endpoint: String, _ client: KVClient) async {
@@ -119,9 +168,6 @@ struct MemberReport: Encodable, Sendable {
             state = own.state == "StateLeader" ? .leader : .follower
         }
         guard let answer = try? await client.ask(endpoint, "/v2/keys/") else { return }
-        guard answer.headers["X-Etcd-Cluster-Id"] != nil else {
-            return await askByV3(endpoint, client)
-        }
         term = answer.headers["X-Raft-Term"].flatMap { UInt64($0) }
         raftIndex = answer.headers["X-Raft-Index"].flatMap { UInt64($0) }
         storeIndex = answer.headers["X-Etcd-Index"].flatMap { UInt64($0) }

@@ -81,6 +81,6 @@ struct MemberAccess {
 
 extension ConnectionOptions {
     func memberAccess() async throws -> MemberAccess {
-        try await MemberAccess(client(), isV3: isV3)
+        try await MemberAccess(forAdministration.client(), isV3: isV3)
     }
 }

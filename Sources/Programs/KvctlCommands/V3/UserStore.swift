@@ -30,7 +30,14 @@ extension ConnectionOptions {
 private struct V3Users: UserStore {
     let v3: KVClient.V3
 
-    func isAuthEnabled() async throws -> Bool { try await v3.isAuthEnabled() }
+    /// With auth on, v3 refuses a caller without a name, which is the answer too.
+    func isAuthEnabled() async throws -> Bool {
+        do throws(V3ClientError) { return try await v3.isAuthEnabled() } catch {
+            guard error.status == .userNameEmpty else { throw error }
+            return true
+        }
+    }
+
     func enableAuth() async throws { try await v3.enableAuth() }
     func disableAuth() async throws { try await v3.disableAuth() }
     func deleteUser(_ name: String) async throws { try await v3.deleteUser(name) }

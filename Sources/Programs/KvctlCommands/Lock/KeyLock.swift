@@ -1,7 +1,7 @@
-internal import Foundation
+internal import CommandSupport
 internal import KVClient
 
-/// A lock in the cluster: a key with a TTL, which only its holder renews and removes.
+/// A lock of v2: a key with a TTL, which only its holder renews and removes.
 struct KeyLock: Sendable {
     let client: KVClient
     let key: String
@@ -9,13 +9,9 @@ struct KeyLock: Sendable {
     /// Uniquely identifies this holder.
     private let identity: String
 
-    private static let retryPause = Duration.milliseconds(200)
-
-    init(client: KVClient, name: String, ttl: Duration) {
-        (self.client, self.ttl) = (client, ttl)
+    init(client: KVClient, name: String, ttl: Duration, identity: String) {
+        (self.client, self.ttl, self.identity) = (client, ttl, identity)
         key = "/_locks/" + name
-        let process = ProcessInfo.processInfo
-        identity = "\(process.hostName) \(process.processIdentifier) \(UUID().uuidString)"
     }
 
     struct Holding {
@@ -43,7 +39,7 @@ struct KeyLock: Sendable {
                     try await waitForRemoval(after: refusal.index)
                 case .outcomeUnknown:
                     mayHold = true
-                    try await Task.sleep(for: Self.retryPause)
+                    try await Task.sleep(for: Renewal.retryPause)
                 default: throw error
                 }
             }
@@ -57,50 +53,24 @@ struct KeyLock: Sendable {
             case .change, .missed: return
             }
         }
+        try Task.checkCancellation()
     }
 
-    func holder() async -> String? {
-        let value = try? await client.value(of: key)
-        return value.flatMap { $0 }?.split(separator: " ").first.map(String.init)
-    }
+    /// The identity of the holder.
+    func holder() async -> String? { try? await client.value(of: key) }
 
     /// Renews the lock until the task is cancelled. Returns whether the lock was lost first.
     func renewUntilLost(_ holding: Holding) async -> Bool {
-        var expires = holding.expires
-        while let later = await renew(before: expires) { expires = later }
-        return !Task.isCancelled
-    }
-
-    /// Returns the new expiration, or nil if the lock is lost. Gives up at `expires`, even while a
-    /// request waits for its answer, because another holder can begin then.
-    private func renew(before expires: ContinuousClock.Instant) async -> ContinuousClock.Instant? {
-        await withTaskGroup(of: ContinuousClock.Instant?.self) { group in
-            group.addTask {
-                try? await Task.sleep(until: expires)
-                return nil
-            }
-            group.addTask {
-                try? await Task.sleep(until: expires - ttl * 2 / 3)
-                return await refreshUntilAnswered()
-            }
-            defer { group.cancelAll() }
-            return await group.next() ?? nil
-        }
-    }
-
-    private func refreshUntilAnswered() async -> ContinuousClock.Instant? {
-        while !Task.isCancelled {
-            let expires = ContinuousClock.now + ttl
+        await Renewal.keep(expiring: holding.expires, ttl: ttl) {
             do throws(KVClientError) {
                 _ = try await refresh()
-                return expires
+                return .renewed
             } catch {
                 // The key has another holder, or is gone.
-                if error.code == .compareFailed || error.code == .keyNotFound { return nil }
+                let isLost = error.code == .compareFailed || error.code == .keyNotFound
+                return isLost ? .lost : .unanswered
             }
-            try? await Task.sleep(for: Self.retryPause)
         }
-        return nil
     }
 
     private func refresh() async throws(KVClientError) -> Node {
