@@ -43,6 +43,9 @@ struct BrowserTests {
         try browser.open("http://127.0.0.1:\(cluster.clientPorts[0])/ui/")
         try wait(for: "All well since", in: "#health", browser)
         for name in ["m1", "m2", "m3", "leader"] { try wait(for: name, in: "#members", browser) }
+        for text in ["0 keys", "quota 2.1 GB", " MB"] {
+            try wait(for: text, in: "#stores", browser)
+        }
 
         try browser.click("config/")
         try wait(for: "<i>name", in: "#keys", browser)

@@ -2,11 +2,13 @@
 
 import { duration, element, moment, pause, replaceChildren, visible } from './dom.js';
 import { askJSON, hangUp } from './http.js';
+import { counted, size } from './text.js';
 import { judge, nameOf } from './verdict.js';
 
 const health = document.getElementById('health');
 const problemList = document.getElementById('problems');
 const table = document.getElementById('members');
+const stores = document.getElementById('stores');
 
 /** Seconds for an answer. */
 const patience = 3;
@@ -42,6 +44,7 @@ function show(answer) {
   replaceChildren(problemList, problems.map(sentence));
   const leader = members.find(({ role, isDown }) => role === 'leader' && !isDown);
   replaceChildren(table, members.map((member) => row(member, leader)));
+  replaceChildren(stores, members.filter(({ status }) => status).map(storeRow));
   document.body.classList.remove('lost');
 }
 
@@ -87,6 +90,18 @@ function row(member, leader) {
       'th', { scope: 'row' }, element('span', { className: 'member' }, nameOf(member)), ...links,
       isDown && element('small', { className: 'error' }, `silent for ${duration(member.seconds)}`)),
     ...cells.map((cell) => element('td', {}, cell)));
+}
+
+/** An older kvd reports none of these figures. */
+function storeRow(member) {
+  const { v3, memory } = member.status;
+  const cell = (text, note) => element('td', {}, text ?? '–', note && element('small', {}, note));
+  return element(
+    'tr', {}, element('th', { scope: 'row' }, nameOf(member)),
+    cell(v3?.revision.toLocaleString(), v3 && counted(v3.keys, 'key')),
+    cell(v3 && size(v3.sizeBytes), v3?.quotaBytes && `quota ${size(v3.quotaBytes)}`),
+    cell(
+      memory && size(memory.usedBytes), memory?.limitBytes && `limit ${size(memory.limitBytes)}`));
 }
 
 /** Leads to the same page of another member. */

@@ -27,8 +27,14 @@ export function judge({ member: id, members: listed }) {
   });
   members.sort((a, b) => nameOf(a).localeCompare(nameOf(b), undefined, { numeric: true }));
   const problems = problemsOf(members);
-  return { members, problems, ...verdict(members, problems) };
+  const result = verdict(members, problems);
+  const refusal = result.level !== 'bad' && refusalOfV3(members);
+  // A cluster that serves only v2 is well with this refusal, so the verdict does not count it.
+  if (refusal) problems.push({ text: 'v3 writes are refused', help: refusal });
+  return { members, problems, ...result };
 }
+
+const refusalOfV3 = (members) => members.map(({ status }) => status?.v3?.refusal).find(Boolean);
 
 /** Several members may see the same problem. */
 function problemsOf(members) {
@@ -66,15 +72,17 @@ function verdict(members, problems) {
     return bad('No leader: writes wait for an election.');
   }
   if (having('alarm-corrupt').length) return bad('The alarm CORRUPT is raised: v3 serves no keys.');
-  if (having('memory-full').length) return bad('Memory is full: new keys are refused.');
+  if (having('memory-full', 'memory').length) return bad('Memory is full: new keys are refused.');
   if (having('alarm-nospace').length) return bad('The quota is used up: v3 refuses puts.');
   const refusing = having('disk-full', 'disk-stalled').flatMap(({ names }) => names).join(', ');
   if (refusing) return bad(`A disk is full or stalls: writes fail on ${refusing}.`);
+  const works = refusalOfV3(members) ? 'v2 takes writes and v3 does not' : 'Writes work';
   if (up < voters.length) {
     const warning = up === quorum ? ' One more failure stops them.' : '';
-    return { text: `Writes work, but only ${count}.${warning}`, level: 'warning' };
+    const link = refusalOfV3(members) ? 'and' : 'but';
+    return { text: `${works}, ${link} only ${count}.${warning}`, level: 'warning' };
   }
   if (problems.length === 0) return { text: 'All well', level: 'well' };
   const number = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
-  return { text: `Writes work. ${number}.`, level: 'warning' };
+  return { text: `${works}. ${number}.`, level: 'warning' };
 }
