@@ -10,7 +10,7 @@ import Testing
     func commandsRun(_ path: String) throws {
         let steps = try MarkdownPage(path).steps
         #expect(steps.count > 3)
-        let results = try PageSession().run(steps)
+        let results = try PageSession(isInstalled: path != "README.md").run(steps)
         for (step, result) in zip(steps, results) {
             let place = "\(path):\(step.line): \(step.command)"
             #expect(result.status == 0, "\(place)\n\(result.output)\(result.errors)")

@@ -8,7 +8,7 @@ import Processes
 ///     2379, 2380       are free ports, also in `22379` and in the scripts that the page calls
 ///     10.0.0.N         is 127.0.0.N: each machine of the page has an address of this one
 ///     /var/lib, /usr/local/bin    are in the session's folder
-///     kvd, kvctl, …    are those of this build; `Scripts/run` and `Scripts/cluster` build nothing
+///     kvd, kvctl, …    are those of this build; a script that builds one only links it
 ///     etcd             is kvd, too: a machine seldom has an etcd 2.3
 ///
 /// A server runs in the background, and the next command waits until all servers are healthy. A
@@ -28,10 +28,12 @@ final class PageSession {
     /// The client URLs of each server.
     private var servers: [[String]] = []
 
-    init() throws {
+    /// - Parameter isInstalled: if false, the page has only the programs that its scripts build,
+    ///   and not the machine's etcdctl.
+    init(isInstalled: Bool = true) throws {
         folder = try TemporaryFolder()
         (clientPort, peerPort) = try Self.freePorts()
-        try makeFolder()
+        try makeFolder(isInstalled: isInstalled)
     }
 
     /// The result of each step, up to the first that did not end.
@@ -119,18 +121,19 @@ final class PageSession {
 
     // MARK: - The folder
 
-    private func makeFolder() throws {
+    private func makeFolder(isInstalled: Bool) throws {
         let files = FileManager.default
         for name in ["bin", "steps", "var/lib", "Scripts", ".build/release"] {
             try files.createDirectory(
                 atPath: folder.path(name), withIntermediateDirectories: true)
         }
-        for name in ["kvd", "kvctl", "kvd-dump"] {
-            let program = ProcessSupport.executable(name).path
-            for place in ["bin", ".build/release"] {
-                try files.createSymbolicLink(
-                    atPath: folder.path("\(place)/\(name)"), withDestinationPath: program)
-            }
+        for name in ["kvd", "kvctl", "kvd-dump"] where isInstalled {
+            try files.createSymbolicLink(
+                atPath: folder.path("bin/\(name)"),
+                withDestinationPath: ProcessSupport.executable(name).path)
+        }
+        for name in ["kvd", "kvctl", "kvd-dump", "etcdctl"] where !isInstalled {
+            try write("#!/bin/sh\necho \(name) is not installed >&2\nexit 127\n", to: "bin/\(name)")
         }
         for name in ["run", "cluster", "setup.sh"] {
             let source = ProcessSupport.packageFolder.appendingPathComponent("Scripts/\(name)")
@@ -139,8 +142,17 @@ final class PageSession {
         }
         try files.createSymbolicLink(
             atPath: folder.path("bin/etcd"), withDestinationPath: folder.path("bin/kvd"))
-        // The scripts find everything built and installed.
-        try write("#!/bin/sh\n", to: "bin/swift")
+        // The scripts find all packages installed, and each product compiled.
+        let built = ProcessSupport.executable("kvd").deletingLastPathComponent().path
+        try write(
+            """
+            #!/bin/sh
+            while [ $# -gt 1 ]; do
+                [ "$1" != --product ] || ln -sf '\(built)'/"$2" '\(folder.path(".build/release"))'
+                shift
+            done
+
+            """, to: "bin/swift")
         try write("#!/bin/sh\necho install ok installed\n", to: "bin/dpkg-query")
         try write("#!/bin/sh\nexec \"$@\"\n", to: "bin/sudo")
     }
