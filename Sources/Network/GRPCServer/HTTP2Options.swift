@@ -1,7 +1,7 @@
 internal import CNghttp2
 internal import Glibc
 
-/// The options of libnghttp2, for its releases 1.52 to 1.70.
+/// The options of libnghttp2, from its release 1.52 on.
 ///
 /// Its own limits end a whole connection, with its watches, for things that clients do in good
 /// faith. `GRPCSession` bounds the same work and memory for each stream.
@@ -13,6 +13,7 @@ enum HTTP2Options {
     private static let setGlitchRate = find("nghttp2_option_set_glitch_rate_limit", SetRate.self)
     private static let setQueueSize = find(
         "nghttp2_option_set_max_outbound_queue_size", SetSize.self)
+    private static let setContinuations = find("nghttp2_option_set_max_continuations", SetSize.self)
 
     static func set(in options: OpaquePointer?) {
         nghttp2_option_set_no_auto_window_update(options, 1)
@@ -27,6 +28,8 @@ enum HTTP2Options {
         // From 1.67 on, the library counts the frames that it ignores. Those are the rest of each
         // refused request, and cost no more than their bytes.
         setGlitchRate?(options, 1 << 40, 1 << 30)
+        // A client may cut its headers into frames of any size, and the library takes only nine.
+        setContinuations?(options, 1024)
         // The responses to one batch of writes can be any number. Reading pauses while they wait.
         setQueueSize?(options, .max)
     }
