@@ -70,6 +70,20 @@ import Testing
         try expectRefusal("--force-new-cluster")
     }
 
+    @Test func aCopyOverTheRunningMemberIsServedAfterItsStop() throws {
+        try start()
+        try put("a", count: 5)
+        stop()
+        try shell("cp -r m1.etcd copy")
+        try start()
+        try put("b", count: 30)
+        try shell("cp -r copy/. m1.etcd")
+        try put("b", count: 2)
+        stop()
+        try start()
+        #expect(try counts() == ["a": 5])
+    }
+
     /// The later run leaves a segment and snapshots that the copy does not overwrite.
     @Test(arguments: ["20", "100000"])
     func laterSegmentsAreSetAside(snapshotCount: String) throws {

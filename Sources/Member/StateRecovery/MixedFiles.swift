@@ -54,23 +54,30 @@ package struct MixedFiles<IO: FileStorage> {
                 "\(directory.walPath) has a restored log beside segments of another log. \(advice)")
         }
         // etcd's log alone would give an empty store.
-        if log.snapshot.format == .etcd, !(try names().contains(log.snapshot)) {
+        let isEtcds = log.snapshot.format == .etcd
+        if isEtcds, !directory.etcdDatabases.contains(.current),
+            !(try names().contains(log.snapshot))
+        {
             throw RecoveryError(
                 "etcdserver",
                 "the log is a restored one, but \(snapshots.path(of: log.snapshot)) is missing. "
                     + advice)
         }
-        // A log of --rejoin can have the same records, but its snapshot is of a running cluster.
         guard (try? storage.kind(of: directory.markPath)) != nil,
-            let image = try? snapshots.load(log.snapshot).image
+            isEtcds || isUnstarted(log.snapshot)
         else { return }
-        let state = MemberState(options: options.store)
-        state.restore(image, monotonic: options.monotonic)
-        guard state.hasOnlyUnstartedMembers else { return }
         options.logger.notice(
             "the log is a restored one, so the notes of the member that was here are dropped")
         try setAside(try names().filter { $0 != log.snapshot }, because: "it is not the restore's")
-        try dropEarlierRun(hasOwnDatabase: log.snapshot.format == .etcd)
+        try dropEarlierRun(hasOwnDatabase: isEtcds)
+    }
+
+    /// A log of --rejoin can have the records of a restore, but the snapshot of a running cluster.
+    private func isUnstarted(_ name: SnapshotName) -> Bool {
+        guard let image = try? snapshots.load(name).image else { return false }
+        let state = MemberState(options: options.store)
+        state.restore(image, monotonic: options.monotonic)
+        return state.hasOnlyUnstartedMembers
     }
 
     /// The vote record stays, as a higher term is always safe. The mark is last, because it shows
