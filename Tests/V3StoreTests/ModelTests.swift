@@ -32,11 +32,15 @@ import V3Store
             if keysCount < 100 || step % 5 == 0 {
                 try compareReads(store.view, reference, &requests)
             }
+            if step % 25 == 0 {
+                try #require(store.view.brokenInvariant ?? untidied.view.brokenInvariant == nil)
+            }
             if step % 150 == 149 { kept.append((store.view, reference)) }
         }
         for (view, reference) in kept {
             (requests.revision, requests.compactRevision) = (view.revision, view.compactRevision)
             try compareReads(view, reference, &requests)
+            try #require(view.brokenInvariant == nil)
             try compareContent(view, reference, at: max(view.compactRevision, 1))
             try compareContent(try view.rebuilt(), reference, at: view.revision)
             #expect(try view.rebuilt().contentHash == view.contentHash)

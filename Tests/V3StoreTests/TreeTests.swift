@@ -38,6 +38,7 @@ extension TreeNode {
         #expect(tree.count == 0 && tree.root.nodesCount == 1)
         for (tree, set) in versions {
             let sorted = set.sorted { ByteOrder.compare($0, $1) < 0 }
+            try #require(tree.brokenInvariant == nil)
             try #require(TreeCursor(tree, within: .all).map(\.key) == sorted)
             #expect(sorted.allSatisfy { $0.withKey(tree.find) != nil })
             for _ in 0..<6 {
@@ -48,6 +49,19 @@ extension TreeNode {
                 #expect(last.map(\.key) == expected.suffix(50).reversed())
             }
         }
+    }
+
+    @Test func theWalkFindsAMisplacedKeyAndAWrongCensus() {
+        var tree = Tree<Item>()
+        for number in 100..<200 { tree.insert(Item(key: bytes("key\(number)"))) }
+        #expect(tree.brokenInvariant == nil)
+        tree.root.censuses[0].count += 1
+        tree.root.censuses[1].count -= 1
+        #expect(tree.brokenInvariant == "a census covers its subtree")
+        tree.root.censuses[0].count -= 1
+        tree.root.censuses[1].count += 1
+        tree.root.children[0].elements[0] = Item(key: bytes("key999"))
+        #expect(tree.brokenInvariant?.hasPrefix("keys are in order") == true)
     }
 
     @Test func keysInTheirOrderFillTheNodes() {

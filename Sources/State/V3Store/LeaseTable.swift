@@ -81,8 +81,23 @@ struct LeaseTable {
         Bounds(KeyRange(prefix: withUnsafeBytes(of: id.bigEndian) { Array($0) }))
     }
 
-    /// The ID must not be in use.
+    /// See `RevisionView.brokenInvariant`.
+    ///
+    /// - Parameter keys: the newest versions of all keys.
+    func brokenInvariant(keys: KeyCursor) -> String? {
+        if let broken = leases.brokenInvariant ?? attachments.brokenInvariant { return broken }
+        guard hash == all.reduce(0, { $0 &+ $1.hash }) else { return "the hash is the leases'" }
+        let wanted = keys.filter { $0.lease != 0 }.map { kv in
+            kv.withKey { Attachment($0, to: kv.lease) }
+        }
+        let isEqual =
+            wanted.count == attachments.count
+            && wanted.allSatisfy { $0.withKey(attachments.find) != nil }
+        return isEqual ? nil : "a lease has exactly the keys that name it"
+    }
+
     mutating func grant(_ lease: Lease) {
+        assert(lease.id != 0 && self[lease.id] == nil, "a lease has an ID of its own")
         grantsCount += 1
         var lease = lease
         lease.grantNumber = grantsCount
@@ -96,14 +111,21 @@ struct LeaseTable {
     }
 
     mutating func remove(_ id: Int64) {
+        assert(keyCount(of: id) == 0, "a lease ends after its last key")
         hash &-= withUnsafeBytes(of: id.bigEndian) { leases.remove($0)?.hash } ?? 0
     }
 
     /// The ID 0 stands for no lease.
     mutating func move(_ key: UnsafeRawBufferPointer, from old: Int64, to new: Int64) {
         guard old != new else { return }
-        if old != 0 { Attachment(key, to: old).withKey { _ = attachments.remove($0) } }
-        if new != 0 { attachments.insert(Attachment(key, to: new)) }
+        if old != 0 {
+            let removed = Attachment(key, to: old).withKey { attachments.remove($0) }
+            assert(removed != nil, "a key is attached to the lease that it names")
+        }
+        if new != 0 {
+            let replaced = attachments.insert(Attachment(key, to: new))
+            assert(replaced == nil, "a key is attached to no other lease")
+        }
     }
 
     private mutating func store(_ lease: Lease) {

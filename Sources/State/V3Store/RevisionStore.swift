@@ -74,6 +74,7 @@ package final class RevisionStore {
             pending = (command, draft)
             return nil
         }
+        assert((0...1).contains(draft.revision - view.revision), "a command has one revision")
         if isLong { garbage = view }
         view = draft
         return outcome

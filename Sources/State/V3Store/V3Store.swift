@@ -18,5 +18,8 @@
 // A command that may visit many keys goes in steps (`LongCommand`), and leaves the ranges of its
 // response unread (`DeferredResult`). `MemoryCost` says what the store allocates.
 //
+// Assertions guard each change, and `RevisionView.brokenInvariant` states what holds for a whole
+// version.
+//
 // The store is pure: it has no I/O, clock, randomness or locks. `RevisionView.records` and
 // `RevisionBuilder` take a version to a file and back.

@@ -49,6 +49,9 @@ final class V3Checker {
         revisions.append((entry.index, model.revision, model.compactRevision))
         try note(request.header.username, result, at: entry.index)
         if case .compaction = request.command { compactions.append(entry.index) }
+        if entry.index % 32 == 0, let broken = reference.v3Keys.brokenInvariant {
+            throw Violation(broken, "not so in the v3 store after entry \(entry.index)")
+        }
         guard case .success = result else { return }
         try noteSuccess(of: request, reference.v3Keys, now: now)
     }

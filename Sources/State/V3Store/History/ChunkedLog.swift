@@ -37,6 +37,7 @@ struct ChunkedLog {
     /// `position` may be `end`.
     @inline(__always)
     func chunk(at position: Int) -> Chunk {
+        assert((0...end).contains(position), "the position is one of this log")
         let number = position / Self.chunkSize
         if number == end / Self.chunkSize { return openChunk }
         let (page, index) = locate(chunk: number)
@@ -57,8 +58,8 @@ struct ChunkedLog {
         openPage = []
     }
 
-    /// Modifies the changes at `positions`, which must be in one chunk.
     mutating func modify(_ positions: Range<Int>, _ body: (inout Change) -> Void) {
+        assert(positions.upperBound <= min(end, Self.chunkEnd(after: positions.lowerBound)))
         modifyChunk(at: positions.lowerBound) { chunk in
             for position in positions { body(&chunk.changes[position % Self.chunkSize]) }
         }
@@ -66,6 +67,7 @@ struct ChunkedLog {
 
     /// Frees the changes at `positions`, which must be in one chunk and the first that are left.
     mutating func free(_ positions: Range<Int>) {
+        assert(positions.upperBound <= min(end, Self.chunkEnd(after: positions.lowerBound)))
         guard positions.upperBound % Self.chunkSize == 0 else {
             return modify(positions) { $0 = Change() }
         }

@@ -45,6 +45,8 @@ struct History {
 
     /// Appends the change that made `slot` of `old`.
     mutating func append(_ slot: Slot, replacing old: Slot?, main: Int64) {
+        assert(main >= lastMain && main > compactRevision, "changes come in order of revision")
+        assert(slot.position == end && old?.position ?? -1 < end, "a slot names its own change")
         if main != lastMain { (lastMain, lastMainStart) = (main, end) }
         var change = Change(kv: slot.kv, main: main, sub: slot.sub, isDeletion: !slot.isLive)
         if let old {
@@ -61,6 +63,7 @@ struct History {
 
     /// Returns a key's first change from `horizon` on, given one at `position` that is not before.
     func firstChange(from horizon: Int, ofKeyChangedAt position: Int) -> Change {
+        assert(start <= horizon && horizon <= position, "reads see no compacted change")
         var change = log[position]
         while change.previous >= horizon {
             change = log[change.skip >= horizon ? change.skip : change.previous]
@@ -68,8 +71,10 @@ struct History {
         return change
     }
 
-    /// Costs O(log n). `revision` must be above `compactRevision`.
+    /// Costs O(log n).
     mutating func compact(at revision: Int64) {
+        assert(revision > compactRevision, "a compaction never goes back")
+        defer { assert(freed <= start && swept <= afterCompacted, "tidying follows compaction") }
         (start, afterCompacted) = (position(after: revision - 1), position(after: revision))
         compactRevision = revision
         dropped = garbage(before: afterCompacted, \.replaced)

@@ -15,6 +15,7 @@ struct KeySpace {
     var content: ContentSum {
         var sum = written
         sum -= history.dropped
+        assert(sum.bytesCount >= 0, "a compaction drops only what was written")
         return sum
     }
 
@@ -85,10 +86,10 @@ struct KeySpace {
     func prefetch(_ keys: [KeyValue]) { tree.prefetch(keys) }
 
     /// Loads a record from before the compacted revision, and returns the version that it replaces.
-    /// The history must still be empty.
     mutating func loadCompacted(
         _ kv: KeyValue, sub: UInt32, isDeletion: Bool, sum: ContentSum
     ) -> KeyValue? {
+        assert(history.end == 0, "compacted records come before all others")
         let old: Slot?
         if isDeletion {
             old = kv.withKey { tree.remove($0) }

@@ -111,6 +111,7 @@ struct Step {
     }
 
     private mutating func nextSub(in view: inout RevisionView) -> UInt32 {
+        assert(view.revision == main - (changesCount == 0 ? 1 : 0), "a command has one revision")
         view.revision = main
         defer { changesCount &+= 1 }
         return changesCount

@@ -12,6 +12,12 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
     /// The number of live elements.
     private(set) var count = 0
 
+    /// See `RevisionView.brokenInvariant`.
+    var brokenInvariant: String? {
+        root.census.count == count
+            ? root.brokenInvariant(within: .all) : "the count is that of the live elements"
+    }
+
     func find(_ key: UnsafeRawBufferPointer) -> Element? {
         // All reading threads would contend for the reference counts of the upper nodes.
         withExtendedLifetime(root) {
@@ -70,6 +76,7 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
     mutating func remove(_ key: UnsafeRawBufferPointer) -> Element? {
         guard let removed = Self.remove(key, below: &root) else { return nil }
         count -= removed.census.count
+        assert(count >= 0, "only elements that were counted are removed")
         while !root.isLeaf, root.count == 1 { root = root.children[0] }
         return removed
     }
@@ -112,6 +119,7 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
             let (index, isFound) = node.search(key)
             let old = isFound ? node.elements[index] : nil
             let new = make(old)
+            assert(new.withKey { $0.elementsEqual(key) }, "an element is stored under its own key")
             growsAtEnd = index == node.count
             if isFound { node.elements[index] = new } else { node.insert(new, at: index) }
             return (old, new)

@@ -188,6 +188,49 @@ extension Bounds {
     }
 }
 
+// MARK: - Invariants
+
+extension TreeNode {
+    /// The number of levels on the way to the first leaf.
+    private var height: Int { isLeaf ? 1 : 1 + children[0].height }
+
+    /// Returns the first invariant that does not hold in this subtree, whose keys must be within
+    /// `bounds`.
+    func brokenInvariant(within bounds: Bounds) -> String? {
+        guard !isFull else { return "no node stays full" }
+        guard isLeaf || fields.pointee.separators.count == count - 1 else {
+            return "a separator is between each two children"
+        }
+        let keys = (0..<headCount).map { withKey(at: $0) { Array($0) } }
+        if let broken = brokenInvariant(of: keys, within: bounds) { return broken }
+        for index in 0..<(isLeaf ? 0 : count) {
+            let (child, census) = (children[index], children[index].census)
+            guard child.height == height - 1 else { return "all leaves are at one depth" }
+            guard censuses[index].count == census.count,
+                censuses[index].lastCountChange >= census.lastCountChange,
+                censuses[index].firstCreation <= census.firstCreation
+            else { return "a census covers its subtree" }
+            let part = Bounds(
+                lower: index == 0 ? bounds.lower : keys[index - 1],
+                upper: index == count - 1 ? bounds.upper : keys[index])
+            if let broken = child.brokenInvariant(within: part) { return broken }
+        }
+        return nil
+    }
+
+    private func brokenInvariant(of keys: [[UInt8]], within bounds: Bounds) -> String? {
+        let ascending = keys + [bounds.upper].compactMap { $0 }
+        guard zip(ascending, ascending.dropFirst()).allSatisfy({ ByteOrder.compare($0, $1) < 0 }),
+            keys.first.map({ ByteOrder.compare(bounds.lower ?? [], $0) <= 0 }) ?? true
+        else { return "keys are in order, and between the separators around their node" }
+        let shared = bounds.upper.map { ByteOrder.sharedPrefixCount(bounds.lower ?? [], $0) } ?? 0
+        guard prefixCount <= shared else { return "all keys of a node share its prefix" }
+        let wanted = keys.map { $0.withKey { ByteOrder.word($0, at: prefixCount) } }
+        return wanted.elementsEqual(UnsafeBufferPointer(start: heads, count: headCount))
+            ? nil : "a head is the word after the prefix"
+    }
+}
+
 // MARK: - Changes of a node that is not shared
 
 extension TreeNode {
@@ -201,12 +244,14 @@ extension TreeNode {
     }
 
     func insert(_ element: Element, at index: Int) {
+        assert(isLeaf && !isFull && index <= count, "a full leaf is split before the next change")
         heads.insert(element.withKey { ByteOrder.word($0, at: prefixCount) }, at: index, of: count)
         elements.insert(element, at: index, of: count)
         fields.pointee.count += 1
     }
 
     func removeElement(at index: Int) {
+        assert(isLeaf && index < count, "only a leaf's own element is removed")
         heads.remove(at: index, of: count)
         elements.remove(at: index, of: count)
         fields.pointee.count -= 1
@@ -215,6 +260,8 @@ extension TreeNode {
     /// Splits a full child. A child that grows at its end stays nearly full, so that keys which
     /// come in their order fill their nodes.
     func splitChild(at index: Int, growsAtEnd: Bool) {
+        assert(!isFull && children[index].isFull, "a full child is split while its parent has room")
+        assert(isKnownUniquelyReferenced(&children[index]), "no other version shares the child")
         let left = children[index]
         let right = Self.make(isLeaf: left.isLeaf, prefixCount: left.prefixCount)
         left.moveTail(from: growsAtEnd ? left.count - 2 : left.count / 2, to: right)
@@ -263,6 +310,7 @@ extension TreeNode {
     /// Moves the elements or children from `start` on to the end of `other`, with their heads.
     private func moveTail(from start: Int, to other: TreeNode) {
         let (moved, end) = (count - start, other.count)
+        assert(isLeaf == other.isLeaf && end + moved < width, "the other node keeps room to grow")
         (other.heads + end).update(from: heads + start, count: headCount - start)
         if isLeaf {
             (other.elements + end).moveInitialize(from: elements + start, count: moved)
