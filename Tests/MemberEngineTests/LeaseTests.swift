@@ -28,7 +28,7 @@ import V3Store
         for id in Int64(1)...20 { cluster.grant(id, ttl: 2, on: leader) }
         cluster.tick(times: 15)
         let index = cluster[leader].lastLogIndex
-        cluster.isDelayed = QuestionBatch.isCarried
+        cluster.isDelayed = { $0.readPurpose == .questions }
         let tickets = (Int64(1)...20).map { id in
             let ticket = cluster.nextTicket()
             cluster[follower].ask(.renewLease(id), ticket: ticket)

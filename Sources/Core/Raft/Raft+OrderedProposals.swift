@@ -3,11 +3,8 @@ package import RaftModel
 /// Proposals that enter the log in the order in which they were made, or not at all.
 ///
 /// A plain proposal follows the leadership from member to member, so later ones can overtake it. An
-/// ordered one is valid in one term only, and no member passes it on:
-///
-///     propose   term      the only term in which it can be appended
-///               logTerm   identifies the sender's run
-///               index     counts the run's messages from 1; 0 in a plain proposal
+/// ordered one is valid in one term only, and no member passes it on. Its message
+/// has that term and a `proposalOrder`.
 ///
 /// So its sender knows that it is lost for good once it has applied an entry of a later term, or a
 /// later proposal of its own. It can then propose it again without the risk of a second copy.
@@ -21,14 +18,13 @@ extension Raft {
         for i in first..<outbox.count where outbox[i].kind == .propose {
             lastProposalSequence += 1
             outbox[i].term = term
-            outbox[i].logTerm = run
-            outbox[i].index = lastProposalSequence
+            outbox[i].proposalOrder = (run, lastProposalSequence)
         }
     }
 
     mutating func receiveOrderedProposals(_ message: Message) throws(ProposalError) {
-        guard role == .leader, message.term == term,
-            proposalSequences.admit(message.index, of: message.from, run: message.logTerm)
+        guard role == .leader, message.term == term, let order = message.proposalOrder,
+            proposalSequences.admit(order.sequence, of: message.from, run: order.run)
         else { throw .noLeader(term: message.term) }
         guard isHoldingProposals || !bufferedInTerm.isEmpty else {
             return try lead(message.entries, isLocal: false)

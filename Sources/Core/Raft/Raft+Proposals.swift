@@ -101,7 +101,7 @@ extension Raft {
     mutating func receiveProposals(_ message: Message) {
         guard !message.entries.isEmpty else { return malformed(message) }
         do throws(ProposalError) {
-            if message.index > 0 { return try receiveOrderedProposals(message) }
+            if message.proposalOrder != nil { return try receiveOrderedProposals(message) }
             let hasConfChange = message.entries.contains { $0.kind == .confChange }
             // Commands must not overtake the buffered ones.
             if buffered.hasCommand || mustBuffer(hasConfChange: hasConfChange) {

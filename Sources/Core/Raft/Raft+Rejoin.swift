@@ -72,10 +72,11 @@ extension Raft {
                     reject: true, context: Self.bytes(of: rejoin.context)))
         }
         if needsStateTransfer, snapshotSender == .none {
-            outbox.append(
-                Message(
-                    .readIndex, to: leader, from: id, term: term, index: appliedIndex,
-                    rejectHint: Self.wantsState, context: Self.bytes(of: 0)))
+            var request = Message(
+                .readIndex, to: leader, from: id, term: term, index: appliedIndex,
+                context: Self.bytes(of: 0))
+            request.readPurpose = .state
+            outbox.append(request)
         }
     }
 
@@ -110,10 +111,6 @@ extension Raft {
     }
 
     // MARK: On the leader
-
-    /// The `rejectHint` of a read index whose sender needs a snapshot, because its state is
-    /// damaged.
-    static let wantsState: UInt64 = 1
 
     /// Handles a member's report that its log lost entries which it may have acknowledged.
     mutating func forgetAcknowledgements(_ message: Message) {

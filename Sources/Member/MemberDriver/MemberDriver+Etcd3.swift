@@ -27,11 +27,10 @@ extension MemberDriver {
     /// the life of a data dir, because neither the log nor an answer may come first.
     func continueTakeover(before batches: [Raft.PersistBatch]) {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
-        let v3 = engine.state.v3
         let isLeftBehind =
-            v3.isOn
-            ? !v3.awaitsAdoption
-            : batches.contains { $0.entries.contains { V3Switch.id(in: $0.data) != nil } }
+            engine.state.usesV3
+            ? !engine.state.awaitsAdoption
+            : batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }
         let path = name.path(in: files.directory.snapPath)
         do throws(StorageError) {

@@ -35,7 +35,7 @@ extension MemberDriver {
         updateFeatures()
     }
 
-    var excludesMembers: Bool { !membersWithoutV3.isEmpty && engine.state.v3.isOn }
+    var excludesMembers: Bool { !membersWithoutV3.isEmpty && engine.state.usesV3 }
 
     /// A member without the v3 API would skip etcd's v3 entries. As a leader it would replace the
     /// others' states by one without v3 data. So it gets no message, and none of its own counts.

@@ -119,7 +119,7 @@ extension MemberDriver {
         for wanted in wanted {
             // etcd's form has no room for the v3 state.
             let takesFiles =
-                engine.state.v3.isOn || abilities[wanted.member]?.takesSnapshotFiles ?? false
+                engine.state.usesV3 || abilities[wanted.member]?.takesSnapshotFiles ?? false
             if takesFiles, let offer = offers[wanted.member], offer.isWorthRepeating,
                 offer.file.metadata.index >= wanted.indexMin
             {

@@ -82,7 +82,7 @@ package final class MemberDriver<IO: MemberIO> {
     ) {
         (self.engine, self.files, self.io) = (engine, files, io)
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
-        takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.v3.isOn)
+        takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.usesV3)
     }
 
     /// Continues from a start that made `engine`.

@@ -40,7 +40,7 @@ package struct MemberStart<Disk: FileStorage> {
 
     package var identity: WALMetadata { log.metadata }
     /// Whether v3 is on in the state, as far as the log was replayed.
-    package var usesV3: Bool { state.v3.isOn }
+    package var usesV3: Bool { state.usesV3 }
 
     /// - Parameter origin: is asked only what the data dir does not say.
     package static func run<Origin: MemberOrigin>(

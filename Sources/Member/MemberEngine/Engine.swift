@@ -50,9 +50,6 @@ package final class Engine {
     private var hashes = ContentHashes()
     private var confChanges: ConfChanges
     private var learners = Learners()
-    private var v3Support = V3Support()
-    /// The last term in which this member has proposed the `EtcdAdoption`.
-    private var adoptionTerm: UInt64 = 0
     private(set) var publication = Publication()
     private var versions: VersionMonitor
     private(set) var leaders: LeaderTracker
@@ -82,8 +79,7 @@ package final class Engine {
         proposals = Proposals(configuration, wall: wall)
         writeRun = WriteRun(configuration.hold)
         reads = Reads(configuration, wall: wall)
-        // An imported v3 state has the entries up to `skipsThrough`.
-        let known = max(restored.hardState.commit, self.state.v3.skipsThrough)
+        let known = max(restored.hardState.commit, self.state.importedIndex)
         let promised = restored.entries.last {
             $0.index > known && $0.isPromised(by: configuration.member)
         }
@@ -176,7 +172,7 @@ extension Engine {
             raft.hold = nil
             // Tidying would copy the nodes that the snapshot keeps, and free none.
             let isKept = memory.isFull && snapshotDebt != nil
-            if !isKept, state.v3.tidy() { effects.hasEntriesToApply = true }
+            if !isKept, state.tidy() { effects.hasEntriesToApply = true }
             snapshotWaits.observe(snapshots, hasWrites: queuedCount > 0, now: now)
             takeImageIfDue()
             effects.isHoldingBack = raft.isHoldingBack
@@ -274,7 +270,7 @@ extension Engine {
     }
 
     private func performDuties() {
-        if state.v3.awaitsAdoption { proposeAdoption() }
+        v3.proposeAdoption(&raft, state)
         if publication.isDue, leader != .none, isMember {
             proposals.add(
                 publication.begin(configuration, membership), owner: .publication, now: now)
@@ -282,14 +278,6 @@ extension Engine {
         let isLeading = isEstablishedLeader
         if isLeading { syncIfDue() }
         if versions.beginCheck(isLeading: isLeading, now: now) { effects.wantsVersions = true }
-    }
-
-    /// No other command of this term may come first: see `EtcdAdoption`.
-    private func proposeAdoption() {
-        guard isLeader, adoptionTerm != term,
-            (try? raft.propose([Entry(data: EtcdAdoption.entryData)])) != nil
-        else { return }
-        adoptionTerm = term
     }
 
     private func syncIfDue() {
@@ -353,10 +341,7 @@ extension Engine {
         do throws(Refusal) { demand = try memory.judge(proposal, in: state, proposals) } catch {
             return refuseWrite(ticket, error)
         }
-        assert(!proposal.isV3 || state.v3.isOn, "its API switches v3 on first")
-        if proposal.switchesV3On, let refusal = v3Support.refusal(membership, configuration) {
-            return refuse(ticket, refusal)
-        }
+        if let refusal = v3.refusal(of: proposal, state) { return refuse(ticket, refusal) }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuseWrite(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
@@ -522,7 +507,7 @@ extension Engine {
                 memory.read(message, now: now)
             }
             switch message.kind {
-            case _ where QuestionBatch.isCarried(by: message):
+            case _ where message.readPurpose == .questions:
                 v3.receive(message, raft, into: &effects)
                 continue
             case .append:
@@ -601,17 +586,17 @@ extension Engine {
 
     /// Records whether a member can apply v3 entries.
     package func setSupportsV3(_ member: MemberID, _ isSupported: Bool) {
-        v3Support.set(isSupported, by: member)
+        v3.setIsSupported(isSupported, by: member)
     }
 
     /// Why the cluster cannot take its first v3 write now; nil if it can, or if it has taken one.
     package var refusalOfFirstV3Write: Refusal? {
-        state.v3.isOn ? nil : v3Support.refusal(membership, configuration)
+        state.usesV3 ? nil : v3.refusal(of: Proposal(.v3Switch), state)
     }
 
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
     package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
-        guard isEstablishedLeader, !state.v3.awaitsAdoption,
+        guard isEstablishedLeader, !state.awaitsAdoption,
             let command = versions.decide(current: clusterVersion, others: others)
         else { return }
         proposals.add(command, now: now)
@@ -824,7 +809,7 @@ extension Engine {
             snapshots.applied(entryBytes: entryBytes)
             trimmer.applied(entryBytes: entryBytes)
             reportHashIfDue(at: entry.index)
-            if isFirstPump { state.v3.tidyAll() }
+            if isFirstPump { state.tidyAll() }
             guard stopReason == nil, !needsStateTransfer else { break }
         }
         if isEstablishedLeader { catchingUp.learnt(appliedIndex) }
@@ -933,11 +918,11 @@ extension Engine {
     private func reportHashIfDue(at index: UInt64) {
         let every = configuration.verifyEntryCount
         // An imported v3 state can be ahead of the applied index.
-        if every > 0, index % every == 0, !state.v3.awaitsAdoption { reportHash(at: index) }
+        if every > 0, index % every == 0, !state.awaitsAdoption { reportHash(at: index) }
     }
 
     private func compareAtStart(isFirst: Bool) {
-        guard !state.v3.awaitsAdoption else { return }
+        guard !state.awaitsAdoption else { return }
         // A member that replays the starts of earlier terms has nothing to add to them.
         reportHash(
             at: appliedIndex, yieldingAt: isFirst ? now + 2 * timeouts.election : nil,

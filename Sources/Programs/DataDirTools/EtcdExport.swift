@@ -54,7 +54,7 @@ package struct EtcdExport {
 
     private func checkNoV3(in source: StateSource) throws(DumpError) {
         let view = source.state.v3.view
-        let mayBeOn = view.isOn || source.tail.contains { V3Switch.id(in: $0.data) != nil }
+        let mayBeOn = view.isOn || source.tail.contains { LogCommand($0.data).isV3Switch }
         guard !view.isEmpty || (mayBeOn && source.tail.contains { EtcdLogSign($0) == .v3Write })
         else { return }
         var error = DumpError(
@@ -67,10 +67,8 @@ package struct EtcdExport {
 
     /// etcd 2.3 stops at an entry that is not of the v2 API.
     private static func withoutV3(_ entry: Entry) -> Entry {
-        let isV3 =
-            V3Entry.isMeant(by: entry.data) || V3Switch.id(in: entry.data) != nil
-            || entry.data == EtcdAdoption.entryData
-        return entry.kind == .normal && isV3 ? Entry(term: entry.term, index: entry.index) : entry
+        let isKept = entry.kind != .normal || LogCommand(entry.data) == .v2
+        return isKept || entry.data.isEmpty ? entry : Entry(term: entry.term, index: entry.index)
     }
 
     private func log(_ source: StateSource, _ image: StateImage) -> [UInt8] {

@@ -137,20 +137,24 @@ package final class MemberState {
     // MARK: Commands
 
     private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
-        guard !entry.data.isEmpty else { return .nothing }
         if v3.awaitsAdoption, let applied = applyBeforeAdoption(entry, monotonic, wall) {
             return applied
         }
-        if v3.isOn, V3Entry.isMeant(by: entry.data) { return applyV3(entry) }
-        if entry.data.first == 0x12, entry.data == EtcdAdoption.entryData {
+        switch LogCommand(entry.data) {
+        case .empty: return .nothing
+        case .adoption:
             let isDecided = v3.isOn || clusterVersion.map(ClusterVersion.isOfEtcd3) == false
             return isDecided ? .nothing : .conflict(.missingHere)
-        }
-        if let id = V3Switch.id(in: entry.data) {
+        case .v3Switch(let id):
             v3.switchOn()
             return .command(Applied.Outcome(id: id))
+        case .v3 where v3.isOn: return applyV3(entry)
+        case .v2, .v3: return applyV2(entry, monotonic: monotonic, wall: wall)
         }
-        return entry.data.withUnsafeBytes { bytes in
+    }
+
+    private func applyV2(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
+        entry.data.withUnsafeBytes { bytes in
             let view: RequestView
             do throws(WireError) { view = try RequestView.decode(bytes) } catch {
                 return .unknown(problem: "\(error)")
@@ -296,7 +300,7 @@ package final class MemberState {
     /// Returns nil if the entry is applied as at any other time.
     private func applyBeforeAdoption(_ entry: Entry, _ monotonic: Int64, _ wall: Int64) -> Applied?
     {
-        if V3Entry.isMeant(by: entry.data) {
+        if LogCommand(entry.data) == .v3 {
             guard let command = EtcdAnnouncement(entry.data)?.command else { return nil }
             let request = Entry(index: entry.index, data: command.entryData(id: 0))
             return applyNormal(request, monotonic: monotonic, wall: wall)

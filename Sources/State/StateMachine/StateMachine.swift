@@ -1,6 +1,7 @@
 /// Applies committed entries to a member's state, and encodes that state for snapshots.
 ///
 ///     committed entry ─▶ MemberState.apply ─▶ Applied      the result, for the waiting client
+///                          ├─ LogCommand     what kind of entry it is
 ///                          ├─ Store          the keys of v2
 ///                          ├─ V3State        the keys, leases and users of v3
 ///                          ├─ Membership     the members, which are also in the store, below /0

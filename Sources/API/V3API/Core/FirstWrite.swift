@@ -7,7 +7,7 @@ internal import V3Model
 /// Switches v3 on before the cluster's first write, and holds the writes of one event loop until
 /// then.
 ///
-///     linearizable read ─▶ still off? ─▶ propose `V3Switch` ─▶ the writes go on
+///     linearizable read ─▶ still off? ─▶ propose the switch ─▶ the writes go on
 ///                                          └─ a member is unheard: wait, and again
 ///
 /// The read comes first, so that the engine judges by the present members.

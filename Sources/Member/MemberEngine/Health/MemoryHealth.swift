@@ -8,15 +8,9 @@ import StateMachine
 ///
 /// A member first shortens its history for watches, and then refuses writes: see `MemoryLevel`. It
 /// must apply what others commit, so all members refuse while one of them is full. Between kvds,
-/// heartbeats and their responses carry that in two fields that Raft does not use there:
-///
-///                  logTerm                    rejectHint
-///     response     the follower's level       the follower
-///     heartbeat    the highest level of all   the member at that level
-///                  but the receiver
-///
-/// Both are 0 below `.full`, as in the messages of older versions. A report expires, so a member
-/// that is down holds up no writes. Times are monotonic nanoseconds.
+/// heartbeats carry that as a `memoryReport`: a response has the follower's level, and a heartbeat
+/// the highest level of all but the receiver. Below `.full` there is none. A report expires, so a
+/// member that is down holds up no writes. Times are monotonic nanoseconds.
 ///
 /// Deleting a v3 key takes memory until a compaction. A store of many small keys therefore stops
 /// growing earlier: see `MemberState.reservedBytes`.
@@ -152,18 +146,17 @@ package struct MemoryHealth {
                 default: nil
                 }
             guard let report, isKvd(messages[i].to) else { continue }
-            messages[i].logTerm = report.level.rawValue
-            messages[i].rejectHint = report.member.rawValue
+            messages[i].memoryReport = (report.member, report.level.rawValue)
         }
     }
 
     /// Reads a heartbeat or a response to one. A new leader starts with the report of the old one.
     mutating func read(_ message: Message, now: Int64) {
-        guard message.logTerm != 0 || !reports.isEmpty else { return }
+        let (subject, told) = message.memoryReport
+        guard told != 0 || !reports.isEmpty else { return }
         let before = fullMembers
-        let subject = message.kind == .heartbeat ? MemberID(message.rejectHint) : message.from
         if message.kind == .heartbeat { reports = [:] } else { reports[subject] = nil }
-        let level = MemoryLevel(rawValue: message.logTerm) ?? .exhausted
+        let level = MemoryLevel(rawValue: told) ?? .exhausted
         if level >= .full, subject != member, subject != .none { reports[subject] = (level, now) }
         writeReports(before: before)
     }

@@ -64,12 +64,12 @@ struct FollowerClock {
     ) -> Bool {
         // An old answer says too little about the leader's clock.
         guard now - askedAt <= timeouts.election else { return false }
-        switch answer.commit {
+        switch answer.toldTime {
         case TimeQuestion.noTime: attempts.answeredWithoutTime()
         case TimeQuestion.timeIsComing: attempts.askAgain(at: now + timeouts.heartbeat)
-        case let time: set(&clock, to: Int64(bitPattern: time), since: askedAt, term: answer.term)
+        case let time: set(&clock, to: time, since: askedAt, term: answer.term)
         }
-        return answer.commit == TimeQuestion.noTime
+        return answer.toldTime == TimeQuestion.noTime
     }
 
     // MARK: By a mark in the log

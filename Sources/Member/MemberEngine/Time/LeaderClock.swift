@@ -27,8 +27,8 @@ struct LeaderClock {
 
     /// Reads the wall time in a voter's vote or answer to a heartbeat.
     mutating func readWallClock(in answer: Message, now: Int64) {
-        guard answer.commit != TimeQuestion.noTime else { return }
-        wallClocks.heard(Int64(bitPattern: answer.commit), from: answer.from, now: now)
+        guard answer.toldTime != TimeQuestion.noTime else { return }
+        wallClocks.heard(answer.toldTime, from: answer.from, now: now)
     }
 
     /// Old versions of etcdctl judge a cluster's health by its log's growth, so SYNCs are frequent
@@ -66,10 +66,9 @@ struct LeaderClock {
         for i in messages.indices {
             switch messages[i].kind {
             case .readIndexResponse:
-                messages[i].commit =
-                    clusterTime.map(UInt64.init(bitPattern:)) ?? TimeQuestion.timeIsComing
+                messages[i].toldTime = clusterTime ?? TimeQuestion.timeIsComing
             case .voteResponse, .heartbeatResponse:
-                if isKvd(messages[i].to) { messages[i].commit = UInt64(bitPattern: wall) }
+                if isKvd(messages[i].to) { messages[i].toldTime = wall }
             default: break
             }
         }

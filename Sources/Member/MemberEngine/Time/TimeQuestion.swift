@@ -3,15 +3,15 @@
 ///     follower   ── readIndex ───────────▶ leader      asked at a
 ///                ◀── readIndexResponse, t ──           the leader's time is at most t + (now - a)
 ///
-/// The request's context holds a, and the answer's `commit` holds t.
+/// The request's context holds a, and the answer's `toldTime` holds t.
 enum TimeQuestion {
     /// Marks the contexts of questions. Those of reads are lower.
     private static let flag: UInt64 = 1 << 63
 
     /// The answer of an older kvd.
-    static let noTime: UInt64 = 0
+    static let noTime: Int64 = 0
     /// The answer of a leader whose first SYNC is not applied yet.
-    static let timeIsComing: UInt64 = 1
+    static let timeIsComing: Int64 = 1
 
     static func context(askedAt time: Int64) -> UInt64 { UInt64(bitPattern: time) | flag }
 

@@ -1,11 +1,12 @@
+import Cluster
 import Logging
 import Raft
 import RaftModel
 import StateMachine
 import V3Model
 
-/// The work that a member does by itself for the v3 key space: questions to the leader, the time
-/// of leases, automatic compaction and the quota. `now` is monotonic nanoseconds.
+/// The work that a member does by itself for the v3 key space: its start, questions to the
+/// leader, the time of leases, automatic compaction and the quota. `now` is monotonic nanoseconds.
 ///
 ///     client ─▶ AskedQuestions ─ a batch for each turn ─▶ LeaseLeader, here or on the leader
 ///
@@ -21,6 +22,9 @@ package struct V3Duties {
     private var leader: LeaseLeader?
     private var compaction: AutoCompaction?
     private var quota: SpaceQuota
+    private var support = V3Support()
+    /// The last term in which this member has proposed the `EtcdAdoption`.
+    private var adoptionTerm: UInt64 = 0
 
     init(_ configuration: EngineConfiguration, now: Int64, wall: Int64) {
         self.configuration = configuration
@@ -33,6 +37,26 @@ package struct V3Duties {
 
     /// Unordered, and empty unless this member leads.
     package var leaseDeadlines: [LeaseDeadlines.Deadline] { leader?.keeper?.deadlines.all ?? [] }
+
+    // MARK: The start of v3
+
+    mutating func setIsSupported(_ isSupported: Bool, by member: MemberID) {
+        support.set(isSupported, by: member)
+    }
+
+    /// Returns why a proposal cannot switch v3 on now, or nil.
+    func refusal(of proposal: Proposal, _ state: MemberState) -> Refusal? {
+        assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
+        return proposal.switchesV3On ? support.refusal(state.membership, configuration) : nil
+    }
+
+    /// Must be called before any other command of a term is proposed: see `EtcdAdoption`.
+    mutating func proposeAdoption(_ raft: inout Raft, _ state: MemberState) {
+        guard state.awaitsAdoption, raft.isLeader, adoptionTerm != raft.term,
+            (try? raft.propose([Entry(data: EtcdAdoption.entryData)])) != nil
+        else { return }
+        adoptionTerm = raft.term
+    }
 
     // MARK: Input
 
@@ -84,9 +108,9 @@ package struct V3Duties {
         _ raft: inout Raft, _ state: MemberState, standing: Standing, now: Int64,
         into effects: inout Effects
     ) -> [V3Command] {
-        guard !raft.needsStateTransfer, !state.v3.awaitsAdoption else { return [] }
+        guard !raft.needsStateTransfer, !state.awaitsAdoption else { return [] }
         let commands = quota.tick(state, raft, standing: standing, now: now)
-        guard state.v3.isOn else { return commands }
+        guard state.usesV3 else { return commands }
         followRole(raft)
         send(repeatsOverdue: true, raft, now: now, into: &effects)
         leader?.advance(state, now: now)
@@ -105,7 +129,7 @@ package struct V3Duties {
     mutating func serve(
         _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
     ) {
-        guard state.v3.isOn, !state.v3.awaitsAdoption else { return }
+        guard state.usesV3, !state.awaitsAdoption else { return }
         followRole(raft)
         send(repeatsOverdue: false, raft, now: now, into: &effects)
         leader?.advance(state, now: now)

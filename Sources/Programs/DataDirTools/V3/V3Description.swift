@@ -27,15 +27,15 @@ struct V3Description {
 
     /// Returns nil if the data of a normal entry are not of v3.
     init?(entry data: [UInt8]) {
-        if V3Switch.id(in: data) != nil {
-            self.init("switch-on")
-        } else if data == EtcdAdoption.entryData {
-            self.init("adopt-etcd")
-        } else if !V3Entry.isMeant(by: data) {
-            return nil
-        } else if let announcement = EtcdAnnouncement(data) {
-            self = Self.describe(announcement)
-        } else {
+        switch LogCommand(data) {
+        case .empty, .v2: return nil
+        case .v3Switch: self.init("switch-on")
+        case .adoption: self.init("adopt-etcd")
+        case .v3:
+            if let announcement = EtcdAnnouncement(data) {
+                self = Self.describe(announcement)
+                return
+            }
             // Each entry of etcd and kvd has a header.
             guard let entry = try? V3Entry.decode(data), entry != V3Entry() else { return nil }
             self = Self.describe(entry.command)

@@ -32,10 +32,9 @@ final class V3Checker {
     /// - Parameter reference: has just applied the entry.
     func committed(_ entry: Entry, _ reference: ReferenceState, now: Int64) throws(Violation) {
         guard entry.kind == .normal else { return }
-        if V3Switch.id(in: entry.data) != nil { return try switchOn(reference.membership) }
-        guard V3Entry.isMeant(by: entry.data), let request = try? V3Entry.decode(entry.data) else {
-            return
-        }
+        let kind = LogCommand(entry.data)
+        if kind.isV3Switch { return try switchOn(reference.membership) }
+        guard kind == .v3, let request = try? V3Entry.decode(entry.data) else { return }
         guard isOn else {
             throw Violation("v3 is switched on before its first write", "entry \(entry.index)")
         }

@@ -1,7 +1,6 @@
 internal import Cluster
 internal import ProtoWire
 package import RaftModel
-internal import V3Model
 
 extension Entry {
     /// Whether `member` must not answer a read without this entry once it has applied it. That
@@ -9,7 +8,7 @@ extension Entry {
     /// go back.
     package func isPromised(by member: MemberID) -> Bool {
         guard kind == .normal, !data.isEmpty else { return false }
-        guard !V3Entry.isMeant(by: data) else { return true }
+        guard LogCommand(data) != .v3 else { return true }
         return data.withUnsafeBytes { bytes in
             guard let view = try? RequestView.decode(bytes) else { return false }
             let isWrite = view.method == .put || view.method == .post || view.method == .delete

@@ -8,7 +8,7 @@ package struct Proposal {
     package enum Command {
         case v2(RequestView)
         indirect case v3(V3Entry)
-        /// See `V3Switch`.
+        /// See `LogCommand.v3Switch`.
         case v3Switch
     }
 
@@ -39,7 +39,7 @@ package struct Proposal {
         case .v3(var entry):
             entry.header.id = id
             return entry.encoded()
-        case .v3Switch: return V3Switch.entryData(id: id)
+        case .v3Switch: return LogCommand.switchData(id: id)
         }
     }
 

@@ -21,8 +21,25 @@ package struct V3Space: Sendable {
     package let fullMembers: [UInt64]
 }
 
-/// The facts that the engine needs for leases, compactions and the quota.
+/// The facts that the engine needs for the start of v3, leases, compactions and the quota.
 extension MemberState {
+    /// Whether v3 is switched on, or its state was imported from an etcd 3.
+    package var usesV3: Bool { v3.isOn }
+
+    /// Whether the state was imported, and the log has not decided on it: see `EtcdAdoption`.
+    package var awaitsAdoption: Bool { v3.awaitsAdoption }
+
+    /// The last entry that an imported state has, which can be after `appliedIndex`; or 0.
+    package var importedIndex: UInt64 { v3.skipsThrough }
+
+    /// Whether a long v3 command holds up the entries after it.
+    package var isWithinV3Command: Bool { v3.isWithinCommand }
+
+    /// Frees a part of what compactions have dropped. Returns whether more is left.
+    package func tidy() -> Bool { v3.tidy() }
+
+    package func tidyAll() { v3.tidyAll() }
+
     package func lease(_ id: Int64) -> LeaseTerms? {
         v3.store.view.lease(id).map {
             LeaseTerms(id: $0.id, ttl: $0.ttl, remainingTTL: $0.remainingTTL)
@@ -62,7 +79,7 @@ extension ClusterCommand {
 
     /// Returns the id in a grant of a lease, or nil for any other entry.
     package static func grantedLease(in entry: Entry) -> Int64? {
-        guard entry.kind == .normal, V3Entry.isMeant(by: entry.data) else { return nil }
+        guard entry.kind == .normal, LogCommand(entry.data) == .v3 else { return nil }
         return entry.data.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {

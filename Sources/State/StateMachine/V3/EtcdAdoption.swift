@@ -6,10 +6,9 @@
 ///
 ///     the first of these in the log          member with the import     member without it
 ///     this entry                             goes on                    fetches the leader's state
-///     cluster version 2.x, or `V3Switch`     stops, unless it is empty  goes on
+///     cluster version 2.x, or v3's switch    stops, unless it is empty  goes on
 ///
-/// All v3 entries before it are etcd's, and all after it are kvd's. Later ones have no effect. Like
-/// `V3Switch`, it has the form of a v2 request with an unknown method.
+/// All v3 entries before it are etcd's, and all after it are kvd's. Later ones have no effect.
 package enum EtcdAdoption {
     package static let entryData: [UInt8] = [0x12, 5] + "ADOPT".utf8
 }

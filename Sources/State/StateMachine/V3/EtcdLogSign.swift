@@ -13,14 +13,12 @@ package enum EtcdLogSign {
     /// Returns nil if the entry says nothing.
     package init?(_ entry: Entry) {
         guard entry.kind == .normal else { return nil }
-        if entry.data == EtcdAdoption.entryData {
-            self = .adopted
-        } else if V3Switch.id(in: entry.data) != nil || Self.setsVersionOfKvd(entry.data) {
-            self = .abandoned
-        } else if V3Entry.isMeant(by: entry.data), Self.writes(entry.data) {
-            self = .v3Write
-        } else {
-            return nil
+        switch LogCommand(entry.data) {
+        case .adoption: self = .adopted
+        case .v3Switch: self = .abandoned
+        case .v2 where Self.setsVersionOfKvd(entry.data): self = .abandoned
+        case .v3 where Self.writes(entry.data): self = .v3Write
+        case .empty, .v2, .v3: return nil
         }
     }
 

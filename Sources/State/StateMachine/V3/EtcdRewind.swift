@@ -39,8 +39,9 @@ package struct EtcdRewind {
         if entry.index - min(entry.index, lastIndex) > 1 { events.removeAll() }
         while let last = events.last, last.index >= entry.index { events.removeLast() }
         lastIndex = entry.index
-        guard entry.data != EtcdAdoption.entryData else { return false }
-        guard entry.kind == .normal, V3Entry.isMeant(by: entry.data),
+        let kind = LogCommand(entry.data)
+        guard kind != .adoption else { return false }
+        guard entry.kind == .normal, kind == .v3,
             let command = try? V3Entry.decode(entry.data).command
         else { return true }
         if entry.index > databaseIndex {

@@ -1,5 +1,5 @@
 internal import ProtoWire
-package import V3Model
+internal import V3Model
 
 extension V3Entry {
     /// The fields of etcd's entries that change neither keys nor users: reads that went through the
@@ -7,13 +7,6 @@ extension V3Entry {
     private static let idleFields: Set<Int> = [
         1, 3, headerField, 1013, 1102, 1106, 1107, 1202, 1300, 1301, 1302,
     ]
-
-    /// Whether the data of a normal entry are meant for v3. A request of the v2 API begins with
-    /// field 1, or is wrapped in field 2.
-    package static func isMeant(by data: [UInt8]) -> Bool {
-        guard let first = data.first else { return false }
-        return first != 0x08 && first != 0x12
-    }
 
     /// Returns the first field that no known command has. A later version has written it.
     static func unknownField(in bytes: UnsafeRawBufferPointer) -> Int? {

@@ -42,7 +42,7 @@ struct LeaseLeader {
         if keeper == nil, state.appliedTerm == term {
             keeper = LeaseKeeper(configuration, state, now: now)
         }
-        keeper?.advance(now: now, isLogHeldUp: state.v3.isWithinCommand)
+        keeper?.advance(now: now, isLogHeldUp: state.isWithinV3Command)
     }
 
     /// A lease was granted or revoked.

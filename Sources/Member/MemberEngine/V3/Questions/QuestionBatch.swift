@@ -2,18 +2,17 @@ package import RaftModel
 
 /// The questions of one member's turn.
 ///
-/// A batch and its answers travel as a read index and its response. Raft does not see them, and
-/// they are sent only once v3 is on, so every member knows them:
+/// A batch and its answers travel as a read index and its response, with the purpose `.questions`.
+/// They are sent only once v3 is on, so every member knows them:
 ///
-///                          rejectHint   index    context
-///     readIndex            2            number   for each question: kind (1) | subject (8)
-///     readIndexResponse    2            number   for each question: answer (8)
+///                          index    context
+///     readIndex            number   for each question: kind (1) | subject (8)
+///     readIndexResponse    number   for each question: answer (8)
 ///
 /// Sizes are bytes, and numbers big-endian. The kinds are 1 for `renewLease`, 2 for `timeOfLease`
 /// and 3 for `isCaughtUp`.
 package struct QuestionBatch: Equatable, Sendable {
     package static let countMax = 4096
-    private static let mark: UInt64 = 2
 
     package let asker: MemberID
     /// Differs from those of the asker's other batches, also of its earlier starts.
@@ -22,12 +21,6 @@ package struct QuestionBatch: Equatable, Sendable {
 
     package init(asker: MemberID, number: UInt64, questions: [LeaderQuestion]) {
         (self.asker, self.number, self.questions) = (asker, number, questions)
-    }
-
-    /// Whether a message is a batch or the answers to one.
-    package static func isCarried(by message: Message) -> Bool {
-        message.rejectHint == mark
-            && (message.kind == .readIndex || message.kind == .readIndexResponse)
     }
 
     /// Returns nil if the message is malformed.
@@ -60,18 +53,20 @@ package struct QuestionBatch: Equatable, Sendable {
             bytes.append(kind)
             Self.append(subject, to: &bytes)
         }
-        return Message(
-            .readIndex, to: leader, from: asker, term: term, index: number, rejectHint: Self.mark,
-            context: bytes)
+        var message = Message(
+            .readIndex, to: leader, from: asker, term: term, index: number, context: bytes)
+        message.readPurpose = .questions
+        return message
     }
 
     package func response(_ answers: [Int64], from leader: MemberID, term: UInt64) -> Message {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(8 * answers.count)
         for answer in answers { Self.append(answer, to: &bytes) }
-        return Message(
-            .readIndexResponse, to: asker, from: leader, term: term, index: number,
-            rejectHint: Self.mark, context: bytes)
+        var message = Message(
+            .readIndexResponse, to: asker, from: leader, term: term, index: number, context: bytes)
+        message.readPurpose = .questions
+        return message
     }
 
     /// Returns nil if the response is malformed.

@@ -1,0 +1,62 @@
+/// The traffic that kvds add to Raft's messages. It rides in fields that Raft does not use in that
+/// kind of message, so an etcd 2.3 ignores it, and its absence reads as 0.
+///
+///     kind                logTerm        index      commit         rejectHint
+///     propose             sender's run   sequence
+///     readIndex                                                    purpose
+///     readIndexResponse                             leader's time  purpose
+///     heartbeat           memory level                             the member at that level
+///     heartbeatResponse   memory level              wall time      the member at that level
+///     voteResponse                                  wall time
+extension Message {
+    /// What a read index asks for.
+    package enum ReadPurpose: UInt64, Sendable {
+        case read = 0
+        /// The sender needs a snapshot, because its state is damaged.
+        case state
+        /// The context has questions to the leader, or its answers. Raft does not see these.
+        case questions
+    }
+
+    /// `.read` for any other kind of message.
+    package var readPurpose: ReadPurpose {
+        get {
+            guard kind == .readIndex || kind == .readIndexResponse else { return .read }
+            return ReadPurpose(rawValue: rejectHint) ?? .read
+        }
+        set {
+            assert(kind == .readIndex || kind == .readIndexResponse, "only these have a purpose")
+            rejectHint = newValue.rawValue
+        }
+    }
+
+    /// The place of an ordered proposal, or nil for a plain one. `sequence` counts the messages of
+    /// one run of the sender from 1.
+    package var proposalOrder: (run: UInt64, sequence: UInt64)? {
+        get { kind == .propose && index > 0 ? (logTerm, index) : nil }
+        set {
+            assert(kind == .propose, "only a proposal has an order")
+            (logTerm, index) = newValue ?? (0, 0)
+        }
+    }
+
+    /// How full the memory of a member is. The level is 0 if there is no report.
+    package var memoryReport: (member: MemberID, level: UInt64) {
+        get { (kind == .heartbeat ? MemberID(rejectHint) : from, logTerm) }
+        set {
+            assert(kind == .heartbeat || kind == .heartbeatResponse, "only these have a report")
+            (rejectHint, logTerm) = (newValue.member.rawValue, newValue.level)
+        }
+    }
+
+    /// The time that a response tells, in Unix nanoseconds, or 0 if it tells none.
+    package var toldTime: Int64 {
+        get { Int64(bitPattern: commit) }
+        set {
+            assert(
+                kind == .readIndexResponse || kind == .heartbeatResponse || kind == .voteResponse,
+                "Raft needs `commit` in the other kinds")
+            commit = UInt64(bitPattern: newValue)
+        }
+    }
+}
