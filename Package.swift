@@ -313,6 +313,7 @@ let swiftTargets: [Target] = [
     module("Tests/CertificateSupport", ["Processes"]),
     module("Tests/GoldenSupport", ["BlockingHTTP", "Cluster", "ProcessSupport", "TextFormats"]),
     module("Tests/SchemaSupport", [protobuf]),
+    module("Tests/Harness/TestTraits"),
     tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
     tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),
     tests("BenchSuiteTests", ["BenchSuite", "LoadGenerator", "Processes", histogram]),
@@ -328,8 +329,8 @@ let swiftTargets: [Target] = [
         "DataDirToolsTests",
         [
             "Cluster", "DataDirTools", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model",
-            "V3Store", log,
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TestTraits", "V2Store",
+            "V3Auth", "V3Model", "V3Store", log,
         ]),
     tests(
         "DifferentialTests",
@@ -351,8 +352,7 @@ let swiftTargets: [Target] = [
         [
             "BlockingHTTP", "CertificateSupport", "Chaos", "FixtureSupport", "GoldenSupport",
             "Platform", "ProcessSupport", "Processes", "RaftModel", "RouteServer", "Storage",
-            "StorageIO", "V2API",
-            "kvd", "kvd-dump", nioCore, nioEmbedded, nioSSL,
+            "StorageIO", "TestTraits", "V2API", "kvd", "kvd-dump", nioCore, nioEmbedded, nioSSL,
         ]),
     tests(
         "EtcdFilesTests",
@@ -385,8 +385,8 @@ let swiftTargets: [Target] = [
         "MemberEngineTests",
         [
             "Cluster", "EtcdFiles", "MemberDriver", "MemberEngine", "Platform", "ProtoWire", "Raft",
-            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
-            "V3Model", "V3Store", log,
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TestTraits",
+            "V2Store", "V3Model", "V3Store", log,
         ]),
     tests("MetricsTests", ["Metrics"]),
     tests(
@@ -426,7 +426,8 @@ let swiftTargets: [Target] = [
         "StateMachineTests",
         [
             "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
-            "Storage", "StorageIO", "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
+            "Storage", "StorageIO", "TestTraits", "TextFormats", "V2Store", "V3Auth", "V3Model",
+            "V3Store",
         ]),
     tests(
         "StateRecoveryTests",
@@ -439,7 +440,7 @@ let swiftTargets: [Target] = [
         "StorageTests",
         [
             "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "Processes", "ProtoWire",
-            "RaftModel", "Storage", "StorageIO",
+            "RaftModel", "Storage", "StorageIO", "TestTraits",
         ]),
     tests(
         "TLSTests",
@@ -459,7 +460,7 @@ let swiftTargets: [Target] = [
             nioPosix,
         ]),
     tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
-    tests("V2StoreTests", ["Platform", "V2Store"]),
+    tests("V2StoreTests", ["Platform", "TestTraits", "V2Store"]),
     tests(
         "V3APITests",
         [

@@ -5,24 +5,35 @@
 # The output of the last group of tests, and the list of all that failed.
 log=$(mktemp)
 failures=$(mktemp)
-trap 'rm -f "$log" "$failures"' EXIT
+# The tests that have skipped themselves, with their reasons.
+skipped=$(mktemp)
+trap 'rm -f "$log" "$failures" "$skipped"' EXIT
 
 # Set by `under`: the words before the command of the tests, and their description.
 conditions=()
 conditions_text=
 
-# Suites that take minutes each. Only Scripts/prove runs them.
-long_suites='SimulationTests|FuzzingTests|ChaosTests|AbuseTests|SoakTests|DifferentialTests|KvctlTests'
-# Tests of the parts that take as long as all others together: the step `thorough` of Scripts/prove.
-long_tests='aPathOfAHundredThousandNames|realSmallDisk|hostileBytesNeverTrap|hostileJSONNeverTraps'
-long_tests+='|noStorm|crashesBeforeEveryCall|holdsWhatASortedArrayHolds|answersAsTheReference|thereAndBack'
-long_tests+='|randomCrashes|everyByteOfAClosedLog|agreesWithAStart'
-# Tests of whole processes in Scripts/test. The others are the step `processes` of Scripts/prove.
-main_processes='^EndToEndTests\.(QuickStartTests|MemberChangeTests|SnapshotTests|ScriptHelpTests'
-main_processes+='|EarlyMessageTests|ManyConnectionsTests|KillTests/allThreeAtOnce|EtcdDirTests/etcd3s'
-main_processes+='|ClosingTests/theLastAnswer|StalledMemberTests|WallTimeTests|Etcd3ClusterTests'
-main_processes+='|HeapTuningTests|MainHeapTests|Etcd3AccessTests|ForgottenForceTests|SandboxTests'
-main_processes+='|ProbeTests|ListenerTests|MountedDiskTests|ConfigurationFileTests|MemoryLimitTests)'
+# The groups of tests, which run one after the other: servers and clients have time limits of their own, and
+# some groups keep all processors busy. A group is chosen by test targets, and `parts` has all other targets.
+all_groups=(parts servers sockets v3 limits processes ui tools simulation faults differential)
+quick_groups=(parts servers sockets v3 processes)
+declare -A group_text=(
+    [parts]='the parts' [servers]='client port, client and generator'
+    [sockets]='peer port, gRPC, discovery and proxy' [v3]='the v3 API' [limits]='members at their memory limit'
+    [processes]='whole processes' [ui]='the page, in a browser' [tools]='kvctl and the manual'
+    [simulation]='the simulation and the fuzzing' [faults]='chaos, abuse and soak' [differential]='kvd beside etcd')
+declare -A group_filter=(
+    [parts]='.'
+    [servers]='^(V2API|KVClient|LoadGenerator)Tests\.'
+    [sockets]='^(PeerTransport|GRPCServer|TLS|Discovery|Proxy)Tests\.'
+    [v3]='^V3APITests\.' [limits]='^V3APITests\.LimitedMemberTests/'
+    [processes]='^EndToEndTests\.' [ui]='^EndToEndTests\.BrowserTests/'
+    [tools]='^(Kvctl|Docs)Tests\.'
+    [simulation]='^(Simulation|Fuzzing)Tests\.'
+    [faults]='^(Chaos|Abuse|Soak)Tests\.'
+    [differential]='^DifferentialTests\.')
+declare -A group_skip=([v3]=${group_filter[limits]} [processes]=${group_filter[ui]})
+for group in "${all_groups[@]:1}"; do group_skip[parts]+=${group_skip[parts]:+|}${group_filter[$group]}; done
 
 # install_promtool: Prometheus's checker of alerts, without the server and its service.
 install_promtool() {
@@ -36,6 +47,22 @@ install_promtool() {
     ) >/dev/null 2>&1 || status=$?
     rm -rf "$folder"
     return $status
+}
+
+# install_etcd35: unpacks the etcd 3.5 of Debian 13 into .build, from the mirror that apt uses here. Prints its path.
+install_etcd35() {
+    local folder=$root/.build/etcd-3.5 mirror
+    local apt=(apt-get -qq -o "Dir::Etc::sourcelist=$folder/sources.list" -o Dir::Etc::sourceparts=-
+        -o "Dir::State::lists=$folder/lists" -o "Dir::Cache=$folder/cache")
+    if [ ! -x "$folder/usr/bin/etcd" ]; then
+        mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
+        [ -n "$mirror" ] || return 1
+        mkdir -p "$folder/lists/partial" "$folder/cache"
+        echo "deb $mirror trixie main" >"$folder/sources.list"
+        (cd "$folder" && "${apt[@]}" update && "${apt[@]}" download etcd-server && dpkg -x etcd-server_*.deb .) \
+            >/dev/null 2>&1 || return 1
+    fi
+    "$folder/usr/bin/etcd" --version >/dev/null 2>&1 && echo "$folder/usr/bin/etcd"
 }
 
 # narrow_package ARGUMENTS...: if the arguments are one filter for one test target, tells Package.swift so.
@@ -73,6 +100,16 @@ prepare_tests() {
     runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
+# use_release_programs: the tests start the kvd, kvctl and kvd-dump that are shipped.
+use_release_programs() {
+    local folder=$root/.build/tested
+    build_products release kvd kvctl kvd-dump
+    rm -rf "$folder"
+    mkdir -p "$folder"
+    ln -s "$programs"/kvd-{abuse,bench,chaos,fuzz,sim,soak} "$root"/.build/release/{kvd,kvctl,kvd-dump} "$folder"
+    conditions+=(env "KVD_BIN_DIR=$folder")
+}
+
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
 # their output and notes them for report_failures.
 run_tests() {
@@ -80,6 +117,7 @@ run_tests() {
     shift
     say "$what"
     "${conditions[@]}" "${runner[@]}" "$@" >"$log" 2>&1 || status=$?
+    sed -nE 's/.* (Test|Suite) ([^ ]+|".*") skipped:? ?(.*)/\3 \1 \2/p' "$log" >>"$skipped"
     if [ $status = 0 ]; then
         say "  $(sed -nE 's/.*(Test run with .*) passed after.*/\1/p' "$log" | tail -n 1), $((SECONDS - start)) s"
     else
@@ -105,30 +143,63 @@ report_failures() {
     exit 1
 }
 
-# The tests of the parts.
-run_parts() {
-    local name
-    for name in ${long_tests//|/ }; do
-        grep -rqE "func \w*$name" Tests || fail "no test is called $name: mend long_tests in Scripts/testing.sh"
+# tests_of GROUP: prints the group's tests. Reads the list of all tests.
+tests_of() { grep -E "${group_filter[$1]}" | grep -vE "${group_skip[$1]:-^$}" || true; }
+
+# run_groups GROUP...: runs them, and fails a group that has not run all of its tests.
+run_groups() {
+    local group all words wanted
+    all=$("${runner[@]}" --list-tests)
+    for group in "$@"; do
+        words=(--filter "${group_filter[$group]}")
+        [ -z "${group_skip[$group]:-}" ] || words+=(--skip "${group_skip[$group]}")
+        [ "$group" != faults ] || words+=(--no-parallel)
+        [ "$group" != ui ] || apt_install chromium || say "skipped: chromium could not be installed"
+        run_tests "running the tests of ${group_text[$group]}" "${words[@]}"
+        grep -a '^differential:' "$log" >&2 || true
+        wanted=$(tests_of "$group" <<<"$all" | wc -l)
+        grep -aqE "Test run with $wanted tests? " "$log" ||
+            echo "the group $group has $wanted tests, and has not run as many" >>"$failures"
     done
-    local sockets='PeerTransportTests|GRPCServerTests|TLSTests|DiscoveryTests|ProxyTests'
-    local servers='V2APITests|KVClientTests|LoadGeneratorTests'
-    run_tests "running the tests of the parts" \
-        --skip "EndToEndTests|V3APITests|DocsTests|$long_suites|$sockets|$servers|$long_tests"
-    # Apart, as their servers and clients have time limits of their own.
-    run_tests "running the tests of client port, client and generator" \
-        --filter "^($servers)\." --skip "$long_tests"
-    run_tests "running the tests of peer port, gRPC, discovery and proxy" \
-        --filter "^($sockets)\." --skip "$long_tests"
-    run_tests "running the tests of the v3 API" --filter '^V3APITests\.' --skip LimitedMemberTests
-    # Apart, as they keep all processors busy.
-    run_tests "running the tests of members at their memory limit" --filter '^V3APITests\.LimitedMemberTests'
 }
 
-# The tests of Scripts/test.
-run_main_tests() {
-    run_parts
-    run_tests "running the tests of whole processes" --filter "$main_processes|^KvctlTests\.OtherKeySpaceTests"
+# Fails unless each test is in exactly one group.
+require_one_group_each() {
+    local all group odd
+    all=$("${runner[@]}" --list-tests | sort)
+    odd=$(for group in "${all_groups[@]}"; do tests_of "$group" <<<"$all"; done | sort | comm -3 - <(echo "$all"))
+    [ -z "$odd" ] || fail "these tests are in no group or in two; mend the groups in Scripts/testing.sh:
+$odd"
+    say "$(wc -l <<<"$all") tests are in ${#all_groups[@]} groups"
+}
+
+# The tests of Scripts/test: the quick groups, without the tests that have the trait `.long`.
+run_quick_tests() {
+    local conditions=("${conditions[@]}" env KVD_QUICK=1)
+    run_groups "${quick_groups[@]}"
+}
+
+# Says what the quick tests have left out.
+report_left_out() {
+    local group
+    say "left out: $(grep -c '^"long" Test' "$skipped" || true) long tests, and those of"
+    for group in "${all_groups[@]}"; do
+        [[ " ${quick_groups[*]} " == *" $group "* ]] || say "  ${group_text[$group]}"
+    done
+}
+
+# Says which tests have skipped themselves, because this machine lacks something.
+report_skipped() {
+    grep -v '^"long"' "$skipped" | sort -u | sed 's/^/skipped: /' >&2 || true
+}
+
+# The comparison of the v3 API once more, with the release whose behaviour kvd has.
+run_beside_etcd35() {
+    local etcd
+    etcd=$(install_etcd35) || { say "skipped: etcd 3.5 could not be installed: no comparison with it"; return; }
+    local conditions=("${conditions[@]}" env "ETCD_BIN=$etcd")
+    run_tests "running kvd beside etcd 3.5" --filter '^DifferentialTests\.V3'
+    grep -a '^differential:' "$log" >&2 || true
 }
 
 # under CONDITION COMMAND...: runs a function of this file under a condition of Scripts/under, or says why not.
@@ -155,8 +226,7 @@ run_chaos() {
 
 # All tests of whole processes that need no browser, and chaos.
 run_all_processes() {
-    run_tests "running the tests of whole processes" --filter '^EndToEndTests\.' --skip BrowserTests
-    run_tests "running the tests of kvctl and the manual" --filter '^(DocsTests|KvctlTests)\.'
+    run_groups processes tools
     run_chaos 12
 }
 
@@ -168,25 +238,6 @@ run_short_conditions() {
     under stalls run_tests "$what" --filter "$suite(QuickStartTests|EarlyMessageTests|KillTests/allThreeAtOnce)"
     under threads run_tests "$what" --filter "$suite(ClosingTests|MemberChangeTests)"
     under link under stalls under threads run_chaos 3
-}
-
-run_long_tests() {
-    run_tests "running the long tests of the parts" --filter "$long_tests"
-}
-
-run_simulation_tests() {
-    run_tests "running the tests of the simulation and the fuzzing" --filter '^(SimulationTests|FuzzingTests)\.'
-}
-
-run_fault_tests() {
-    run_tests "running the tests of chaos, abuse and soak" --filter '^(ChaosTests|AbuseTests|SoakTests)\.' \
-        --no-parallel
-}
-
-# 100,000 requests to kvd and to etcd. Runs alone, as it keeps two servers busy.
-run_differential_test() {
-    run_tests "running kvd beside etcd" --filter '^DifferentialTests\.'
-    grep '^differential:' "$log" >&2 || true
 }
 
 # Builds and runs the packages that depend on kvd. Client takes the last commit by a git URL.

@@ -1,6 +1,7 @@
 import Platform
 import RaftModel
 import Storage
+import TestTraits
 import Testing
 
 @testable import DataDirTools
@@ -37,7 +38,7 @@ import Testing
     }
 
     /// Logs as members write them, and as disks damage them.
-    @Test func agreesWithAStartOnDamagedLogs() throws {
+    @Test(.long) func agreesWithAStartOnDamagedLogs() throws {
         var counts = [true: 0, false: 0]
         for seed in 0..<200 as Range<UInt64> {
             let member = try SimulatedMember(seed: seed)
@@ -59,7 +60,7 @@ import Testing
     }
 
     /// Records in any order, each of them intact.
-    @Test func agreesWithAStartOnAnyRecords() throws {
+    @Test(.long) func agreesWithAStartOnAnyRecords() throws {
         var counts = [true: 0, false: 0]
         for seed in 0..<600 as Range<UInt64> {
             let member = try SimulatedMember(seed: seed)

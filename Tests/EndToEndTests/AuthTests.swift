@@ -2,10 +2,11 @@ import BlockingHTTP
 import FixtureSupport
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Users and roles on real processes: changes apply to all members, and survive `kill -9`.
-@Suite(.serialized) struct AuthTests {
+@Suite(.long, .serialized) struct AuthTests {
     private func header(_ credentials: String) -> String {
         "Authorization: Basic \(Data(credentials.utf8).base64EncodedString())\r\n"
     }

@@ -2,10 +2,11 @@ import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// Backups of running members, restores into new clusters, and a full disk.
-@Suite(.serialized) struct BackupTests {
+@Suite(.long, .serialized) struct BackupTests {
     private func dump(_ arguments: [String]) throws -> (code: Int32, output: String) {
         let outcome = try Invocation(built: "kvd-dump", arguments).run()
         return (outcome.status, outcome.output)

@@ -3,7 +3,7 @@ import Foundation
 import ProcessSupport
 import Testing
 
-/// The page `/ui/` in a real browser. Run by `Scripts/prove ui`.
+/// The page `/ui/` in a real browser.
 @Suite(
     .serialized,
     .enabled(

@@ -1,11 +1,12 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// A member catches up from the log on disk, or receives snapshots over a faulty connection, on
 /// real processes.
-@Suite(.serialized) struct CatchingUpTests {
+@Suite(.long, .serialized) struct CatchingUpTests {
     /// Values that do not compress, 6 MB in all.
     private static let keyCount = 100
     private static let valueBytes = 60_000

@@ -2,10 +2,11 @@ import BlockingHTTP
 import CertificateSupport
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// A connection that closes after an answer delivers all of it, however slowly the client reads.
-@Suite(.serialized, .timeLimit(.minutes(5 * Patience.factor))) struct ClosingTests {
+@Suite(.long, .serialized, .timeLimit(.minutes(5 * Patience.factor))) struct ClosingTests {
     enum Port: CaseIterable {
         case member, secureMember, proxy, secureProxy
 

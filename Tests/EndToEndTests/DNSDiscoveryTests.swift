@@ -2,10 +2,12 @@ import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// `--discovery-srv` with a real DNS server on loopback.
 @Suite(
+    .long,
     .enabled(if: Dnsmasq.program != nil, "dnsmasq is not installed: apt-get install dnsmasq-base"))
 struct DNSDiscoveryTests {
     @Test func threeMembersFindEachOther() throws {

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// `kvd discovery` as its clients see it: tokens, their lifetime, and refused requests.
-@Suite struct DiscoveryServiceTests {
+@Suite(.long) struct DiscoveryServiceTests {
     @Test func aTokenIsServedAsTheOldServiceDid() throws {
         let service = try DiscoveryHost.service()
         let client = try service.client()

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// New clusters that form by a token, on kvd's service, a plain kvd or a real etcd.
-@Suite struct DiscoveryTests {
+@Suite(.long) struct DiscoveryTests {
     @Test func byATokenOfOurService() throws {
         let service = try DiscoveryHost.service()
         let cluster = try DiscoveredCluster(try service.newToken(size: 3))

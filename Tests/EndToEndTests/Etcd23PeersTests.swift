@@ -4,12 +4,13 @@ import ProcessSupport
 import RaftModel
 import Storage
 import StorageIO
+import TestTraits
 import Testing
 
 /// A kvd among etcd 2.3.8 members, which a replay of captured traffic stands for. kvd joins as the
 /// captured m2, receives the snapshot and entries of the capture, and becomes the leader when the
 /// others fall silent.
-@Suite(.serialized) struct Etcd23PeersTests {
+@Suite(.long, .serialized) struct Etcd23PeersTests {
     private static let lastCaptured: UInt64 = 5676
 
     private func start(_ etcds: ReplayedMembers, _ folder: TemporaryFolder) throws -> KvdProcess {

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Data dirs in which etcd 3 had the v2 API off, or served the v3 API.
-@Suite(.serialized) struct Etcd3DirTests {
+@Suite(.long, .serialized) struct Etcd3DirTests {
     private let bench: StartBench
 
     init() throws { bench = try StartBench() }

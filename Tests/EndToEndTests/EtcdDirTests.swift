@@ -2,10 +2,11 @@ import BlockingHTTP
 import FixtureSupport
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Starts kvd on data dirs of real etcd servers.
-@Suite(.serialized) struct EtcdDirTests {
+@Suite(.long, .serialized) struct EtcdDirTests {
     private static let fixtures = Fixture.root.appending(path: "etcd")
 
     private func unpack(_ name: String, into folder: TemporaryFolder) throws -> String {

@@ -3,13 +3,14 @@ import Foundation
 import GoldenSupport
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// Runs all commands of Debian's etcdctl 3.4 with `ETCDCTL_API=2` against kvd.
 ///
 /// The expected outputs were recorded from a real etcd 3.4 (`KVD_REWRITE=1` records them again). If
 /// the machine has an etcd, they are compared with it, too.
-@Suite(.serialized, .enabled(if: ExternalPrograms.etcdctl != nil, "no etcdctl on PATH"))
+@Suite(.long, .serialized, .enabled(if: ExternalPrograms.etcdctl != nil, "no etcdctl on PATH"))
 struct EtcdctlTests {
     private static let folder = ProcessSupport.packageFolder.appending(path: "Fixtures/etcdctl")
     private static let isRecording = ProcessInfo.processInfo.environment["KVD_REWRITE"] != nil

@@ -4,10 +4,11 @@ import Foundation
 import ProcessSupport
 import RaftModel
 import Storage
+import TestTraits
 import Testing
 
 /// Members that join a running cluster with `--initial-cluster-state existing`, on real processes.
-@Suite(.serialized) struct JoiningTests {
+@Suite(.long, .serialized) struct JoiningTests {
     /// A member joins by entries alone, or by a snapshot first.
     @Test(arguments: [false, true])
     func aFourthMemberJoinsAndCatchesUp(bySnapshot: Bool) throws {

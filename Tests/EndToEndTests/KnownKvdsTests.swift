@@ -3,10 +3,11 @@ import Foundation
 import ProcessSupport
 import RaftModel
 import Storage
+import TestTraits
 import Testing
 
 /// A member remembers which others are kvds over a restart (`KnownKvdPeers`).
-@Suite(.serialized) struct KnownKvdsTests {
+@Suite(.long, .serialized) struct KnownKvdsTests {
     private func path(_ n: Int, _ cluster: KvdCluster) -> String {
         cluster.folder.path("m\(n + 1).etcd/member/kvds")
     }

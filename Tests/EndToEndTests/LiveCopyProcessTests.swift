@@ -2,10 +2,11 @@ import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// The programs open a copy of a running member's dir whose `mark` was copied after its log.
-@Suite struct LiveCopyProcessTests {
+@Suite(.long) struct LiveCopyProcessTests {
     private func shell(_ line: String) throws -> Invocation.Outcome {
         try Invocation(["/bin/sh", "-c", line]).run()
     }

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// `/metrics` has the names, types and labels that dashboards and alerts for etcd use.
-@Suite struct MetricsNamesTests {
+@Suite(.long) struct MetricsNamesTests {
     /// `Fixtures/http/metrics-2.3.8.txt` and `metrics-3.txt` hold a family a line.
     @Test func allNamesOfEtcdAreThere() throws {
         let cluster = try KvdCluster(size: 3)

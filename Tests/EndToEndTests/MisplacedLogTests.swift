@@ -1,9 +1,10 @@
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Flags that lead away from a member's files must not give an empty store.
-@Suite(.serialized) struct MisplacedLogTests {
+@Suite(.long, .serialized) struct MisplacedLogTests {
     private let bench: StartBench
     private static let fixture = "v2.3.8-killed"
 

@@ -3,12 +3,13 @@ import Foundation
 import GoldenSupport
 import ProcessSupport
 import RouteServer
+import TestTraits
 import Testing
 
 @testable import V2API
 
 /// `Fixtures/openapi/client-api.json` describes all answers of the server.
-@Suite struct OpenAPITests {
+@Suite(.long) struct OpenAPITests {
     private let document: OpenAPIDocument
     private let check: SchemaCheck
 

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Processes are paused and continued (SIGSTOP, SIGCONT), as on a machine that swaps or migrates.
-@Suite(.serialized) struct PausedMemberTests {
+@Suite(.long, .serialized) struct PausedMemberTests {
     private func status(_ n: Int, _ cluster: KvdCluster) throws -> [String: Any] {
         try cluster.client(n).request("GET", "/v2/status").json
     }

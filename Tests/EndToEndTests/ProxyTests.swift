@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// `kvd --proxy` before three members, all of them processes.
-@Suite(.timeLimit(.minutes(5 * Patience.factor))) struct ProxyTests {
+@Suite(.long, .timeLimit(.minutes(5 * Patience.factor))) struct ProxyTests {
     private let cluster: KvdCluster
     private let port: Int
 

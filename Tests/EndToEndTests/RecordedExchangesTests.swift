@@ -1,12 +1,13 @@
 import Foundation
 import GoldenSupport
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Replays all recorded exchanges with a real etcd 2.3.8 against `kvd`.
 ///
 /// `Fixtures/golden/differences.txt` lists the intended differences.
-@Suite struct RecordedExchangesTests {
+@Suite(.long) struct RecordedExchangesTests {
     private static let folder = ProcessSupport.packageFolder.appendingPathComponent(
         "Fixtures/golden")
 

@@ -2,6 +2,7 @@ import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Synchronization
+import TestTraits
 import Testing
 
 /// Each member of three is stopped with SIGTERM and started again while clients write.
@@ -9,7 +10,7 @@ import Testing
 /// No write gets an error, no acknowledged write is lost, and leadership is handed over. The
 /// printed times are meaningful with `KVD_BIN_DIR` set to a release build. `KVD_ROLLING_ROUNDS`
 /// sets the number of rounds.
-@Suite(.serialized) struct RollingRestartTests {
+@Suite(.long, .serialized) struct RollingRestartTests {
     @Test func nobodyWaitsForAnElection() throws {
         let cluster = try KvdCluster(size: 3, extra: [])
         try cluster.startAll()

@@ -2,10 +2,11 @@ import BlockingHTTP
 import Chaos
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// Starts kvd on the data dir of a running etcd 3.4. kvd must refuse it, or wait for etcd's end.
-@Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+@Suite(.long, .serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
 struct RunningEtcdTests {
     private func startEtcd() throws -> KvdCluster {
         let cluster = try KvdCluster(

@@ -2,10 +2,11 @@ import CertificateSupport
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// A discovery URL that begins with `https://`.
-@Suite(.timeLimit(.minutes(5 * Patience.factor))) struct SecureDiscoveryTests {
+@Suite(.long, .timeLimit(.minutes(5 * Patience.factor))) struct SecureDiscoveryTests {
     private let folder: TemporaryFolder
     private let authority: TestAuthority
     private let ports: [Int]

@@ -3,10 +3,11 @@ import CertificateSupport
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// `kvd --proxy` on a TLS port, before members whose ports all speak TLS and demand certificates.
-@Suite(.timeLimit(.minutes(5 * Patience.factor))) struct SecureProxyTests {
+@Suite(.long, .timeLimit(.minutes(5 * Patience.factor))) struct SecureProxyTests {
     private let cluster: SecureCluster
     private let port: Int
     private let own: TestAuthority.Issued

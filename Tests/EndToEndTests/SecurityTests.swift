@@ -3,11 +3,12 @@ import CertificateSupport
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// TLS on both ports of real processes, with certificates that `openssl` made, and `curl` as
 /// client.
-@Suite(.serialized) struct SecurityTests {
+@Suite(.long, .serialized) struct SecurityTests {
     @Test func threeMembersAndTheirClients() throws {
         let cluster = try SecureCluster(size: 3)
         try cluster.startAll()

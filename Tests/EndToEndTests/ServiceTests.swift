@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// The messages to systemd, received on a socket of its kind.
-@Suite(.serialized) struct ServiceTests {
+@Suite(.long, .serialized) struct ServiceTests {
     @Test(arguments: [false, true])
     func readyThenStatusAndStopping(isAbstract: Bool) throws {
         let folder = try TemporaryFolder()

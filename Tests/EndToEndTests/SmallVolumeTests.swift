@@ -2,10 +2,11 @@ import BlockingHTTP
 import Chaos
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// kvd on a volume that is smaller than two full segments, and on one that becomes full.
-@Suite(.serialized) struct SmallVolumeTests {
+@Suite(.long, .serialized) struct SmallVolumeTests {
     private func start(
         on disk: SmallDisk, _ folder: TemporaryFolder, ports: [Int], flags: [String] = []
     ) throws -> KvdProcess {

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// A write is acknowledged only after its sync, however long that takes.
-@Suite(.timeLimit(.minutes(2 * Patience.factor))) struct StallingDiskTests {
+@Suite(.long, .timeLimit(.minutes(2 * Patience.factor))) struct StallingDiskTests {
     private let disk: StallingDisk
     private let cluster: KvdCluster
 

@@ -1,10 +1,11 @@
 import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 
 /// `/v2/status` of real members names problems while they last.
-@Suite(.serialized) struct StatusTests {
+@Suite(.long, .serialized) struct StatusTests {
     /// Returns the problems by name, but for a slow disk, which a busy machine has.
     private func problems(_ n: Int, _ cluster: KvdCluster) throws -> [String: String] {
         let answer = try cluster.client(n).request("GET", "/v2/status")

@@ -1,10 +1,11 @@
 import Foundation
 import ProcessSupport
 import Processes
+import TestTraits
 import Testing
 
 /// A member that was started in a terminal ends with it.
-@Suite struct TerminalTests {
+@Suite(.long) struct TerminalTests {
     /// With TLS, too. Without a terminal, SIGHUP reloads certificates.
     @Test(arguments: [false, true])
     func aClosedTerminalEndsTheMember(hasTLS: Bool) throws {

@@ -30,9 +30,10 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.text)")
     }
 
-    /// Fewer runs for settings, which take 50 ms in a debug build.
+    /// `KVD_FUZZ_RUNS` sets their number. Settings get fewer, as each takes 50 ms in a debug build.
     private func runs(_ target: String) -> Int {
-        ["command-line", "config-file"].contains(target) ? 50 : 1000
+        let count = ProcessInfo.processInfo.environment["KVD_FUZZ_RUNS"].flatMap { Int($0) } ?? 1000
+        return ["command-line", "config-file"].contains(target) ? count / 20 : count
     }
 
     @Test func everyCorpusFolderHasTarget() throws {

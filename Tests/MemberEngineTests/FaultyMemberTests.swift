@@ -1,6 +1,7 @@
 import MemberEngine
 import Raft
 import RaftModel
+import TestTraits
 import Testing
 
 /// A faulty member does not disturb the others with elections.
@@ -42,7 +43,7 @@ import Testing
         ]
 
     /// The fault lasts for thirty election timeouts.
-    @Test(arguments: cases, [3, 5]) func noStorm(_ one: Case, size: Int) throws {
+    @Test(.long, arguments: cases, [3, 5]) func noStorm(_ one: Case, size: Int) throws {
         for seed in 1...4 as ClosedRange<UInt64> {
             let cluster = EngineCluster(size: size) { $0.seed = $0.member.rawValue &* 7 &+ seed }
             try #require(cluster.tick(until: { cluster.leader != nil }))

@@ -3,6 +3,7 @@ import V2Store
 import Raft
 import RaftModel
 import StateMachine
+import TestTraits
 import Testing
 
 @testable import MemberEngine
@@ -10,7 +11,7 @@ import Testing
 /// Replaces the members of an etcd cluster by kvds, one by one, and back, during writes.
 @Suite struct RollingReplacementTests {
     /// - Parameter snapshots: whether new members get a snapshot first.
-    @Test(arguments: [false, true])
+    @Test(.long, arguments: [false, true])
     func thereAndBack(snapshots: Bool) throws {
         var ledByEtcd = 0
         var ledByKvd = 0

@@ -2,6 +2,7 @@ import EtcdFiles
 import Platform
 import RaftModel
 import StateMachine
+import TestTraits
 import Testing
 import V2Store
 
@@ -25,7 +26,7 @@ import V2Store
     }
 
     /// The JSON in a message has no checksum, so it may contain anything.
-    @Test func hostileJSONNeverTraps() throws {
+    @Test(.long) func hostileJSONNeverTraps() throws {
         let json = EtcdSnapshot.encodeStore(RandomState.make(seed: 9, commands: 80).image())
         var random = SplitMix64(seed: 11)
         let metadata = SnapshotMetadata(index: 5, term: 1)

@@ -2,6 +2,7 @@ import V2Store
 import Platform
 import RaftModel
 import StorageIO
+import TestTraits
 import Testing
 
 @testable import StateMachine
@@ -128,7 +129,7 @@ import Testing
     }
 
     /// Random bytes are refused, or give a consistent state.
-    @Test func hostileBytesNeverTrap() throws {
+    @Test(.long) func hostileBytesNeverTrap() throws {
         let image = RandomState.make(seed: 5, commands: 300).image()
         let bytes = StateEncoder.bytes(image)
         var random = SplitMix64(seed: 7)

@@ -2,6 +2,7 @@ import Foundation
 import RaftModel
 @testable import Storage
 import StorageIO
+import TestTraits
 import Testing
 
 /// Logs on disks without space for segments of full size.
@@ -94,7 +95,7 @@ import Testing
     }
 
     /// Another file takes half of a small volume, and is emptied when the log is full.
-    @Test(arguments: SmallDisk.Kind.allCases) func realSmallDiskIsWritableAfterSpaceIsFreed(
+    @Test(.long, arguments: SmallDisk.Kind.allCases) func realSmallDiskIsWritableAfterSpaceIsFreed(
         _ kind: SmallDisk.Kind
     ) throws {
         guard let disk = try SmallDisk(kind, bytes: 40 << 20) else { return }

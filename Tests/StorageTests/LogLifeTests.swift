@@ -3,6 +3,7 @@ import RaftModel
 @testable import Storage
 import StorageIO
 import Synchronization
+import TestTraits
 import Testing
 
 /// Thousands of operations on a log, with recycling, an archive and full disks. Before each call to
@@ -113,7 +114,7 @@ import Testing
         #expect(try fixture.storage.list(LogFixture.directory).count < 20)
     }
 
-    @Test(arguments: 0..<10 as Range<UInt64>)
+    @Test(.long, arguments: 0..<10 as Range<UInt64>)
     func crashesBeforeEveryCallAreRecovered(seed: UInt64) throws {
         try run(seed: seed, rounds: 4, steps: 150)
     }

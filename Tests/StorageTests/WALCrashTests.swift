@@ -3,6 +3,7 @@ import Platform
 import RaftModel
 @testable import Storage
 import StorageIO
+import TestTraits
 import Testing
 
 /// Power or the process fails at any point. A restart must find everything that was durable.
@@ -139,7 +140,7 @@ import Testing
     }
 
     /// Each run ends with a power failure in a random call, restarts included.
-    @Test(arguments: 0..<50 as Range<UInt64>)
+    @Test(.long, arguments: 0..<50 as Range<UInt64>)
     func randomCrashesLoseNothingDurable(group: UInt64) throws {
         for seed in (group * 25)..<(group * 25 + 25) {
             try randomRounds(seed: seed)

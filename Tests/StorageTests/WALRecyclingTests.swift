@@ -2,6 +2,7 @@ import Platform
 import RaftModel
 @testable import Storage
 import StorageIO
+import TestTraits
 import Testing
 
 /// Released files become new segments. Their old data are never read again.
@@ -288,7 +289,7 @@ import Testing
 
     /// After a clean stop every flipped bit of the log is detected, and none of the old data
     /// matters.
-    @Test(arguments: 0..<4 as Range<UInt64>)
+    @Test(.long, arguments: 0..<4 as Range<UInt64>)
     func everyByteOfAClosedLogIsChecked(seed: UInt64) throws {
         let (fixture, wal) = try recycled(seed: seed, segmentBytes: 1 << 15)
         try add(3, to: wal, bytes: 400)

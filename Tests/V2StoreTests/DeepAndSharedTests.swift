@@ -1,5 +1,6 @@
 import Foundation
 import Platform
+import TestTraits
 import Testing
 
 @testable import V2Store
@@ -20,7 +21,7 @@ import Testing
         if let failure { throw failure }
     }
 
-    @Test func aPathOfAHundredThousandNamesNeedsLittleStack() throws {
+    @Test(.long) func aPathOfAHundredThousandNamesNeedsLittleStack() throws {
         try onSmallStack {
             let deep = "/1" + String(repeating: "/d", count: 100_000)
             let store = Store()

@@ -1,3 +1,4 @@
+import TestTraits
 import Testing
 
 @testable import V2Store
@@ -7,7 +8,7 @@ import Testing
 @Suite struct ModelTests {
     static let seeds: [UInt64] = Array(1...20)
 
-    @Test(arguments: seeds)
+    @Test(.long, arguments: seeds)
     func answersAsTheReference(seed: UInt64) throws {
         var requests = RandomRequests(seed: seed)
         var reference = ReferenceStore()

@@ -1,4 +1,5 @@
 import Platform
+import TestTraits
 import Testing
 
 @testable import V2Store
@@ -26,7 +27,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Names.allCases)
+    @Test(.long, arguments: Names.allCases)
     func holdsWhatASortedArrayHolds(_ kind: Names) throws {
         var random = SplitMix64(seed: 5)
         var root: TreeNode?
