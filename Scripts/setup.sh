@@ -117,7 +117,7 @@ report_steps() {
 }
 
 # swift_release ARGUMENTS...: `swift build` with the settings of every release build. The packages have the same
-# settings as the programs that are measured and tested.
+# settings as the programs that are measured and tested. Optimizing across modules makes no request faster.
 swift_release() {
     local settings=(
         -c release

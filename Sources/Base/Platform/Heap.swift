@@ -25,7 +25,8 @@ package struct Heap: Equatable, Sendable {
     ///
     /// Each large allocation would stop to join the blocks in the fast bins. With one heap for
     /// every four processors, and not eight for each, memory that one thread frees serves others,
-    /// and more of it can be returned.
+    /// and more of it can be returned. jemalloc is no faster, and its size classes cost up to a
+    /// quarter more memory.
     package static func tune(processorCount: Int) {
         kvd_heap_disable_fast_bins()
         kvd_heap_limit_arenas(Int32(clamping: min(countMax, max(1, processorCount / 4))))

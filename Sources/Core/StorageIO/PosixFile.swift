@@ -61,6 +61,8 @@ public final class PosixFile: StorageFile {
         try Posix.call(.truncate, path) { Int(ftruncate(descriptor, sizeBytes)) }
     }
 
+    /// The log uses neither O_DIRECT nor io_uring. With the first, each new commit index would wait
+    /// for the device. The second passes each sync to a kernel thread, which is no faster.
     public func sync() throws(StorageError) {
         try Posix.call(.sync, path) { Int(fdatasync(descriptor)) }
     }

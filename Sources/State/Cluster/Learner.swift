@@ -6,7 +6,7 @@ package import RaftModel
 ///     POST /v2/members ─▶ learner ──has the log──▶ conf change ─▶ member
 ///                             └──── DELETE, or no conf change allowed ──▶ removed
 ///
-/// A key in the store, `/0/kvd/learners/ID`, records the state. Ordinary commands write it, so
+/// A key in the store, `/0/kvd/newcomers/ID`, records the state. Ordinary commands write it, so
 /// etcd can read such logs and snapshots, and ignores the key. The key has no meaning once a conf
 /// change has added or removed the id.
 ///

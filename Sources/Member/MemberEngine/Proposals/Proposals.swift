@@ -141,7 +141,8 @@ struct Proposals {
         requeue(sent.removeLost(appliedTerm: appliedTerm, now: now, wait: timeouts.election / 2))
     }
 
-    /// Proposes the oldest queued commands, as many as there is room for.
+    /// Proposes the oldest queued commands, as many as there is room for. It does not wait for the
+    /// last batch, because that would add up to a round trip between distant members.
     ///
     /// - Parameters:
     ///   - isOrdered: whether the leader takes ordered proposals.

@@ -84,7 +84,7 @@ struct ExportFile {
     /// - Parameter hasDirectories: whether keys are paths of the v2 API.
     init(utf8 bytes: [UInt8], hasDirectories: Bool) throws(ParseError) {
         self.hasDirectories = hasDirectories
-        // The exports of kvctl 0.1.0 can begin with its prompt.
+        // The exports of kvctl 0.2.0 can begin with its prompt.
         var rest = bytes.dropFirst(bytes.starts(with: "Password: ".utf8) ? 10 : 0)
         var openArrays = 0
         while let byte = rest.first {

@@ -13,7 +13,7 @@ struct ShellHistory {
     init(path: String?) {
         self.path = path
         let bytes = path.flatMap { try? InputFile.read($0, bytesMax: 16 << 20) } ?? []
-        // The file of kvctl 0.1.0 can have passwords. They go with the next line that is saved.
+        // The file of kvctl 0.2.0 can have passwords. They go with the next line that is saved.
         lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
             .suffix(Self.linesMax).compactMap { Self.withoutPasswords(String($0)) }
     }
