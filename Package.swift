@@ -4,7 +4,6 @@ import PackageDescription
 /// Each row is a folder of `Sources`. A target imports only from its own row and the rows below,
 /// and declares each target that it imports. `docs/architecture.md` has the picture.
 ///
-///     Proof      simulator, fuzzer, load generator, chaos, abuse, soak
 ///     Programs   kvd, kvctl and kvd-dump, and what they are made of
 ///     Client     the Swift client
 ///     API        what clients ask for: the v2 API, monitoring, the proxy, discovery, the page
@@ -13,6 +12,9 @@ import PackageDescription
 ///     State      what the log's entries add up to: members, keys, users
 ///     Core       consensus, the log and snapshots
 ///     Base       threads, clocks, encodings, C
+///
+/// No program that ships needs the other folders: `Tests/Harness` starts servers and calls them,
+/// `Tests/Proof` has simulator, fuzzer, chaos, abuse and soak, and `Benchmarks/Suite` the load.
 let features = ["ExistentialAny", "InternalImportsByDefault", "MemberImportVisibility"]
 let strict: [SwiftSetting] =
     features.map { .enableUpcomingFeature($0) } + [.treatAllWarnings(as: .error)]
@@ -68,7 +70,7 @@ let otherTargets: [Target] = [
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
-    .systemLibrary(name: "CEpoll", path: "Sources/Proof/LoadGenerator/CEpoll"),
+    .systemLibrary(name: "CEpoll", path: "Benchmarks/Suite/LoadGenerator/CEpoll"),
     .target(
         name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
         swiftSettings: strict),
@@ -254,28 +256,28 @@ let swiftTargets: [Target] = [
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
 
     module(
-        "Sources/Proof/Abuse",
+        "Tests/Proof/Abuse",
         [
             "BlockingHTTP", "FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport",
             "Processes", "RaftModel",
         ]),
     module(
-        "Sources/Proof/BenchSuite",
+        "Benchmarks/Suite/BenchSuite",
         [
             "BlockingHTTP", "CEpoll", "GRPCLoad", "LoadGenerator", "Platform", "Processes",
             histogram,
         ]),
-    module("Sources/Proof/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
-    module("Sources/Proof/BlockingHTTP"),
+    module("Tests/Harness/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
+    module("Tests/Harness/BlockingHTTP"),
     module(
-        "Sources/Proof/Chaos",
+        "Tests/Proof/Chaos",
         [
             "BlockingGRPC", "BlockingHTTP", "Linearizability", "Platform", "ProcessSupport",
             "Processes", "StorageIO", "V3Model",
         ]),
-    module("Sources/Proof/FixtureSupport", ["Processes"]),
+    module("Tests/Harness/FixtureSupport", ["Processes"]),
     module(
-        "Sources/Proof/Fuzzing",
+        "Tests/Proof/Fuzzing",
         [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
@@ -284,35 +286,37 @@ let swiftTargets: [Target] = [
             "V3Model", "V3Store", nioCore, nioEmbedded,
         ]),
     module(
-        "Sources/Proof/GRPCLoad",
+        "Benchmarks/Suite/GRPCLoad",
         [
             "CEpoll", "CNghttp2", "LoadGenerator", "Platform", "ProtoWire", "V3Model", histogram,
             nioCore, nioEmbedded, nioSSL,
         ]),
-    module("Sources/Proof/Linearizability"),
-    module("Sources/Proof/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
-    module("Sources/Proof/ProcessSupport", ["BlockingHTTP", "Processes"]),
-    module("Sources/Proof/Processes"),
+    module("Tests/Proof/Linearizability"),
+    module("Benchmarks/Suite/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
+    module("Tests/Harness/ProcessSupport", ["BlockingHTTP", "Processes"]),
+    module("Tests/Harness/Processes"),
     module(
-        "Sources/Proof/Simulation",
+        "Tests/Proof/Simulation",
         [
             "Cluster", "Linearizability", "MemberDriver", "MemberEngine", "Platform", "Raft",
             "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
             "V3Model", "V3Reference", "V3Store", log,
         ]),
-    module("Sources/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
-    module("Sources/Proof/V3Reference", ["Platform", "V3Model"]),
-    program("Sources/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Sources/Proof/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
-    program("Sources/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
+    module("Tests/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
+    module("Tests/Proof/V3Reference", ["Platform", "V3Model"]),
+    program("Tests/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
+    program("Benchmarks/Suite/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
+    program("Tests/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
     program(
-        "Sources/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
-    program("Sources/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
-    program("Sources/Proof/kvd-soak", ["ProcessSupport", "Soak", arguments]),
+        "Tests/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
+    program("Tests/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
+    program("Tests/Proof/kvd-soak", ["ProcessSupport", "Soak", arguments]),
 
-    module("Tests/CertificateSupport", ["Processes"]),
-    module("Tests/GoldenSupport", ["BlockingHTTP", "Cluster", "ProcessSupport", "TextFormats"]),
-    module("Tests/SchemaSupport", [protobuf]),
+    module("Tests/Harness/CertificateSupport", ["Processes"]),
+    module(
+        "Tests/Harness/GoldenSupport",
+        ["BlockingHTTP", "Cluster", "ProcessSupport", "TextFormats"]),
+    module("Tests/Harness/SchemaSupport", [protobuf]),
     module("Tests/Harness/TestTraits"),
     tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
     tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),

@@ -13,7 +13,7 @@
 /// of kvd's encoders, must agree with them on every value.
 ///
 /// Strings of the original schema are `bytes` here, because their bytes are never validated.
-/// How the Swift beside the tests was made from it: Tests/SchemaSupport/SchemaSupport.swift.
+/// How the Swift beside the tests was made from it: Tests/Harness/SchemaSupport/SchemaSupport.swift.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials

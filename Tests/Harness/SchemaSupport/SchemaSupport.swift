@@ -8,7 +8,7 @@
 ///
 ///     protoc --plugin=protoc-gen-swift=PATH/.build/debug/protoc-gen-swift \
 ///         --swift_opt=Visibility=Package --swift_opt=UseAccessLevelOnImports=true \
-///         --swift_out=Tests/SchemaSupport --proto_path=Fixtures/schema raft.proto
+///         --swift_out=Tests/Harness/SchemaSupport --proto_path=Fixtures/schema raft.proto
 ///
 /// The file contains `swift-format-ignore-file`, so the lint skips it.
 package enum SchemaSupport {
