@@ -102,6 +102,15 @@ import Testing
         }
     }
 
+    @Test func authFailsIfALockHasOpenedV2() throws {
+        try withSession { session in
+            try session.expect("etcdctl put k v && kvctl lock l -- true", "OK\n")
+            try session.expect(
+                "kvctl user add root:pw; kvctl auth enable", "", status: 1,
+                errors: "need no password")
+        }
+    }
+
     @Test func aWatchOfAnEmptyClusterFollowsTheFirstWrite() throws {
         let (cluster, session) = try KvctlSession.started()
         let watch = try session.start("exec etcdctl watch k", name: "watch")

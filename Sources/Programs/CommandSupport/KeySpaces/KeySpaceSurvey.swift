@@ -149,7 +149,8 @@ package struct KeySpaceSurvey: Sendable {
 
     /// Whether this API has keys, and its auth is off.
     func isUnprotected(_ api: APIVersion) async -> Bool {
-        guard api == .v3 else { return hasV2Auth ? false : await v2() == .open }
+        // `kvctl lock` leaves this hidden directory, after which v3's auth does not close v2.
+        guard api == .v3 else { return hasV2Auth ? false : await v2(including: "_locks") == .open }
         guard v3 == .off else { return v3 == .open }
         // A kvd without the JSON gateway still serves gRPC.
         guard let figures = try? await client.status(of: endpoint).v3 else { return false }
