@@ -41,6 +41,7 @@ final class V2Connection: ConnectionRoutes {
         let ticket = Ticket(connection: http.slot, request: number)
         let handling = server.handle(request, ticket: ticket, isReadable: false)
         http.note(RequestNote(server.current), of: number)
+        if case .answer(let answer) = handling { return sendUnlessTooLarge(answer, number) }
         carryOut(handling, request, number)
     }
 
@@ -100,9 +101,7 @@ final class V2Connection: ConnectionRoutes {
     /// For steps that do not need the request.
     private func carryOut(_ handling: Handling, _ number: UInt32) {
         switch handling {
-        case .answer(let answer):
-            let isRefused = server.body.count > Self.smallAnswerBytes && lacksMemory(for: number)
-            send(isRefused ? server.refusalForMemory() : answer, number)
+        case .answer(let answer): sendUnlessTooLarge(answer, number)
         case .proposed: http.didPropose(number)
         case .changesAuth(let change):
             authChange = (number, change)
@@ -117,6 +116,14 @@ final class V2Connection: ConnectionRoutes {
         case .waitsToRead, .waitsForStore, .waitsForCheck, .watch, .stream:
             preconditionFailure("these steps need the request")
         }
+    }
+
+    @inline(__always)
+    private func sendUnlessTooLarge(_ answer: Answer, _ number: UInt32) {
+        guard server.body.count > Self.smallAnswerBytes, lacksMemory(for: number) else {
+            return send(answer, number)
+        }
+        send(server.refusalForMemory(), number)
     }
 
     /// Whether the request reads keys while the memory for requests is used up.

@@ -128,11 +128,12 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
     }
 
     /// Takes a request that needed no decoder.
-    func take(_ request: ClientRequest) {
+    func take(_ request: inout ClientRequest) {
         // After a fault all input is ignored.
         guard intake.isIdle else { return }
         partsInRead += 1
-        run(.submit(request))
+        submit(&request)
+        advance()
     }
 
     package func channelReadComplete(context: ChannelHandlerContext) {
@@ -221,23 +222,24 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
         switch action {
         case .wait: return
         case .expectContinue: order.expectContinue()
-        case .submit(var request):
-            request.isHTTP2 = stream != nil
-            if !service.origins.isEmpty {
-                request.grant = service.origins.grant(
-                    to: request.head.headers.first(name: "Origin"))
-            }
-            // Most requests can start at once and need not be queued.
-            if hasRoom, !share.isUsedUp, !isAdvancing, let number = order.startAtOnce(request) {
-                isAdvancing = true
-                start(request, number)
-                isAdvancing = false
-            } else {
-                order.submit(.request(request))
-            }
+        case .submit(var request): submit(&request)
         case .refuse(let fault): order.submit(.fault(fault))
         }
         advance()
+    }
+
+    private func submit(_ request: inout ClientRequest) {
+        request.isHTTP2 = stream != nil
+        if !service.origins.isEmpty {
+            request.grant = service.origins.grant(to: request.head.headers.first(name: "Origin"))
+        }
+        // Most requests can start at once and need not be queued.
+        guard hasRoom, !share.isUsedUp, !isAdvancing, let number = order.startAtOnce(request) else {
+            return order.submit(.request(request))
+        }
+        isAdvancing = true
+        start(request, number)
+        isAdvancing = false
     }
 
     /// Starts, answers and closes as far as possible.
@@ -342,8 +344,8 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
     package func send(
         _ answer: Answer, body: UnsafeRawBufferPointer, _ number: UInt32
     ) -> RequestNote? {
-        let note = order.note(of: number)
-        switch order.placement(of: number) {
+        let (placement, note) = order.placementAndNote(of: number)
+        switch placement {
         case .gone: return nil
         case .now(let framing):
             let before = outgoing.readableBytes

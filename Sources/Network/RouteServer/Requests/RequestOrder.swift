@@ -210,10 +210,11 @@ struct RequestOrder {
     mutating func note(_ note: RequestNote, of number: UInt32) {
         let position = Int(number &- firstNumber)
         guard position < started.count else { return }
-        started[offset: position].note = note
+        started.modify(started.index(started.startIndex, offsetBy: position)) { $0.note = note }
     }
 
     /// Returns the kind and the time of a request that waits for its answer.
+    @inline(__always)
     func note(of number: UInt32) -> RequestNote {
         let position = Int(number &- firstNumber)
         return position < started.count ? started[offset: position].note : RequestNote()
@@ -231,12 +232,17 @@ struct RequestOrder {
         }
     }
 
-    func placement(of number: UInt32) -> Placement {
+    @inline(__always)
+    func placement(of number: UInt32) -> Placement { placementAndNote(of: number).placement }
+
+    /// A call that is not inlined would copy the whole order.
+    @inline(__always)
+    func placementAndNote(of number: UInt32) -> (placement: Placement, note: RequestNote) {
         let position = Int(number &- firstNumber)
-        guard position < started.count else { return .gone }
+        guard position < started.count else { return (.gone, RequestNote()) }
         let slot = started[offset: position]
-        guard slot.held == nil else { return .gone }
-        return position == 0 ? .now(slot.framing) : .later(slot.framing)
+        guard slot.held == nil else { return (.gone, slot.note) }
+        return (position == 0 ? .now(slot.framing) : .later(slot.framing), slot.note)
     }
 
     /// The answer to the first started request has been sent.

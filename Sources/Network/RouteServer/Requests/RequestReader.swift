@@ -52,7 +52,9 @@ final class RequestReader: ChannelInboundHandler {
                 continue
             }
             switch UsualRequest.take(from: &bytes, limits, bodyBytesMax: bodyBytesMax) {
-            case .request(let request): take(ClientRequest(request))
+            case .request(let usual):
+                var request = ClientRequest(usual)
+                take(&request)
             case .incomplete:
                 begun = bytes
                 return
@@ -62,9 +64,10 @@ final class RequestReader: ChannelInboundHandler {
         }
     }
 
-    private func take(_ request: ClientRequest) {
+    /// A request that is passed by value would be copied at each step.
+    private func take(_ request: inout ClientRequest) {
         switch receiver {
-        case .connection(let connection): connection.take(request)
+        case .connection(let connection): connection.take(&request)
         case .recorder(let recorder): recorder.take(request)
         }
     }
