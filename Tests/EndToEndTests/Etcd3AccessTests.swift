@@ -180,14 +180,18 @@ import Testing
         }
     }
 
-    @Test func aRestoredMemberHasTheSignOfItsSource() throws {
-        try bench.unpack("v3.4.23-v2")
+    @Test(arguments: ["", "/member", "/member/wal"], [false, true])
+    func aRestoredMemberHasTheSignOfItsSource(folder: String, isEtcds: Bool) throws {
+        if isEtcds {
+            try bench.unpack("v3.4.23-v2")
+        } else {
+            try running(try start(["--logger", "zap"])) {}
+        }
         let (data, old) = (bench.folder.path("data"), bench.folder.path("old"))
         try FileManager.default.moveItem(atPath: data, toPath: old)
         try Invocation([
-            ProcessSupport.executable("kvd-dump").path, "restore", old, "--to", data, "--name",
-            "m1",
-            "--initial-cluster", "m1=\(peer)",
+            ProcessSupport.executable("kvd-dump").path, "restore", old + folder, "--to", data,
+            "--name", "m1", "--initial-cluster", "m1=\(peer)",
         ]).output()
         try running(try start()) { try expect([0, 0], nil) }
     }

@@ -8,8 +8,9 @@ package struct ModeFile<IO: FileStorage>: Sendable {
     package let path: String
     private let storage: IO
 
-    package init(_ dataDirectory: String, isProxy: Bool = false, storage: IO) {
-        (path, self.storage) = ("\(dataDirectory)/\(isProxy ? "proxy" : "member")/mode", storage)
+    /// - Parameter folder: `member` or `proxy` in a data dir.
+    package init(in folder: String, storage: IO) {
+        (path, self.storage) = ("\(folder)/mode", storage)
     }
 
     /// A file that cannot be read counts as etcd 3's rules, because damage must let no caller in.

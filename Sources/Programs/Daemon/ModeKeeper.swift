@@ -20,7 +20,7 @@ enum ModeKeeper {
     private static var log: Logger { Logger(label: "etcdmain") }
 
     private static func file(_ configuration: ServerConfiguration) -> ModeFile<PosixStorage> {
-        ModeFile(configuration.dataDirectory, storage: PosixStorage())
+        ModeFile(in: "\(configuration.dataDirectory)/member", storage: PosixStorage())
     }
 
     /// Changes no file.

@@ -23,7 +23,7 @@ struct ProxyMode: Sendable {
     private var log: Logger { Logger(label: "etcdmain") }
 
     private static func file(_ configuration: ServerConfiguration) -> ModeFile<PosixStorage> {
-        ModeFile(configuration.dataDirectory, isProxy: true, storage: PosixStorage())
+        ModeFile(in: "\(configuration.dataDirectory)/proxy", storage: PosixStorage())
     }
 
     /// Changes no file.

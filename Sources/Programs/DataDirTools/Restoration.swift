@@ -202,14 +202,15 @@ package struct Restoration {
     /// A snapshot file does not say which callers its cluster kept out. If it has v3 data, etcd 3's
     /// rules apply, because a restore must let no caller in.
     private func mode(hasV3: Bool, _ storage: some FileStorage) -> EtcdMode.Record {
-        let isEtcd3s = [source, EtcdDatabase.path(in: source)].contains {
+        let member = try? MemberFiles.locate(source, wal: walDirectory, storage: storage).memberPath
+        let isEtcd3s = [source, member.map { "\($0)/snap/db" } ?? source].contains {
             DatabaseContents.recognizes($0, storage: storage)
         }
         if isEtcd3s { return EtcdMode.Record(hasV3: hasV3, rules: .formerEtcd3) }
-        guard (try? storage.kind(of: source)) != .file else {
+        guard let member else {
             return EtcdMode.Record(hasV3: hasV3, rules: hasV3 ? .etcd3 : .undecided)
         }
-        return ModeFile(source, storage: storage).record.merging(EtcdMode.Record(hasV3: hasV3))
+        return ModeFile(in: member, storage: storage).record.merging(EtcdMode.Record(hasV3: hasV3))
     }
 
     private func write(
@@ -229,7 +230,7 @@ package struct Restoration {
                     + "directory that is not there yet.")
         }
         try DumpError.catching { () throws(StorageError) in
-            try ModeFile(target, storage: storage).save(mode)
+            try ModeFile(in: directory.memberPath, storage: storage).save(mode)
         }
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)
