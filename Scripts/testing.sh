@@ -100,13 +100,20 @@ prepare_tests() {
     runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
-# use_release_programs: the tests start the kvd, kvctl and kvd-dump that are shipped.
+# begin_release_build: builds the server that ships in the background, as its build leaves a processor idle
+# at times. kvctl stays a debug build, because its release takes as long as half of the server's.
+begin_release_build() {
+    build_products release kvd kvd-dump &
+    release_build=$!
+}
+
+# use_release_programs: waits for that build. The tests then start its programs.
 use_release_programs() {
     local folder=$root/.build/tested
-    build_products release kvd kvctl kvd-dump
+    wait "$release_build"
     rm -rf "$folder"
     mkdir -p "$folder"
-    ln -s "$programs"/kvd-{abuse,bench,chaos,fuzz,sim,soak} "$root"/.build/release/{kvd,kvctl,kvd-dump} "$folder"
+    ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
 }
 

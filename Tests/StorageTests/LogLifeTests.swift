@@ -114,7 +114,7 @@ import Testing
         #expect(try fixture.storage.list(LogFixture.directory).count < 20)
     }
 
-    @Test(.long, arguments: 0..<10 as Range<UInt64>)
+    @Test(.long, arguments: campaign(of: 10))
     func crashesBeforeEveryCallAreRecovered(seed: UInt64) throws {
         try run(seed: seed, rounds: 4, steps: 150)
     }

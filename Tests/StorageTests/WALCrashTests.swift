@@ -140,7 +140,7 @@ import Testing
     }
 
     /// Each run ends with a power failure in a random call, restarts included.
-    @Test(.long, arguments: 0..<50 as Range<UInt64>)
+    @Test(.long, arguments: campaign(of: 50))
     func randomCrashesLoseNothingDurable(group: UInt64) throws {
         for seed in (group * 25)..<(group * 25 + 25) {
             try randomRounds(seed: seed)

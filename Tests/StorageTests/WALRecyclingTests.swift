@@ -289,7 +289,7 @@ import Testing
 
     /// After a clean stop every flipped bit of the log is detected, and none of the old data
     /// matters.
-    @Test(.long, arguments: 0..<4 as Range<UInt64>)
+    @Test(.long, arguments: campaign(of: 4))
     func everyByteOfAClosedLogIsChecked(seed: UInt64) throws {
         let (fixture, wal) = try recycled(seed: seed, segmentBytes: 1 << 15)
         try add(3, to: wal, bytes: 400)

@@ -8,7 +8,7 @@ import Testing
 @Suite struct ModelTests {
     static let seeds: [UInt64] = Array(1...20)
 
-    @Test(.long, arguments: seeds)
+    @Test(.long, arguments: campaign(of: 20).map { $0 + 1 })
     func answersAsTheReference(seed: UInt64) throws {
         var requests = RandomRequests(seed: seed)
         var reference = ReferenceStore()

@@ -7,3 +7,10 @@ extension Trait where Self == ConditionTrait {
         .disabled(if: ProcessInfo.processInfo.environment["KVD_QUICK"] == "1", "long")
     }
 }
+
+/// Returns the seeds of a campaign of random input: `count`, or a fifth of them if `KVD_CAMPAIGNS`
+/// is `short`, as in CI.
+package func campaign(of count: UInt64) -> Range<UInt64> {
+    let isShort = ProcessInfo.processInfo.environment["KVD_CAMPAIGNS"] == "short"
+    return 0..<(isShort ? (count + 4) / 5 : count)
+}
