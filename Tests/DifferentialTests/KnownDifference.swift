@@ -23,7 +23,7 @@ struct KnownDifference: Sendable {
             name: "version-numbers", why: "kvd says the version whose API it serves"
         ) { request, etcd, kvd in
             path(request) == "/version" && etcd.text.hasPrefix("{\"etcdserver\":\"3.4.")
-                && kvd.text.hasPrefix("{\"etcdserver\":\"2.3.") && sameHead(etcd, kvd)
+                && kvd.text.hasPrefix("{\"etcdserver\":\"3.5.") && sameHead(etcd, kvd)
         },
         KnownDifference(
             name: "metrics-charset", why: "2.3.8 names no charset; the recordings have it so"
