@@ -6,7 +6,7 @@ import PackageDescription
 ///
 ///     Programs   kvd, kvctl and kvd-dump, and what they are made of
 ///     Client     the Swift client
-///     API        what clients ask for: the v2 API, monitoring, the proxy, discovery, the page
+///     API        what clients ask for: the two APIs, monitoring, the proxy, discovery, the page
 ///     Network    the client port, the peer port, HTTP, gRPC, TLS
 ///     Member     the engine, its driver, and a start from a data dir
 ///     State      what the log's entries add up to: members, keys, users
@@ -58,15 +58,10 @@ func systemLibrary(_ path: String, pkgConfig: String, apt: String? = nil) -> Tar
 }
 
 let otherTargets: [Target] = [
-    cModule("Sources/Base/CAllocations"),
-    cModule("Sources/Base/CCertificateChain", linking: ["crypto"]),
+    cModule("Tests/Harness/CAllocations"),
     cModule("Sources/Base/CGzip", linking: ["z"]),
     cModule("Sources/Base/CKvd"),
-    cModule("Sources/Base/COpenSSL", linking: ["crypto"]),
-    cModule("Sources/Base/CRevocationList", linking: ["crypto"]),
-    cModule("Sources/Base/CSHA256", linking: ["crypto"]),
-    cModule("Sources/Base/CWebToken", linking: ["crypto"]),
-    systemLibrary("Sources/Base/CCrypt", pkgConfig: "libcrypt"),
+    cModule("Sources/Base/CCrypto", linking: ["crypto", "crypt"]),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
@@ -78,7 +73,6 @@ let otherTargets: [Target] = [
 
 let swiftTargets: [Target] = [
     module("Sources/Base/Addresses", ["TextFormats"]),
-    module("Sources/Base/DNSWire", ["TextFormats"]),
     module("Sources/Base/LogOutput", ["CGzip", "Platform", "TextFormats", log]),
     module("Sources/Base/Metrics"),
     module("Sources/Base/Platform", ["CKvd"]),
@@ -92,26 +86,20 @@ let swiftTargets: [Target] = [
         ["CKvd", "CLZ4", "Metrics", "Platform", "ProtoWire", "RaftModel", "StorageIO"]),
     module("Sources/Core/StorageIO", ["CKvd", "Platform"]),
 
-    module("Sources/State/Cluster", ["Addresses", "COpenSSL", "RaftModel", "TextFormats"]),
+    module("Sources/State/Cluster", ["Addresses", "CCrypto", "RaftModel", "TextFormats"]),
     module(
         "Sources/State/EtcdFiles",
         [
-            "CSHA256", "Cluster", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
-            "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
+            "CCrypto", "Cluster", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
+            "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
-    module("Sources/State/Passwords", ["CCrypt", "COpenSSL"]),
+    module("Sources/State/Passwords", ["CCrypto"]),
     module(
         "Sources/State/StateMachine",
-        [
-            "Cluster", "Platform", "ProtoWire", "RaftModel", "V2Store", "V3Auth", "V3Model",
-            "V3Store",
-        ]),
-    module("Sources/State/V2Auth", ["RaftModel", "TextFormats", "V2Store"]),
-    module("Sources/State/V2Store", ["CKvd"]),
-    module("Sources/State/V3Auth", ["Passwords", "V3Model"]),
-    module("Sources/State/V3JSON", ["ProtoWire", "TextFormats", "V3Model"]),
-    module("Sources/State/V3Model", ["ProtoWire"]),
-    module("Sources/State/V3Store", ["CKvd", "V3Model"]),
+        ["Cluster", "Platform", "ProtoWire", "RaftModel", "V2Store", "V3Model", "V3Store"]),
+    module("Sources/State/V2Store", ["CKvd", "RaftModel", "TextFormats"]),
+    module("Sources/State/V3Model", ["ProtoWire", "TextFormats"]),
+    module("Sources/State/V3Store", ["CKvd", "Passwords", "V3Model"]),
 
     module(
         "Sources/Member/MemberDriver",
@@ -126,7 +114,7 @@ let swiftTargets: [Target] = [
         "Sources/Member/StateRecovery",
         [
             "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO",
-            "V3Auth", "V3Store", log,
+            "V3Store", log,
         ]),
 
     module("Sources/Network/CertificateRules", [nioSSL]),
@@ -159,22 +147,22 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Network/TLS",
         [
-            "CCertificateChain", "COpenSSL", "CRevocationList", "CertificateRules", "HTTPServer",
-            "LogOutput", "StorageIO", "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
+            "CCrypto", "CertificateRules", "HTTPServer", "LogOutput", "StorageIO", "TextFormats",
+            log, nioCore, nioPosix, nioSSL, nioTLS,
         ]),
 
     module(
         "Sources/API/Discovery",
         [
-            "Addresses", "Cluster", "DNSWire", "LogOutput", "MemberEngine", "Platform", "RaftModel",
-            "Sockets", "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "Addresses", "Cluster", "LogOutput", "MemberEngine", "Platform", "RaftModel", "Sockets",
+            "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/API/Monitoring",
         [
             "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform", "Raft",
-            "RaftModel", "StateMachine", "TextFormats", "V2Store", "V3Auth", "V3Model", "V3Store",
-            log, nioCore, nioHTTP,
+            "RaftModel", "StateMachine", "TextFormats", "V2Store", "V3Model", "V3Store", log,
+            nioCore, nioHTTP,
         ]),
     module(
         "Sources/API/Proxy",
@@ -187,33 +175,27 @@ let swiftTargets: [Target] = [
         "Sources/API/V2API",
         [
             "Addresses", "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine",
-            "Metrics", "Monitoring", "Passwords", "Platform", "RaftModel", "RouteServer",
-            "StateMachine", "TextFormats", "V2Auth", "V2Store", "V3Auth", "V3Model", "WebPage", log,
-            nioCore, nioHTTP, nioPosix,
+            "Monitoring", "Passwords", "Platform", "RaftModel", "RouteServer", "StateMachine",
+            "TextFormats", "V2Store", "V3Model", "V3Store", "WebPage", log, nioCore, nioHTTP,
+            nioPosix,
         ]),
     module(
         "Sources/API/V3API",
         [
-            "Addresses", "ClientPort", "Cluster", "EtcdFiles", "GRPCServer", "MemberEngine",
-            "Metrics", "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel", "StateMachine",
-            "V2Auth", "V3Auth", "V3Identity", "V3Model", "V3Store", deque, log, nioCore, nioPosix,
+            "Addresses", "CCrypto", "ClientPort", "Cluster", "EtcdFiles", "GRPCServer",
+            "MemberEngine", "Metrics", "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel",
+            "RouteServer", "StateMachine", "TextFormats", "V2Store", "V3Model", "V3Store", deque,
+            log, nioCore, nioHTTP, nioPosix,
         ]),
-    module(
-        "Sources/API/V3Gateway",
-        ["ClientPort", "GRPCServer", "RouteServer", "V3JSON", "V3Model", deque, nioCore, nioHTTP]),
-    module(
-        "Sources/API/V3Identity",
-        ["CWebToken", "Passwords", "TextFormats", "V3Auth", "V3Model", deque]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
     module(
         "Sources/Client/KVClient",
         [
-            "CertificateRules", "Metrics", "TextFormats", "V3JSON", "V3Model", httpClient, nioCore,
-            nioHTTP, nioPosix, nioSSL,
+            "CertificateRules", "Metrics", "TextFormats", "V3Model", httpClient, nioCore, nioHTTP,
+            nioPosix, nioSSL,
         ]),
 
-    module("Sources/Programs/CommandSupport", ["KVClient", "TextFormats", "V3Model"]),
     module(
         "Sources/Programs/Daemon",
         [
@@ -221,27 +203,20 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "RouteServer",
             "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TLS", "TextFormats", "V2API", "V3API", "V3Gateway", "V3Identity", log, nioCore,
-            nioPosix,
+            "TLS", "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
         [
             "Addresses", "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel",
             "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
-            "V3Auth", "V3Model", "V3Store",
-        ]),
-    module(
-        "Sources/Programs/EtcdctlCommands",
-        [
-            "Addresses", "CommandSupport", "DNSWire", "DataDirTools", "EtcdFiles", "KVClient",
-            "RaftModel", "Storage", "StorageIO", "TextFormats", "V3JSON", "V3Model",
+            "V3Model", "V3Store",
         ]),
     module(
         "Sources/Programs/KvctlCommands",
         [
-            "CommandSupport", "DataDirTools", "KVClient", "ServerSettings", "StorageIO",
-            "TextFormats", "V3Model", arguments,
+            "Addresses", "DataDirTools", "EtcdFiles", "KVClient", "RaftModel", "ServerSettings",
+            "Storage", "StorageIO", "TextFormats", "V3Model", arguments,
         ]),
     module(
         "Sources/Programs/ServerSettings",
@@ -249,142 +224,95 @@ let swiftTargets: [Target] = [
             "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "WebPage",
             arguments, log,
         ]),
-    program(
-        "Sources/Programs/kvctl",
-        ["CommandSupport", "EtcdctlCommands", "KvctlCommands", "Platform", nioCore]),
+    program("Sources/Programs/kvctl", ["KvctlCommands", "Platform", nioCore]),
     program("Sources/Programs/kvd", ["Daemon"]),
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
 
     module(
-        "Tests/Proof/Abuse",
-        [
-            "BlockingHTTP", "FixtureSupport", "LoadGenerator", "Platform", "ProcessSupport",
-            "Processes", "RaftModel",
-        ]),
+        "Tests/Harness/ProcessSupport",
+        ["CNghttp2", "Cluster", "TestSupport", "TextFormats", "V3Model"]),
+    module("Tests/Harness/TestSupport"),
+    module("Tests/Harness/TestTraits"),
+
     module(
-        "Benchmarks/Suite/BenchSuite",
+        "Tests/Proof/Faults",
         [
-            "BlockingHTTP", "CEpoll", "GRPCLoad", "LoadGenerator", "Platform", "Processes",
-            histogram,
+            "LoadGenerator", "Models", "Platform", "ProcessSupport", "RaftModel", "StorageIO",
+            "TestSupport", "V3Model",
         ]),
-    module("Tests/Harness/BlockingGRPC", ["CNghttp2", "ProcessSupport", "V3Model"]),
-    module("Tests/Harness/BlockingHTTP"),
-    module(
-        "Tests/Proof/Chaos",
-        [
-            "BlockingGRPC", "BlockingHTTP", "Linearizability", "Platform", "ProcessSupport",
-            "Processes", "StorageIO", "V3Model",
-        ]),
-    module("Tests/Harness/FixtureSupport", ["Processes"]),
     module(
         "Tests/Proof/Fuzzing",
         [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
             "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
             "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Auth", "V2Store", "V3Auth", "V3Identity", "V3JSON",
-            "V3Model", "V3Store", nioCore, nioEmbedded,
+            "TextFormats", "V2API", "V2Store", "V3API", "V3Model", "V3Store", nioCore, nioEmbedded,
         ]),
-    module(
-        "Benchmarks/Suite/GRPCLoad",
-        [
-            "CEpoll", "CNghttp2", "LoadGenerator", "Platform", "ProtoWire", "V3Model", histogram,
-            nioCore, nioEmbedded, nioSSL,
-        ]),
-    module("Tests/Proof/Linearizability"),
-    module("Benchmarks/Suite/LoadGenerator", ["BlockingHTTP", "CEpoll", "Platform", histogram]),
-    module("Tests/Harness/ProcessSupport", ["BlockingHTTP", "Processes"]),
-    module("Tests/Harness/Processes"),
+    module("Tests/Proof/Models", ["Platform", "V3Model"]),
     module(
         "Tests/Proof/Simulation",
         [
-            "Cluster", "Linearizability", "MemberDriver", "MemberEngine", "Platform", "Raft",
-            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store",
-            "V3Model", "V3Reference", "V3Store", log,
+            "Cluster", "MemberDriver", "MemberEngine", "Models", "Platform", "Raft", "RaftModel",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", "V3Model",
+            "V3Store", log,
         ]),
-    module("Tests/Proof/Soak", ["BlockingHTTP", "Platform", "ProcessSupport", "StorageIO"]),
-    module("Tests/Proof/V3Reference", ["Platform", "V3Model"]),
-    program("Tests/Proof/kvd-abuse", ["Abuse", "ProcessSupport", arguments]),
-    program("Benchmarks/Suite/kvd-bench", ["BenchSuite", "GRPCLoad", "LoadGenerator", arguments]),
-    program("Tests/Proof/kvd-chaos", ["Chaos", "ProcessSupport", arguments]),
+    program("Tests/Proof/kvd-abuse", ["Faults", "ProcessSupport", arguments]),
+    program("Tests/Proof/kvd-chaos", ["Faults", "ProcessSupport", arguments]),
     program(
         "Tests/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
     program("Tests/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
-    program("Tests/Proof/kvd-soak", ["ProcessSupport", "Soak", arguments]),
+    program("Tests/Proof/kvd-soak", ["Faults", "ProcessSupport", arguments]),
 
-    module("Tests/Harness/CertificateSupport", ["Processes"]),
     module(
-        "Tests/Harness/GoldenSupport",
-        ["BlockingHTTP", "Cluster", "ProcessSupport", "TextFormats"]),
-    module("Tests/Harness/SchemaSupport", [protobuf]),
-    module("Tests/Harness/TestTraits"),
-    tests("AbuseTests", ["Abuse", "ProcessSupport", "kvd"]),
-    tests("AddressesTests", ["Addresses", "Platform", "TextFormats"]),
-    tests("BenchSuiteTests", ["BenchSuite", "LoadGenerator", "Processes", histogram]),
-    tests("BlockingHTTPTests", ["BlockingHTTP", "Platform", "ProcessSupport"]),
-    tests(
-        "ChaosTests",
+        "Benchmarks/Suite/BenchSuite",
+        ["CEpoll", "LoadGenerator", "Platform", "TestSupport", histogram]),
+    module(
+        "Benchmarks/Suite/LoadGenerator",
         [
-            "BlockingHTTP", "Chaos", "Linearizability", "Platform", "ProcessSupport", "StorageIO",
-            "V3Model", "kvd", "kvd-chaos",
+            "CEpoll", "CNghttp2", "Platform", "ProtoWire", "TestSupport", "V3Model", histogram,
+            nioCore, nioEmbedded, nioSSL,
         ]),
-    tests("ClusterTests", ["Addresses", "Cluster", "RaftModel", "TextFormats"]),
+    program("Benchmarks/Suite/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
+
+    tests(
+        "BaseTests",
+        [
+            "Addresses", "LogOutput", "Metrics", "Platform", "ProcessSupport", "ProtoWire",
+            "TestSupport", "TextFormats", log,
+        ]),
     tests(
         "DataDirToolsTests",
         [
-            "Cluster", "DataDirTools", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TestTraits", "V2Store",
-            "V3Auth", "V3Model", "V3Store", log,
+            "Cluster", "DataDirTools", "EtcdFiles", "Platform", "RaftModel", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "TestSupport", "TestTraits", "V2Store",
+            "V3Model", "V3Store", log,
         ]),
     tests(
         "DifferentialTests",
-        [
-            "BlockingGRPC", "BlockingHTTP", "GoldenSupport", "Platform", "ProcessSupport",
-            "StorageIO", "V3Model", "kvd",
-        ]),
+        ["Platform", "ProcessSupport", "StorageIO", "TestSupport", "V3Model", "kvd"]),
     tests(
-        "DiscoveryTests",
-        [
-            "Addresses", "Cluster", "DNSWire", "Discovery", "ProcessSupport", "RaftModel", nioCore,
-            nioHTTP, nioPosix,
-        ]),
-    tests(
-        "DocsTests", ["ProcessSupport", "Processes", "ServerSettings", "kvd", "kvd-dump"],
+        "DocsTests", ["ProcessSupport", "ServerSettings", "TestSupport", "kvd", "kvd-dump"],
         exclude: ["session.sh"]),
     tests(
         "EndToEndTests",
         [
-            "BlockingHTTP", "CertificateSupport", "Chaos", "FixtureSupport", "GoldenSupport",
-            "Platform", "ProcessSupport", "Processes", "RaftModel", "RouteServer", "Storage",
-            "StorageIO", "TestTraits", "V2API", "kvd", "kvd-dump", nioCore, nioEmbedded, nioSSL,
+            "Faults", "Platform", "ProcessSupport", "RaftModel", "RouteServer", "Storage",
+            "StorageIO", "TestSupport", "TestTraits", "V2API", "kvd", "kvd-dump", nioCore,
+            nioEmbedded, nioSSL,
         ]),
     tests(
-        "EtcdFilesTests",
+        "FaultsTests",
         [
-            "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
-            "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model", "V3Store",
+            "Faults", "Models", "Platform", "ProcessSupport", "StorageIO", "TestSupport", "V3Model",
+            "kvd", "kvd-chaos",
         ]),
     tests(
-        "FuzzingTests",
-        ["FixtureSupport", "Fuzzing", "ProcessSupport", "Processes", "StorageIO", "kvd-fuzz"]),
-    tests(
-        "GRPCServerTests",
-        [
-            "BlockingGRPC", "ClientPort", "Cluster", "GRPCServer", "HTTPServer", "MemberEngine",
-            "Platform", "ProcessSupport", "Raft", "RaftModel", "StateMachine", "V3Model", nioCore,
-            nioPosix,
-        ]),
-    tests(
-        "KVClientTests",
-        ["BlockingHTTP", "CertificateSupport", "KVClient", "Platform", "ProcessSupport", "kvd"]),
+        "HarnessTests",
+        ["BenchSuite", "LoadGenerator", "Platform", "ProcessSupport", "TestSupport", histogram]),
+    tests("KVClientTests", ["KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
     tests(
         "KvctlTests",
-        [
-            "BlockingHTTP", "CommandSupport", "EtcdctlCommands", "GoldenSupport", "KVClient",
-            "KvctlCommands", "Platform", "ProcessSupport", "Processes", "TextFormats",
-        ]),
-    tests("LoadGeneratorTests", ["LoadGenerator", "Platform", "Processes", histogram]),
-    tests("LogOutputTests", ["LogOutput", "ProcessSupport", "Processes", log]),
+        ["KVClient", "KvctlCommands", "Platform", "ProcessSupport", "TestSupport", "TextFormats"]),
     tests(
         "MemberEngineTests",
         [
@@ -392,92 +320,55 @@ let swiftTargets: [Target] = [
             "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TestTraits",
             "V2Store", "V3Model", "V3Store", log,
         ]),
-    tests("MetricsTests", ["Metrics"]),
     tests(
-        "PackagingTests",
-        ["BlockingHTTP", "ProcessSupport", "Processes", "ServerSettings", "TextFormats"]),
-    tests(
-        "PeerTransportTests",
+        "NetworkTests",
         [
-            "Addresses", "CertificateSupport", "Cluster", "FixtureSupport", "PeerTransport",
-            "Platform", "ProcessSupport", "ProtoWire", "RaftModel", "Sockets", "TLS", log, nioCore,
-            nioHTTP, nioPosix,
+            "Addresses", "CertificateRules", "ClientPort", "Cluster", "Discovery", "GRPCServer",
+            "HTTPServer", "KVClient", "LogOutput", "MemberEngine", "PeerTransport", "Platform",
+            "ProcessSupport", "ProtoWire", "Proxy", "Raft", "RaftModel", "Sockets", "StateMachine",
+            "Storage", "StorageIO", "TLS", "TestSupport", "V3Model", httpClient, log, nioCore,
+            nioHTTP, nioPosix, nioSSL,
         ]),
-    tests("PlatformTests", ["Platform"]),
-    tests("ProcessesTests", ["FixtureSupport", "Processes"]),
-    tests("ProtoWireTests", ["ProtoWire"]),
+    tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TestSupport", "TextFormats"]),
     tests(
-        "ProxyTests",
-        [
-            "Addresses", "Cluster", "HTTPServer", "ProcessSupport", "Proxy", "RaftModel", "Storage",
-            "StorageIO", nioCore, nioHTTP, nioPosix,
-        ]),
-    tests(
-        "RaftModelTests",
-        ["FixtureSupport", "Platform", "ProtoWire", "RaftModel", "SchemaSupport", protobuf]),
-    tests("RaftTests", ["FixtureSupport", "Platform", "Raft", "RaftModel", "Simulation"]),
+        "RaftTests",
+        ["Platform", "ProtoWire", "Raft", "RaftModel", "Simulation", "TestSupport", protobuf]),
     tests(
         "ServerSettingsTests",
         ["Addresses", "Cluster", "LogOutput", "Platform", "ServerSettings", "TextFormats"]),
     tests(
         "SimulationTests",
         [
-            "FixtureSupport", "Linearizability", "Platform", "ProcessSupport", "Processes",
-            "Simulation", "kvd-sim",
-        ]),
-    tests("SoakTests", ["ProcessSupport", "Soak", "kvd"]),
-    tests(
-        "StateMachineTests",
-        [
-            "Cluster", "EtcdFiles", "FixtureSupport", "Platform", "RaftModel", "StateMachine",
-            "Storage", "StorageIO", "TestTraits", "TextFormats", "V2Store", "V3Auth", "V3Model",
-            "V3Store",
+            "Fuzzing", "Models", "Platform", "ProcessSupport", "Simulation", "StorageIO",
+            "TestSupport", "kvd-fuzz", "kvd-sim",
         ]),
     tests(
-        "StateRecoveryTests",
+        "StateTests",
         [
-            "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "StateRecovery",
-            "Storage", "StorageIO", "V2Store", "V3Auth", "V3Model", "V3Store", log,
+            "Addresses", "CKvd", "Cluster", "EtcdFiles", "Models", "Passwords", "Platform",
+            "RaftModel", "StateMachine", "Storage", "StorageIO", "TestSupport", "TestTraits",
+            "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
-    tests("StorageIOTests", ["CKvd", "FixtureSupport", "Platform", "Processes", "StorageIO"]),
     tests(
         "StorageTests",
         [
-            "FixtureSupport", "Metrics", "Platform", "ProcessSupport", "Processes", "ProtoWire",
-            "RaftModel", "Storage", "StorageIO", "TestTraits",
+            "CKvd", "Metrics", "Platform", "ProcessSupport", "ProtoWire", "RaftModel", "Storage",
+            "StorageIO", "TestSupport", "TestTraits",
         ]),
-    tests(
-        "TLSTests",
-        [
-            "Addresses", "CertificateRules", "CertificateSupport", "FixtureSupport", "KVClient",
-            "LogOutput", "Platform", "ProcessSupport", "Processes", "Sockets", "TLS", httpClient,
-            log, nioCore, nioHTTP, nioPosix, nioSSL,
-        ]),
-    tests("TextFormatsTests", ["Platform", "TextFormats"]),
     tests(
         "V2APITests",
         [
-            "BlockingHTTP", "ClientPort", "Cluster", "FixtureSupport", "GoldenSupport",
-            "HTTPServer", "Linearizability", "LogOutput", "MemberEngine", "Metrics", "Monitoring",
-            "Platform", "ProcessSupport", "Raft", "RaftModel", "RouteServer", "StateMachine",
-            "TextFormats", "V2API", "V2Store", "WebPage", log, nioCore, nioEmbedded, nioHTTP,
-            nioPosix,
+            "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics", "Models",
+            "Monitoring", "Platform", "ProcessSupport", "Raft", "RaftModel", "RouteServer",
+            "StateMachine", "TestSupport", "TextFormats", "V2API", "V2Store", "WebPage", log,
+            nioCore, nioEmbedded, nioHTTP, nioPosix,
         ]),
-    tests("V2AuthTests", ["Passwords", "RaftModel", "StateMachine", "V2Auth", "V2Store"]),
-    tests("V2StoreTests", ["Platform", "TestTraits", "V2Store"]),
     tests(
         "V3APITests",
         [
-            "BlockingGRPC", "BlockingHTTP", "CertificateSupport", "GRPCLoad", "LoadGenerator",
-            "Platform", "ProcessSupport", "Processes", "V3API", "V3JSON", "V3Model",
+            "LoadGenerator", "Passwords", "Platform", "ProcessSupport", "TestSupport", "V3API",
+            "V3Model", "V3Store",
         ]),
-    tests("V3AuthTests", ["Passwords", "Platform", "V3Auth", "V3Model"]),
-    tests(
-        "V3IdentityTests",
-        ["Passwords", "Platform", "Processes", "V3Auth", "V3Identity", "V3Model"]),
-    tests("V3JSONTests", ["Platform", "V3JSON", "V3Model"]),
-    tests("V3ModelTests", ["Platform", "V3Model"]),
-    tests("V3StoreTests", ["CKvd", "Platform", "V3Model", "V3Reference", "V3Store"]),
 
     module(
         "Benchmarks/Parts",

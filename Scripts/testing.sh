@@ -18,19 +18,19 @@ conditions_text=
 all_groups=(parts servers sockets v3 limits processes ui tools simulation faults differential)
 quick_groups=(parts servers sockets v3 processes)
 declare -A group_text=(
-    [parts]='the parts' [servers]='client port, client and generator'
+    [parts]='the parts' [servers]='client port, client and harness'
     [sockets]='peer port, gRPC, discovery and proxy' [v3]='the v3 API' [limits]='members at their memory limit'
     [processes]='whole processes' [ui]='the page, in a browser' [tools]='kvctl and the manual'
     [simulation]='the simulation and the fuzzing' [faults]='chaos, abuse and soak' [differential]='kvd beside etcd')
 declare -A group_filter=(
     [parts]='.'
-    [servers]='^(V2API|KVClient|LoadGenerator)Tests\.'
-    [sockets]='^(PeerTransport|GRPCServer|TLS|Discovery|Proxy)Tests\.'
+    [servers]='^(V2API|KVClient|Harness)Tests\.'
+    [sockets]='^NetworkTests\.'
     [v3]='^V3APITests\.' [limits]='^V3APITests\.LimitedMemberTests/'
     [processes]='^EndToEndTests\.' [ui]='^EndToEndTests\.BrowserTests/'
     [tools]='^(Kvctl|Docs)Tests\.'
-    [simulation]='^(Simulation|Fuzzing)Tests\.'
-    [faults]='^(Chaos|Abuse|Soak)Tests\.'
+    [simulation]='^SimulationTests\.'
+    [faults]='^FaultsTests\.'
     [differential]='^DifferentialTests\.')
 declare -A group_skip=([v3]=${group_filter[limits]} [processes]=${group_filter[ui]})
 for group in "${all_groups[@]:1}"; do group_skip[parts]+=${group_skip[parts]:+|}${group_filter[$group]}; done
@@ -65,9 +65,23 @@ install_etcd35() {
     "$folder/usr/bin/etcd" --version >/dev/null 2>&1 && echo "$folder/usr/bin/etcd"
 }
 
+# expand_folder FILTER: prints the filter, in which a first word NAMETests stands for the suites in a
+# target's folder NAME, unless a target has that name.
+expand_folder() {
+    local folder suites target
+    if [[ $1 =~ ^\^?([A-Za-z0-9]+)Tests($|\\?\.(.*)$) ]] && [ ! -d "$root/Tests/${BASH_REMATCH[1]}Tests" ] &&
+        folder=$(compgen -G "$root/Tests/*Tests/${BASH_REMATCH[1]}/" | head -n 1) && [ -n "$folder" ]; then
+        target=$(basename "$(dirname "$folder")")
+        suites=$(grep -rhoE 'struct \w+Tests\b' "$folder" | cut -d' ' -f2 | paste -sd '|')
+        printf '^%s\\.%s\n' "$target" "${BASH_REMATCH[3]:-($suites)/}"
+    else
+        printf '%s\n' "$1"
+    fi
+}
+
 # narrow_package ARGUMENTS...: if the arguments are one filter for one test target, tells Package.swift so.
 narrow_package() {
-    [[ $# = 2 && $1 = --filter && $2 =~ ^\^?([A-Za-z0-9]+Tests)($|[\\./][^|]*$) ]] || return 0
+    [[ $# = 2 && $1 = --filter && $2 =~ ^\^?([A-Za-z0-9]+Tests)($|[\\./][^|]*$|\\\.\([A-Za-z0-9|]+\)/$) ]] || return 0
     local name=${BASH_REMATCH[1]}
     [ -d "$root/Tests/$name" ] || return 0
     # Without ^, the filter also selects suites of that name in other targets.

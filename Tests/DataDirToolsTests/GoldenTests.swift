@@ -1,6 +1,6 @@
 import DataDirTools
-import FixtureSupport
 import StorageIO
+import TestSupport
 import Testing
 
 /// Compares whole outputs with `Fixtures/dump`.

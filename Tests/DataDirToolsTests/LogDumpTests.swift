@@ -1,7 +1,7 @@
 import DataDirTools
-import FixtureSupport
 import Foundation
 import StorageIO
+import TestSupport
 import Testing
 
 /// Compares `wal` with the listings of an independent reader, for logs of real etcd servers.

@@ -1,12 +1,12 @@
 import Cluster
 import DataDirTools
-import FixtureSupport
-import V2Store
 import RaftModel
 import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
+import TestSupport
+import V2Store
 
 /// The data dir of a kvd member.
 final class MemberFixture {

@@ -1,11 +1,11 @@
 import Cluster
 import DataDirTools
-import FixtureSupport
 import Foundation
 import RaftModel
 import StateMachine
 import Storage
 import StorageIO
+import TestSupport
 import Testing
 
 @Suite struct StoreTests {

@@ -1,13 +1,12 @@
 import DataDirTools
 import EtcdFiles
-import FixtureSupport
 import RaftModel
 import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
+import TestSupport
 import Testing
-import V3Auth
 import V3Model
 import V3Store
 

@@ -1,12 +1,12 @@
 import DataDirTools
-import FixtureSupport
-import V2Store
 import RaftModel
 import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
+import TestSupport
 import Testing
+import V2Store
 
 /// The tools speak wall time for a member whose cluster time is an hour behind it.
 @Suite struct WallOffsetTests {

@@ -1,5 +1,5 @@
-import BlockingHTTP
-import GoldenSupport
+import ProcessSupport
+import TestSupport
 
 /// Compares two servers' answers to one request.
 ///

@@ -1,6 +1,5 @@
-import BlockingHTTP
-import GoldenSupport
 import ProcessSupport
+import TestSupport
 
 /// Sends sequences of requests to both servers, and compares the answers.
 ///

@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
-import GoldenSupport
+import ProcessSupport
+import TestSupport
 
 /// An intended difference between kvd and etcd 3.4. kvd follows etcd 2.3.8, as in the recordings of
 /// `Fixtures/golden`, or improves on both.

@@ -1,6 +1,5 @@
-import BlockingHTTP
-import GoldenSupport
 import ProcessSupport
+import TestSupport
 
 /// One of the two servers: a single member, and the connection that requests go over.
 final class ServerUnderTest {

@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Checks that the files and sections exist that sources, scripts, fixtures and pages cite.

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// A shell that runs the commands of a page.
 ///

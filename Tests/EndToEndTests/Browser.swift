@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// A headless Chromium with one page, driven over its remote-debugging pipe: JSON messages, each
 /// with a zero byte at its end.

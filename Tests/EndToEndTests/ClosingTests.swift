@@ -1,7 +1,6 @@
-import BlockingHTTP
-import CertificateSupport
 import Foundation
 import ProcessSupport
+import TestSupport
 import TestTraits
 import Testing
 

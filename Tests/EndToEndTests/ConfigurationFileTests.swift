@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// A member that a configuration file starts, and its log.

@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import TestTraits
 import Testing
 

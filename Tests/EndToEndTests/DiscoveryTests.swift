@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import TestTraits
 import Testing
 

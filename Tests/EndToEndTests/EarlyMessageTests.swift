@@ -1,7 +1,7 @@
-import BlockingHTTP
 import Glibc
 import ProcessSupport
 import RaftModel
+import TestSupport
 import Testing
 
 /// Clients and a leader call a member while it starts. The test is the leader of two members.

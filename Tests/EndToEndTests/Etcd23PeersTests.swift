@@ -1,9 +1,9 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
 import RaftModel
 import Storage
 import StorageIO
+import TestSupport
 import TestTraits
 import Testing
 

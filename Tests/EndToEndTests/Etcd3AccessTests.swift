@@ -1,7 +1,6 @@
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// With the flags of an etcd 3, no caller gets in that etcd keeps out.

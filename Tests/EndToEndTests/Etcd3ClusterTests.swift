@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// Clusters that Debian's etcd 3.4 has formed, and whose members are then started as kvds.

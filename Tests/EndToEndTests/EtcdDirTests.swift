@@ -1,7 +1,6 @@
-import BlockingHTTP
-import FixtureSupport
 import Foundation
 import ProcessSupport
+import TestSupport
 import TestTraits
 import Testing
 

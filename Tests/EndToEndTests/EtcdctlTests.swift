@@ -1,8 +1,6 @@
-import BlockingHTTP
 import Foundation
-import GoldenSupport
 import ProcessSupport
-import Processes
+import TestSupport
 import TestTraits
 import Testing
 

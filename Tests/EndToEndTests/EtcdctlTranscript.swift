@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// A session with etcdctl and its output: a file in `Fixtures/etcdctl`.
 ///

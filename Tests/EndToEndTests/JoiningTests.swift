@@ -1,9 +1,9 @@
-import BlockingHTTP
-import Chaos
+import Faults
 import Foundation
 import ProcessSupport
 import RaftModel
 import Storage
+import TestSupport
 import TestTraits
 import Testing
 

@@ -1,4 +1,4 @@
-import Chaos
+import Faults
 import Foundation
 import Platform
 import ProcessSupport

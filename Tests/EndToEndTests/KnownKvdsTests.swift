@@ -1,8 +1,8 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
 import RaftModel
 import Storage
+import TestSupport
 import TestTraits
 import Testing
 

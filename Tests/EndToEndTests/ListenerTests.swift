@@ -1,8 +1,6 @@
-import BlockingHTTP
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Unix sockets, and the other ways to listen that etcd 3 added.

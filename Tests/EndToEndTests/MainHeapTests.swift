@@ -1,5 +1,5 @@
-import BlockingHTTP
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// On eight processors or more, malloc has several heaps.

@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// Members added, changed and removed through the API of real processes.

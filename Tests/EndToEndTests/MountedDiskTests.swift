@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// A log on a volume of its own, with the calls of a network file system: `Tests/Shims/netfs.c`.

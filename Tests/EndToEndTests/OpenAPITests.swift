@@ -1,8 +1,7 @@
-import BlockingHTTP
 import Foundation
-import GoldenSupport
 import ProcessSupport
 import RouteServer
+import TestSupport
 import TestTraits
 import Testing
 

@@ -1,6 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// The probes and the metrics port. The texts are those of etcd 3.5.30.

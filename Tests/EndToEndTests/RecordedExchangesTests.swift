@@ -1,5 +1,4 @@
 import Foundation
-import GoldenSupport
 import ProcessSupport
 import TestTraits
 import Testing

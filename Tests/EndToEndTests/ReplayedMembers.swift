@@ -1,8 +1,8 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
 import RaftModel
 import Synchronization
+import TestSupport
 
 /// Peer ports that answer as the captured etcd 2.3.8 members m1 and m3, for a kvd in the place of
 /// m2. Records the requests and messages of kvd. A test decides what the members send.

@@ -1,7 +1,7 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
 import Synchronization
+import TestSupport
 import TestTraits
 import Testing
 

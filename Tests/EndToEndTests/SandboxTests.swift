@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 private let withoutProc = [

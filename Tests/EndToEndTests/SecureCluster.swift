@@ -1,7 +1,6 @@
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// Members that require TLS with client certificates on both ports.
 final class SecureCluster {

@@ -1,7 +1,6 @@
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import TestTraits
 import Testing
 

@@ -1,8 +1,6 @@
-import BlockingHTTP
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import TestTraits
 import Testing
 

@@ -1,7 +1,7 @@
-import BlockingHTTP
-import Chaos
+import Faults
 import Foundation
 import ProcessSupport
+import TestSupport
 import TestTraits
 import Testing
 

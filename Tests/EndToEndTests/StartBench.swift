@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// A folder and ports, on which one member after the other is started.

@@ -1,8 +1,7 @@
-import BlockingHTTP
-import CertificateSupport
 import Foundation
 import KVClient
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// The client's behaviour while members stop and restart.

@@ -1,7 +1,7 @@
-import BlockingHTTP
 import Foundation
 import KVClient
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// Tests the keys API of a real member through the client.

@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Backs up a running member with `etcdctl backup` and starts the copy as a new cluster.

@@ -1,7 +1,7 @@
 import Foundation
 import KVClient
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Slips with kvctl, and failures around it, cost no data.

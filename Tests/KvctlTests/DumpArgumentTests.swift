@@ -1,6 +1,5 @@
-import BlockingHTTP
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// All commands of `kvd-dump` take their source and their target in one way.

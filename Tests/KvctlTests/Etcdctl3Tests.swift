@@ -1,10 +1,10 @@
 import Foundation
 import Platform
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
-@testable import EtcdctlCommands
+@testable import KvctlCommands
 
 /// kvctl as etcdctl 3. It must print what etcdctl 3.5.16 printed against an etcd 3.5.16.
 ///

@@ -1,4 +1,3 @@
-import CommandSupport
 import KVClient
 import Platform
 import Testing

@@ -1,5 +1,5 @@
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// `export` and `import` against a member.

@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Tests kvctl's native commands. Each runs as a real process against a real member.

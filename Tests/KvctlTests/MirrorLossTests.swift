@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// A mirror neither harms its source nor drops keys at its target.

@@ -1,5 +1,5 @@
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// A command that covers a directory says so if the other API has keys there.

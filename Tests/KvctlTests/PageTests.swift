@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// The commands of `docs/kvctl.md` run as printed, one after the other, and print what is shown

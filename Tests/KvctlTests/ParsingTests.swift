@@ -3,7 +3,6 @@ import Platform
 import Testing
 import TextFormats
 
-@testable import EtcdctlCommands
 @testable import KvctlCommands
 
 /// Parses command lines as Go's packages do.

@@ -1,7 +1,6 @@
 import Foundation
-import GoldenSupport
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// Commands and what they printed: a file in `Fixtures/etcdctl`.
 ///

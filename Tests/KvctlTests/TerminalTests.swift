@@ -1,8 +1,7 @@
-import BlockingHTTP
 import Foundation
 import KVClient
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 @testable import KvctlCommands

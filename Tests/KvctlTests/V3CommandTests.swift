@@ -1,5 +1,5 @@
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// kvctl's own commands on the keys and users of v3.

@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// `etcdctl lock`, `etcdctl elect`, and `kvctl lock` on v3.

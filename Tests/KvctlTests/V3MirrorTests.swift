@@ -1,7 +1,7 @@
 import Foundation
 import KVClient
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Mirrors whose target is the v3 API.

@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// What `kvctl status` and the log say about v3.

@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Operators and kubeadm copy restored or earlier files into a member's data dir.

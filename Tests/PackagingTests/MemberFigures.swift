@@ -1,5 +1,5 @@
-import BlockingHTTP
 import ProcessSupport
+import TestSupport
 
 /// The names of the figures in `/metrics`.
 enum MemberFigures {

@@ -1,6 +1,6 @@
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Pods of the Kubernetes manifest come back at any address, replace lost volumes, and join.

@@ -1,5 +1,5 @@
-import BlockingHTTP
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// Data dirs and backups of released versions open without loss, and go on as those of this one.

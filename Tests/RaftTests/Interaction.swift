@@ -1,5 +1,5 @@
-import FixtureSupport
 import RaftModel
+import TestSupport
 
 @testable import Raft
 

@@ -1,4 +1,4 @@
-import FixtureSupport
+import TestSupport
 import Testing
 
 /// The scenarios of `Fixtures/raft`. Commands: `Interaction+Commands.swift`.

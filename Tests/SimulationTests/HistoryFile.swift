@@ -1,5 +1,5 @@
-import FixtureSupport
-import Linearizability
+import Models
+import TestSupport
 import Testing
 
 /// A history from `Fixtures/simulation/histories`, and whether it is linearizable.

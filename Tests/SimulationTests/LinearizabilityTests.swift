@@ -1,4 +1,4 @@
-import Linearizability
+import Models
 import Platform
 import Testing
 

@@ -1,5 +1,5 @@
-import FixtureSupport
 import Simulation
+import TestSupport
 import Testing
 
 /// `Scripts/mutations` checks that the simulator finds planted bugs. Its list must fit the sources.

@@ -1,5 +1,5 @@
 import ProcessSupport
-import Processes
+import TestSupport
 
 /// A program of this package that runs to its end.
 enum Program {

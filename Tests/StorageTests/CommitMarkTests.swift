@@ -1,7 +1,7 @@
-import FixtureSupport
 import RaftModel
 import Storage
 import StorageIO
+import TestSupport
 import Testing
 
 @Suite struct CommitMarkTests {

@@ -1,8 +1,8 @@
-import FixtureSupport
 import Foundation
 import RaftModel
 import Storage
 import StorageIO
+import TestSupport
 import Testing
 
 @Suite struct DataDirectoryTests {

@@ -1,10 +1,11 @@
-import FixtureSupport
 import Foundation
 import ProtoWire
 import RaftModel
-@testable import Storage
 import StorageIO
+import TestSupport
 import Testing
+
+@testable import Storage
 
 /// Compares logs of real etcd servers with the listings of an independent reader.
 @Suite struct EtcdFixtureTests {

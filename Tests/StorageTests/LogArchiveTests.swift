@@ -1,11 +1,11 @@
-import FixtureSupport
 import Foundation
 import Platform
-import Processes
 import RaftModel
-@testable import Storage
 import StorageIO
+import TestSupport
 import Testing
+
+@testable import Storage
 
 @Suite struct LogArchiveTests {
     typealias Harness = LogWriterSegmentTests.Harness<SimulatedStorage>

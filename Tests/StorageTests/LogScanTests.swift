@@ -1,9 +1,10 @@
-import FixtureSupport
 import Platform
 import RaftModel
-@testable import Storage
 import StorageIO
+import TestSupport
 import Testing
+
+@testable import Storage
 
 @Suite struct LogScanTests {
     /// A record as a visit saw it.

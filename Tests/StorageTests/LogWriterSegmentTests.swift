@@ -1,11 +1,12 @@
-import FixtureSupport
 import Foundation
 import Platform
 import RaftModel
-@testable import Storage
 import StorageIO
 import Synchronization
+import TestSupport
 import Testing
+
+@testable import Storage
 
 /// Segments and full or slow disks under a `LogWriter`.
 @Suite struct LogWriterSegmentTests {

@@ -1,13 +1,14 @@
-import FixtureSupport
 import Foundation
 import Metrics
 import Platform
 import ProcessSupport
 import RaftModel
-@testable import Storage
 import StorageIO
 import Synchronization
+import TestSupport
 import Testing
+
+@testable import Storage
 
 @Suite struct LogWriterTests {
     /// Records the writer's callbacks.

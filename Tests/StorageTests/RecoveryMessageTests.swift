@@ -1,10 +1,11 @@
-import FixtureSupport
 import Foundation
 import RaftModel
-@testable import Storage
 import StorageIO
 import Synchronization
+import TestSupport
 import Testing
+
+@testable import Storage
 
 /// Each problem with a data dir at the start has its own message, with the location and the advice.
 @Suite struct RecoveryMessageTests {

@@ -1,6 +1,5 @@
-import FixtureSupport
 import Foundation
-import Processes
+import TestSupport
 
 /// A small file system, mounted as long as this object lives.
 final class SmallDisk: Sendable {

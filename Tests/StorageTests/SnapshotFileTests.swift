@@ -1,8 +1,8 @@
 import Foundation
 import Platform
-import Processes
 import RaftModel
 import StorageIO
+import TestSupport
 import Testing
 
 @testable import Storage

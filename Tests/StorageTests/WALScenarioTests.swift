@@ -1,9 +1,10 @@
-import FixtureSupport
 import Foundation
 import RaftModel
-@testable import Storage
 import StorageIO
+import TestSupport
 import Testing
+
+@testable import Storage
 
 /// Runs the files of `Fixtures/storage/wal`: commands for a log, and their outputs.
 @Suite struct WALScenarioTests {

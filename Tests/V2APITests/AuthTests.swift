@@ -1,13 +1,12 @@
-import ProcessSupport
-import StateMachine
-import V2API
-import BlockingHTTP
-import GoldenSupport
 import MemberEngine
-import V2Store
 import NIOCore
+import ProcessSupport
 import RaftModel
+import StateMachine
+import TestSupport
 import Testing
+import V2API
+import V2Store
 
 /// Tests credentials and permissions over loopback sockets. Covers the behaviour that the recorded
 /// exchanges of `GoldenTests` do not show.

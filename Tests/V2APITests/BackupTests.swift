@@ -1,14 +1,13 @@
-import Monitoring
 import ClientPort
-import RouteServer
-import V2API
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
+import Monitoring
 import NIOCore
 import ProcessSupport
+import RouteServer
 import Synchronization
+import TestSupport
 import Testing
+import V2API
 
 /// `GET /v2/admin/backup` over loopback sockets. What a backup has in it is its maker's affair.
 @Suite(.timeLimit(.minutes(2 * Patience.factor))) struct BackupTests {

@@ -1,16 +1,15 @@
-import ProcessSupport
 import ClientPort
-import StateMachine
 import Dispatch
 import Foundation
-import BlockingHTTP
-import GoldenSupport
 import MemberEngine
-import V2Store
-import Linearizability
+import Models
 import NIOPosix
+import ProcessSupport
+import StateMachine
 import Synchronization
+import TestSupport
 import Testing
+import V2Store
 
 @testable import V2API
 

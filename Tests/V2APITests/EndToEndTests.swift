@@ -1,12 +1,11 @@
-import ProcessSupport
-import RouteServer
-import V2API
 import Glibc
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
 import NIOCore
+import ProcessSupport
+import RouteServer
+import TestSupport
 import Testing
+import V2API
 
 /// The client port as a client sees it, on loopback sockets, byte for byte.
 @Suite struct EndToEndTests {

@@ -1,9 +1,9 @@
-import V2API
-import GoldenSupport
 import HTTPServer
 import MemberEngine
 import NIOPosix
+import ProcessSupport
 import Testing
+import V2API
 
 /// Exchanges recorded from etcd 2.3.8, replayed against a member in this process.
 @Suite struct GoldenTests {

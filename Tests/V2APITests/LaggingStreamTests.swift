@@ -1,9 +1,9 @@
-import BlockingHTTP
 import ClientPort
 import MemberEngine
 import ProcessSupport
 import RaftModel
 import StateMachine
+import TestSupport
 import Testing
 import V2API
 import V2Store

@@ -1,13 +1,11 @@
-import RouteServer
-import StateMachine
-import FixtureSupport
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
 import MemberEngine
-import V2Store
 import ProcessSupport
+import RouteServer
+import StateMachine
+import TestSupport
 import Testing
+import V2Store
 
 @testable import ClientPort
 @testable import V2API

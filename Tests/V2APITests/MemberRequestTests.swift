@@ -1,7 +1,6 @@
-import ProcessSupport
-import BlockingHTTP
-import GoldenSupport
 import MemberEngine
+import ProcessSupport
+import TestSupport
 import Testing
 
 /// Requests that change the members of a cluster of one: what is checked, in which order, and what

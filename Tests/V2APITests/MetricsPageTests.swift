@@ -1,8 +1,7 @@
-import ProcessSupport
-import BlockingHTTP
-import GoldenSupport
 import MemberEngine
 import NIOPosix
+import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import ClientPort

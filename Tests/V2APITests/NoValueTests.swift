@@ -1,7 +1,6 @@
-import ProcessSupport
-import BlockingHTTP
-import GoldenSupport
 import NIOPosix
+import ProcessSupport
+import TestSupport
 import Testing
 
 /// `noValueOnSuccess` of etcd 3.4.

@@ -1,9 +1,8 @@
-import ProcessSupport
-import V2API
 import Foundation
-import BlockingHTTP
-import GoldenSupport
+import ProcessSupport
+import TestSupport
 import Testing
+import V2API
 import WebPage
 
 /// The page `/ui/`, as the server sends it. `BrowserTests` run it.

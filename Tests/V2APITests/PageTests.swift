@@ -1,8 +1,7 @@
-import V2API
-import BlockingHTTP
-import GoldenSupport
 import ProcessSupport
+import TestSupport
 import Testing
+import V2API
 
 /// Pages, counts, keys alone, large answers, and reads that wait for an index.
 @Suite(.timeLimit(.minutes(2 * Patience.factor))) struct PageTests {

@@ -1,10 +1,9 @@
-import ProcessSupport
 import Foundation
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
-import Logging
 import LogOutput
+import Logging
+import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import V2API

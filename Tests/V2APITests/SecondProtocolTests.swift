@@ -1,8 +1,8 @@
-import BlockingHTTP
 import HTTPServer
 import MemberEngine
 import ProcessSupport
 import StateMachine
+import TestSupport
 import Testing
 import V2API
 import V2Store

@@ -1,9 +1,8 @@
 import ClientPort
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
 import ProcessSupport
 import RouteServer
+import TestSupport
 import Testing
 
 @testable import V2API

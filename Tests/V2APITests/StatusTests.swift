@@ -1,10 +1,9 @@
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
 import Metrics
+import ProcessSupport
 import RaftModel
 import Synchronization
-import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import Monitoring

@@ -1,16 +1,15 @@
-import ProcessSupport
 import ClientPort
-import RouteServer
-import StateMachine
-import V2API
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
 import MemberEngine
-import V2Store
 import NIOCore
 import NIOPosix
+import ProcessSupport
+import RouteServer
+import StateMachine
+import TestSupport
 import Testing
+import V2API
+import V2Store
 
 /// Watches over loopback sockets.
 @Suite struct WatchTests {

@@ -1,9 +1,8 @@
-import ProcessSupport
-import V2API
-import BlockingHTTP
-import GoldenSupport
 import HTTPServer
+import ProcessSupport
+import TestSupport
 import Testing
+import V2API
 
 /// Requests that a browser sends for an open web page.
 @Suite struct WebPageTests {

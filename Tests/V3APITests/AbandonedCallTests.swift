@@ -1,6 +1,5 @@
-import BlockingGRPC
-import BlockingHTTP
 import ProcessSupport
+import TestSupport
 import Testing
 import V3Model
 

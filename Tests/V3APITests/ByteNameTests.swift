@@ -1,7 +1,6 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 
 /// Names and passwords that are not UTF-8, as a terminal in Latin-1 makes them.

@@ -1,8 +1,7 @@
-import BlockingGRPC
-import BlockingHTTP
 import Foundation
 import Platform
 import ProcessSupport
+import TestSupport
 import V3Model
 
 /// Sends bursts of requests that are small, but ask a member for much memory or work. Any of them

@@ -1,8 +1,7 @@
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
-import V3JSON
 import V3Model
 
 /// The v3 API as JSON. In base64, `YQ==` is `a` and `Yg==` is `b`.

@@ -1,4 +1,4 @@
-import BlockingGRPC
+import ProcessSupport
 import Testing
 import V3Model
 

@@ -1,4 +1,3 @@
-import BlockingGRPC
 import Foundation
 import ProcessSupport
 import Testing

@@ -1,8 +1,6 @@
-import BlockingGRPC
-import CertificateSupport
-import GRPCLoad
 import LoadGenerator
 import ProcessSupport
+import TestSupport
 import Testing
 import V3Model
 

@@ -1,8 +1,6 @@
-import BlockingGRPC
-import BlockingHTTP
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 import V3Model
 

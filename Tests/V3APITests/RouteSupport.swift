@@ -1,4 +1,4 @@
-import BlockingGRPC
+import ProcessSupport
 
 /// Plain HTTP on the streams of a client of HTTP/2.
 extension GRPCClient {

@@ -1,7 +1,6 @@
-import BlockingGRPC
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// The routes of HTTP over HTTP/2, on a real member.

@@ -1,9 +1,6 @@
-import BlockingGRPC
-import BlockingHTTP
-import CertificateSupport
 import Foundation
 import ProcessSupport
-import Processes
+import TestSupport
 import Testing
 import V3Model
 

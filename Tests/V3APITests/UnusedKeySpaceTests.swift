@@ -1,7 +1,6 @@
-import BlockingGRPC
-import BlockingHTTP
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 import V3Model
 

@@ -1,5 +1,5 @@
-import BlockingHTTP
 import ProcessSupport
+import TestSupport
 import Testing
 
 @Suite struct V2SwitchTests {

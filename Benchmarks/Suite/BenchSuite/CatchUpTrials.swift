@@ -1,6 +1,5 @@
-import BlockingHTTP
 package import LoadGenerator
-import Processes
+import TestSupport
 
 /// How fast a follower fetches the writes that it missed while it was down:
 /// `Scripts/bench catch-up`.

@@ -1,8 +1,7 @@
-import LoadGenerator
-import Processes
-
 import Glibc
+import LoadGenerator
 import Platform
+import TestSupport
 
 /// Kills a leader under load.
 enum Failover {

@@ -1,5 +1,5 @@
 import LoadGenerator
-import Processes
+import TestSupport
 
 /// Starts the programs of a benchmark, and turns their errors into advice.
 enum Program {

@@ -1,5 +1,5 @@
 package import LoadGenerator
-import Processes
+import TestSupport
 
 /// The time and the memory that a member needs to come back after `kill -9`, against the size of
 /// its store: `Scripts/bench restart`.

@@ -1,9 +1,7 @@
-import BlockingHTTP
-package import LoadGenerator
-import Processes
-
 import FoundationEssentials
 import Glibc
+package import LoadGenerator
+import TestSupport
 
 /// A running cluster with empty data dirs, on free loopback ports. Its members end, and its files
 /// are removed, when the object is released.

@@ -1,6 +1,5 @@
-internal import GRPCLoad
 package import LoadGenerator
-internal import Processes
+import TestSupport
 
 /// Servers in turns, loaded by gRPC: `Scripts/bench v3`. Each load gets a new cluster, because the
 /// history of an earlier one would stay in it.

@@ -1,4 +1,4 @@
-internal import GRPCLoad
+import LoadGenerator
 
 /// One row of the comparison by the v3 API.
 package enum V3Trial: String, CaseIterable, Sendable {

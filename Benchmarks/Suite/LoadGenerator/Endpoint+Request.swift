@@ -1,4 +1,4 @@
-package import BlockingHTTP
+package import TestSupport
 
 extension Endpoint {
     /// Sends one request without a body, on a connection of its own. Blocks, so it is no part of a

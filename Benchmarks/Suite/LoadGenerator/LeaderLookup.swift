@@ -1,7 +1,6 @@
-import BlockingHTTP
-
-internal import FoundationEssentials
-internal import Glibc
+import FoundationEssentials
+import Glibc
+import TestSupport
 
 /// Asks a cluster for its leader. Blocks, and is only used before a run.
 package enum LeaderLookup {

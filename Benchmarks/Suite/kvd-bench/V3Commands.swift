@@ -1,9 +1,7 @@
+import ArgumentParser
 import BenchSuite
-
-internal import ArgumentParser
-internal import FoundationEssentials
-internal import GRPCLoad
-internal import LoadGenerator
+import FoundationEssentials
+import LoadGenerator
 
 extension V3Plan.Kind: ExpressibleByArgument {}
 extension V3Trial: ExpressibleByArgument {}

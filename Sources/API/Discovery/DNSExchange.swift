@@ -1,5 +1,5 @@
-internal import DNSWire
-internal import NIOCore
+import Addresses
+import NIOCore
 
 /// A DNS question and the check of its answer.
 struct DNSExchange: Sendable {

@@ -1,6 +1,6 @@
-internal import DNSWire
+import Addresses
 package import NIOCore
-internal import NIOPosix
+import NIOPosix
 
 /// Asks DNS servers, one after the other, until one answers.
 ///

@@ -1,4 +1,4 @@
-internal import DNSWire
+import Addresses
 
 /// Cluster discovery: how the members of a new cluster find each other, and a service for it.
 ///

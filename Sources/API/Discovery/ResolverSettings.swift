@@ -1,5 +1,4 @@
 package import Addresses
-internal import DNSWire
 package import NIOCore
 
 #if canImport(Glibc)

@@ -1,10 +1,9 @@
 package import Addresses
 package import Cluster
-internal import DNSWire
-internal import Logging
-internal import LogOutput
+import LogOutput
+import Logging
 package import NIOCore
-internal import TextFormats
+import TextFormats
 
 /// `--discovery-srv`: the initial members from a domain's SRV records.
 ///

@@ -1,12 +1,11 @@
-internal import Cluster
-internal import MemberEngine
-internal import Platform
-internal import Raft
-internal import RaftModel
-internal import StateMachine
-internal import TextFormats
-internal import V3Auth
-internal import V3Store
+import Cluster
+import MemberEngine
+import Platform
+import Raft
+import RaftModel
+import StateMachine
+import TextFormats
+import V3Store
 
 /// `GET /v2/status`: the state of this member and its problems, for people and for monitoring
 /// scripts. An etcd does not have it.

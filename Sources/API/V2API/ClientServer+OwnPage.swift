@@ -1,11 +1,11 @@
-internal import ClientPort
-internal import RouteServer
-internal import V2Auth
-internal import HTTPServer
-internal import MemberEngine
-internal import NIOCore
-internal import NIOHTTP1
-internal import WebPage
+import ClientPort
+import HTTPServer
+import MemberEngine
+import NIOCore
+import NIOHTTP1
+import RouteServer
+import V2Store
+import WebPage
 
 /// The page `/ui/`, and what it asks about its user. It uses the other APIs like any client.
 extension ClientServer {

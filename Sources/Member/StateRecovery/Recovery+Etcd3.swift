@@ -4,7 +4,6 @@ import RaftModel
 import StateMachine
 import Storage
 import StorageIO
-import V3Auth
 import V3Store
 
 /// The first start on the data dir of an etcd 3 with v3 data.

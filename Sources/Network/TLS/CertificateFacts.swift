@@ -1,7 +1,7 @@
-internal import CertificateRules
-internal import COpenSSL
-internal import NIOCore
-internal import NIOSSL
+import CCrypto
+import CertificateRules
+import NIOCore
+import NIOSSL
 
 /// The fields of a certificate, for checks and messages.
 struct CertificateFacts: Sendable {

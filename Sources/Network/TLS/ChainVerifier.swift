@@ -1,5 +1,5 @@
-internal import CCertificateChain
-internal import NIOSSL
+import CCrypto
+import NIOSSL
 
 /// Verifies the other side's chain in the place of BoringSSL, by the rule of Go: every certificate
 /// of the CA file is an anchor by itself, be it a root, an intermediate CA or a leaf.

@@ -1,5 +1,5 @@
-internal import CRevocationList
-internal import CertificateRules
+import CCrypto
+import CertificateRules
 
 /// The serial numbers in a file of certificate revocation lists.
 ///

@@ -1,5 +1,5 @@
-internal import COpenSSL
-internal import StorageIO
+import CCrypto
+import StorageIO
 
 #if canImport(Glibc)
     internal import Glibc

@@ -1,6 +1,6 @@
 import ServerSettings
 import StorageIO
-import V3Identity
+import V3API
 
 extension Authenticator {
     private static let keyBytesMax = 1 << 20

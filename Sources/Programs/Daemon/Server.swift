@@ -1,25 +1,23 @@
 import Addresses
-import RouteServer
-import Sockets
 import ClientPort
-import Monitoring
-import V2API
-import V3Gateway
-import V3API
-import V3Identity
-import GRPCServer
 import Cluster
-import MemberEngine
+import GRPCServer
 import Logging
+import MemberDriver
+import MemberEngine
+import Monitoring
 import NIOCore
 import NIOPosix
-import MemberDriver
+import PeerTransport
 import RaftModel
+import RouteServer
 import ServerSettings
+import Sockets
 import Storage
 import StorageIO
 import Synchronization
-import PeerTransport
+import V2API
+import V3API
 
 /// Starts the parts of a node in order, and stops them in the reverse of it.
 ///

@@ -2,7 +2,6 @@ import ClientPort
 import GRPCServer
 import ServerSettings
 import V3API
-import V3Gateway
 
 extension ServerConfiguration {
     /// The v3 API as JSON, with the limits and services of gRPC; nil if it is switched off.

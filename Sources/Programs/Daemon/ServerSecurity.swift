@@ -7,7 +7,7 @@ import NIOPosix
 import ServerSettings
 import Sockets
 import TLS
-import V3Identity
+import V3API
 
 /// TLS of both ports, and the keys for tokens.
 struct ServerSecurity: Sendable {

@@ -1,7 +1,6 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import KVClient
-internal import TextFormats
+import ArgumentParser
+import KVClient
+import TextFormats
 
 /// The options that select the cluster and the output format.
 struct ConnectionOptions: ParsableArguments {

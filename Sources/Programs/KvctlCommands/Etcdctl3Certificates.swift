@@ -1,6 +1,5 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import KVClient
+import ArgumentParser
+import KVClient
 
 /// etcdctl 3's names for the certificates. The help of kvctl's own options mentions them.
 struct Etcdctl3Certificates: ParsableArguments {

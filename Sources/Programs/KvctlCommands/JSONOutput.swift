@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import Foundation
+import Foundation
 
 /// Values as lines of JSON.
 enum JSONOutput {

@@ -1,5 +1,4 @@
-internal import ArgumentParser
-internal import CommandSupport
+import ArgumentParser
 
 /// Completes keys by asking the cluster that the command line names.
 enum KeyCompletion {

@@ -1,7 +1,6 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import KVClient
-internal import ServerSettings
+import ArgumentParser
+import KVClient
+import ServerSettings
 
 /// The root command when the program is invoked as `kvctl`.
 struct Kvctl: AsyncParsableCommand {

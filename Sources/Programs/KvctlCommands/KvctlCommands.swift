@@ -1,4 +1,4 @@
-/// Implements the program `kvctl` when it is called by that name.
+/// Implements the program `kvctl`, which is etcdctl when it is called by that name.
 ///
 ///     Kvctl        the root command, and the exit codes
 ///     Commands/    the subcommands, by topic
@@ -9,8 +9,8 @@
 ///     Status/      the state of members and cluster
 ///     Shell/       the interactive shell and its line editor
 ///     Mirror/      `kvctl mirror`, which copies keys to another cluster and follows their changes
-///
-/// It shares the transport of `KVClient` with `EtcdctlCommands`, but no syntax or output.
+///     Etcdctl/     the two dialects of etcdctl, which share no syntax or output with the above
+///     Support/     what all dialects share: streams, prompts, the choice of v2 or v3, and locks
 package enum KvctlCommands {
     /// Runs a command line without the program's name, and returns the exit code.
     package static func run(_ words: [String]) async -> Int32 { await Kvctl.run(words) }

@@ -1,5 +1,3 @@
-internal import CommandSupport
-
 /// A progress bar on standard error. It appears only on a terminal, and only for slow operations.
 final class ProgressLine {
     private let total: Int

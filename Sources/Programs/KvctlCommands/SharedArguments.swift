@@ -1,6 +1,5 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import KVClient
+import ArgumentParser
+import KVClient
 
 /// A command that takes a key or a directory, which can be completed.
 protocol KeyCommand: ClusterCommand {

@@ -1,5 +1,3 @@
-internal import CommandSupport
-
 /// A text table whose columns are sized to their contents.
 struct Table {
     private var rows: [[String]]

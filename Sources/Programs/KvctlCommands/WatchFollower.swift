@@ -1,6 +1,5 @@
-internal import CommandSupport
-internal import Foundation
-internal import KVClient
+import Foundation
+import KVClient
 
 /// Prints changes, or runs a command for each.
 struct WatchFollower {

@@ -1,9 +1,7 @@
-internal import CommandSupport
-internal import EtcdctlCommands
-internal import Glibc
-internal import KvctlCommands
-internal import NIOCore
-internal import Platform
+import Glibc
+import KvctlCommands
+import NIOCore
+import Platform
 
 /// `kvctl`, and etcdctl 2.3.8 or 3.5 when it is called `etcdctl`.
 @main

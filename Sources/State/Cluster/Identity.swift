@@ -1,6 +1,6 @@
-internal import COpenSSL
+import CCrypto
 package import RaftModel
-internal import TextFormats
+import TextFormats
 
 extension MemberID {
     /// Derives a member's id from its peer URLs in their printed form.

@@ -1,4 +1,4 @@
-internal import COpenSSL
+import CCrypto
 
 /// Remembers verified credentials, so that a password is not hashed for every request.
 ///

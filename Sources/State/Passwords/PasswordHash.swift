@@ -1,4 +1,4 @@
-internal import CCrypt
+import CCrypto
 
 /// Password hashes in etcd's format: bcrypt. Cost 10 takes about 50 ms of CPU time, and each
 /// step doubles that.

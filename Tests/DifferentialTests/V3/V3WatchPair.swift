@@ -1,4 +1,3 @@
-import BlockingGRPC
 import ProcessSupport
 import V3Model
 

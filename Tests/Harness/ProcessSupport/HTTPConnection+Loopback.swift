@@ -1,5 +1,5 @@
-package import BlockingHTTP
 import Foundation
+package import TestSupport
 
 extension HTTPConnection {
     /// Connects to a port of 127.0.0.1.

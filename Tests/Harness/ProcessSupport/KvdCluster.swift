@@ -1,5 +1,5 @@
-package import BlockingHTTP
 package import Foundation
+package import TestSupport
 
 /// A cluster of processes. Each member is started by its number.
 package final class KvdCluster {

@@ -1,7 +1,6 @@
-import BlockingHTTP
 package import Foundation
-import Processes
 import Synchronization
+import TestSupport
 
 /// A running `kvd`, or another server with its flags. Killed with its owner.
 package final class KvdProcess {

@@ -1,5 +1,5 @@
 package import Foundation
-package import Processes
+package import TestSupport
 
 /// Shared by tests that start real processes.
 ///

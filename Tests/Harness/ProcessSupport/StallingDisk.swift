@@ -1,5 +1,5 @@
 import Foundation
-import Processes
+import TestSupport
 
 /// A disk whose syncs a test stalls or slows down, by `Tests/Shims/stalls.c`.
 ///

@@ -1,6 +1,5 @@
 import EtcdFiles
 import StorageIO
-import V3Auth
 import V3Store
 
 extension FuzzTarget {

@@ -1,4 +1,3 @@
-import V3JSON
 import V3Model
 
 extension FuzzTarget {

@@ -1,9 +1,9 @@
-import Passwords
-import V2Auth
 import Cluster
 import Discovery
+import Passwords
 import RaftModel
 import TextFormats
+import V2Store
 
 extension FuzzTarget {
     private static let jsonTokens = [

@@ -1,6 +1,6 @@
 import Passwords
 import TextFormats
-import V3Identity
+import V3API
 import V3Model
 
 extension FuzzTarget {

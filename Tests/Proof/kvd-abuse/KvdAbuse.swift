@@ -1,5 +1,5 @@
-import Abuse
 import ArgumentParser
+import Faults
 import Glibc
 import ProcessSupport
 

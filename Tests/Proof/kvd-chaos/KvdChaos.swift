@@ -1,5 +1,5 @@
 import ArgumentParser
-import Chaos
+import Faults
 import Glibc
 import ProcessSupport
 

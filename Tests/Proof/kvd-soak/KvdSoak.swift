@@ -1,7 +1,7 @@
 import ArgumentParser
+import Faults
 import Glibc
 import ProcessSupport
-import Soak
 
 /// Runs the soak test: see `Soak`.
 @main

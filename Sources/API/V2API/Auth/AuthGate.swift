@@ -1,6 +1,6 @@
-internal import Passwords
-internal import V2Auth
-internal import MemberEngine
+import MemberEngine
+import Passwords
+import V2Store
 
 /// The rights of clients, as one event loop knows them.
 ///

@@ -1,17 +1,16 @@
-internal import ClientPort
-internal import RouteServer
-internal import StateMachine
-internal import Passwords
-internal import V2Auth
-internal import Cluster
-internal import HTTPServer
-internal import MemberEngine
-internal import V2Store
-internal import Logging
-internal import LogOutput
-internal import NIOCore
-internal import NIOHTTP1
-internal import RaftModel
+import ClientPort
+import Cluster
+import HTTPServer
+import LogOutput
+import Logging
+import MemberEngine
+import NIOCore
+import NIOHTTP1
+import Passwords
+import RaftModel
+import RouteServer
+import StateMachine
+import V2Store
 
 /// `/v2/auth/…`. Source: `reference/client-api.md` §11.
 ///

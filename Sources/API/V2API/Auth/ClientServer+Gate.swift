@@ -1,15 +1,14 @@
-internal import ClientPort
-internal import Passwords
-internal import RouteServer
-internal import V2Auth
-internal import HTTPServer
-internal import MemberEngine
-internal import V2Store
-internal import Logging
-internal import LogOutput
-internal import NIOCore
-internal import NIOHTTP1
-internal import Platform
+import ClientPort
+import HTTPServer
+import LogOutput
+import Logging
+import MemberEngine
+import NIOCore
+import NIOHTTP1
+import Passwords
+import Platform
+import RouteServer
+import V2Store
 
 /// Checks the rights of clients. Source: `reference/client-api.md` §11.
 ///

@@ -1,17 +1,17 @@
-internal import ClientPort
-internal import HTTPServer
-internal import LogOutput
-internal import Logging
-internal import MemberEngine
-internal import NIOCore
-internal import NIOHTTP1
-internal import Passwords
-internal import Platform
-internal import RouteServer
-internal import StateMachine
-internal import V2Store
-internal import V3Auth
-internal import V3Model
+import ClientPort
+import HTTPServer
+import LogOutput
+import Logging
+import MemberEngine
+import NIOCore
+import NIOHTTP1
+import Passwords
+import Platform
+import RouteServer
+import StateMachine
+import V2Store
+import V3Model
+import V3Store
 
 /// Guards the routes that show v3 data or change the cluster, so that they undo neither API's auth.
 ///

@@ -1,7 +1,7 @@
-internal import RouteServer
-internal import V2Auth
-internal import MemberEngine
-internal import NIOCore
+import MemberEngine
+import NIOCore
+import RouteServer
+import V2Store
 
 /// Changes of users and roles, which take several steps.
 extension V2Connection {

@@ -1,12 +1,11 @@
-internal import ClientPort
-internal import GRPCServer
-internal import MemberEngine
-internal import Passwords
-internal import Platform
-internal import StateMachine
-internal import V3Auth
-internal import V3Identity
-internal import V3Model
+import ClientPort
+import GRPCServer
+import MemberEngine
+import Passwords
+import Platform
+import StateMachine
+import V3Model
+import V3Store
 
 /// Identifies the callers of one event loop. The first of these that a call has decides:
 ///

@@ -1,11 +1,9 @@
-internal import GRPCServer
-internal import Passwords
-internal import Platform
-internal import StateMachine
-internal import V3Auth
-internal import V3Identity
-internal import V3Model
-internal import V3Store
+import GRPCServer
+import Passwords
+import Platform
+import StateMachine
+import V3Model
+import V3Store
 
 /// One call of `Authenticate`.
 ///

@@ -1,10 +1,9 @@
-internal import ClientPort
-internal import MemberEngine
-internal import Platform
-internal import RaftModel
-internal import StateMachine
-internal import V3Auth
-internal import V3Identity
+import ClientPort
+import MemberEngine
+import Platform
+import RaftModel
+import StateMachine
+import V3Store
 
 /// Tells the `Authenticator` how far the log is applied, and whether the member is up to date.
 final class TokenClock {

@@ -1,10 +1,10 @@
-internal import ClientPort
-internal import GRPCServer
-internal import Passwords
-internal import StateMachine
-internal import V2Auth
-internal import V3Auth
-internal import V3Model
+import ClientPort
+import GRPCServer
+import Passwords
+import StateMachine
+import V2Store
+import V3Model
+import V3Store
 
 /// Keeps the v3 API from undoing the auth of the v2 API.
 ///

@@ -1,7 +1,7 @@
-internal import GRPCServer
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
+import GRPCServer
+import StateMachine
+import V3Model
+import V3Store
 
 extension V3Loop {
     /// Finds the user of a call. A call without credentials has an empty one, which the checks of

@@ -1,15 +1,14 @@
 package import ClientPort
-internal import Cluster
+import Cluster
 package import GRPCServer
-internal import MemberEngine
-internal import NIOCore
-internal import NIOPosix
-internal import Platform
-internal import RaftModel
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import MemberEngine
+import NIOCore
+import NIOPosix
+import Platform
+import RaftModel
+import StateMachine
+import V3Model
+import V3Store
 
 /// The v3 API on one event loop: its services, and their way to the engine.
 package final class V3Loop {

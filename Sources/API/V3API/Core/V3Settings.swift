@@ -1,5 +1,4 @@
 package import ClientPort
-package import V3Identity
 
 /// The flags that concern the v3 API.
 package struct V3Settings: Sendable {

@@ -1,10 +1,9 @@
-internal import ClientPort
-internal import MemberEngine
-internal import Platform
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import MemberEngine
+import Platform
+import StateMachine
+import V3Model
+import V3Store
 
 /// Brings the state up to date for the writes that this member judges before the log does. Any
 /// member can be behind without knowing it, as after a partition.

@@ -1,9 +1,8 @@
-internal import ClientPort
-internal import GRPCServer
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import GRPCServer
+import StateMachine
+import V3Model
+import V3Store
 
 /// etcd's service `KV`.
 ///

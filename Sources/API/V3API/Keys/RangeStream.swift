@@ -1,10 +1,9 @@
-internal import ClientPort
-internal import GRPCServer
-internal import NIOCore
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import GRPCServer
+import NIOCore
+import StateMachine
+import V3Model
+import V3Store
 
 /// One call of `RangeStream`: a range of one version in several messages, as the client takes them.
 /// Only the last message has the header, `more` and `count`.

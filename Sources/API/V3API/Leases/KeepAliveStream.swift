@@ -1,10 +1,9 @@
-internal import DequeModule
-internal import GRPCServer
-internal import MemberEngine
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import DequeModule
+import GRPCServer
+import MemberEngine
+import StateMachine
+import V3Model
+import V3Store
 
 /// One `LeaseKeepAlive` call. Its requests go to the leader together, and are answered in order.
 final class KeepAliveStream: CallHandler {

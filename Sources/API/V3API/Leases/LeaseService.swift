@@ -1,11 +1,10 @@
-internal import ClientPort
-internal import GRPCServer
-internal import MemberEngine
-internal import Platform
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import GRPCServer
+import MemberEngine
+import Platform
+import StateMachine
+import V3Model
+import V3Store
 
 /// `etcdserverpb.Lease`. Grants and revocations go through the log. The leader counts the time, and
 /// answers questions about it: see `LeaderQuestion`.

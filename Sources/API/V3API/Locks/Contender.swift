@@ -1,8 +1,7 @@
-internal import GRPCServer
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import GRPCServer
+import StateMachine
+import V3Model
+import V3Store
 
 /// The differences between `Lock` and `Campaign`.
 protocol ContenderRequest: WireMessage {

@@ -1,15 +1,14 @@
-internal import ClientPort
-internal import Cluster
-internal import GRPCServer
-internal import MemberEngine
-internal import NIOCore
-internal import Platform
-internal import Raft
-internal import RaftModel
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import Cluster
+import GRPCServer
+import MemberEngine
+import NIOCore
+import Platform
+import Raft
+import RaftModel
+import StateMachine
+import V3Model
+import V3Store
 
 /// `etcdserverpb.Maintenance`, apart from `Snapshot`.
 final class MaintenanceService: V3Service {

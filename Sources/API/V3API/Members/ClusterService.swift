@@ -1,13 +1,13 @@
-internal import Addresses
-internal import ClientPort
-internal import Cluster
-internal import GRPCServer
-internal import MemberEngine
-internal import Platform
-internal import RaftModel
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
+import Addresses
+import ClientPort
+import Cluster
+import GRPCServer
+import MemberEngine
+import Platform
+import RaftModel
+import StateMachine
+import V3Model
+import V3Store
 
 /// `etcdserverpb.Cluster`.
 ///

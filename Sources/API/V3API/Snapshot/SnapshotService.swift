@@ -1,11 +1,10 @@
-internal import ClientPort
-internal import GRPCServer
-internal import MemberEngine
-internal import Platform
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import GRPCServer
+import MemberEngine
+import Platform
+import StateMachine
+import V3Model
+import V3Store
 
 /// `Maintenance.Snapshot`: this member's v3 state as a snapshot file of etcd.
 ///

@@ -1,11 +1,10 @@
-internal import ClientPort
-internal import DequeModule
-internal import GRPCServer
-internal import NIOCore
-internal import StateMachine
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import ClientPort
+import DequeModule
+import GRPCServer
+import NIOCore
+import StateMachine
+import V3Model
+import V3Store
 
 /// One call of `Watch`, which carries any number of watchers.
 ///

@@ -1,5 +1,4 @@
-internal import Synchronization
-internal import V3JSON
+import Synchronization
 package import V3Model
 
 /// A request for etcd's JSON gateway.

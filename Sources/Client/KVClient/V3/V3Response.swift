@@ -1,5 +1,4 @@
-internal import V3JSON
-internal import V3Model
+import V3Model
 
 /// The member that a call went to. Decides what a failure means for that call.
 struct V3Origin {

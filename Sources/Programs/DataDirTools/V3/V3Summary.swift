@@ -1,6 +1,5 @@
 import StateMachine
 import TextFormats
-import V3Auth
 import V3Model
 import V3Store
 

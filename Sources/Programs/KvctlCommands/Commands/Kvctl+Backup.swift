@@ -1,8 +1,7 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import DataDirTools
-internal import KVClient
-internal import StorageIO
+import ArgumentParser
+import DataDirTools
+import KVClient
+import StorageIO
 
 extension Kvctl {
     struct Backup: AsyncParsableCommand {

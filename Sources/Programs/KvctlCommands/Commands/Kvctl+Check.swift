@@ -1,6 +1,5 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import StorageIO
+import ArgumentParser
+import StorageIO
 
 extension Kvctl {
     struct Check: AsyncParsableCommand {

@@ -1,5 +1,4 @@
-internal import ArgumentParser
-internal import CommandSupport
+import ArgumentParser
 
 extension Kvctl {
     struct Completion: AsyncParsableCommand {

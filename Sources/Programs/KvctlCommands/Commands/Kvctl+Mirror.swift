@@ -1,6 +1,5 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import KVClient
+import ArgumentParser
+import KVClient
 
 extension Kvctl {
     struct Mirror: AsyncParsableCommand {

@@ -1,8 +1,7 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import DataDirTools
-internal import KVClient
-internal import V3Model
+import ArgumentParser
+import DataDirTools
+import KVClient
+import V3Model
 
 extension Kvctl {
     struct StatusCommand: AsyncParsableCommand {

@@ -1,7 +1,6 @@
-internal import CommandSupport
-internal import Glibc
-internal import KVClient
-internal import Synchronization
+import Glibc
+import KVClient
+import Synchronization
 
 /// Makes the requests of an import. It reads all keys before it writes the first.
 struct KeyImport: Sendable {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// A key that the v3 API does not have. It is no error there, and is one for kvctl.
 struct KeyNotFound: Error, CustomStringConvertible {

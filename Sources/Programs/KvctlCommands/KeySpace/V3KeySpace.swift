@@ -1,7 +1,6 @@
-internal import CommandSupport
-internal import KVClient
-internal import Synchronization
-internal import TextFormats
+import KVClient
+import Synchronization
+import TextFormats
 
 /// The keys of the v3 API.
 ///

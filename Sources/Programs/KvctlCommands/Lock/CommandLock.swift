@@ -1,6 +1,5 @@
-internal import CommandSupport
-internal import Foundation
-internal import KVClient
+import Foundation
+import KVClient
 
 /// The lock that `kvctl lock` holds: one of v2, one of v3, or both.
 struct CommandLock: Sendable {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// A lock of v2: a key with a TTL, which only its holder renews and removes.
 struct KeyLock: Sendable {

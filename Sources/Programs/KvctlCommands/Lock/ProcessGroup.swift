@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import Glibc
+import Glibc
 
 /// A command and its descendants, which do not outlive this process.
 ///

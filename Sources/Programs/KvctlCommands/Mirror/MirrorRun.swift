@@ -1,6 +1,5 @@
-internal import CommandSupport
-internal import KVClient
-internal import Synchronization
+import KVClient
+import Synchronization
 
 /// Copies a directory of a live store, and follows its changes.
 ///

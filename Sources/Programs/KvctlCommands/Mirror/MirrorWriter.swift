@@ -1,6 +1,5 @@
-internal import CommandSupport
-internal import KVClient
-internal import Synchronization
+import KVClient
+import Synchronization
 
 /// Applies changes to the target concurrently, and retries each until it succeeds.
 struct MirrorWriter: Sendable {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// Copies the v3 keys below a prefix to another cluster, and follows their changes.
 ///

@@ -1,7 +1,6 @@
-internal import CommandSupport
-internal import KVClient
-internal import Synchronization
-internal import V3Model
+import KVClient
+import Synchronization
+import V3Model
 
 /// Writes changes of v3 keys to a mirror's target, in their order, many in one transaction.
 final class RevisionWriter: Sendable {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import Foundation
+import Foundation
 
 /// Reads lines from a terminal, with the usual keys, history and completion.
 struct LineEditor {

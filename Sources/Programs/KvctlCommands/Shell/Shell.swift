@@ -1,7 +1,6 @@
-internal import ArgumentParser
-internal import CommandSupport
-internal import Foundation
-internal import KVClient
+import ArgumentParser
+import Foundation
+import KVClient
 
 /// The interactive shell that `kvctl` starts on a terminal if no command is given.
 struct Shell {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import Foundation
+import Foundation
 
 /// The lines that were typed in the shell, without passwords.
 struct ShellHistory {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// Explains the timeout of a command by a member that has no leader.
 enum MissingLeader {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// `get`, `ls` and `tree` with `--api 3`.
 struct V3Reading {

@@ -1,5 +1,4 @@
-internal import CommandSupport
-internal import KVClient
+import KVClient
 
 /// `watch` and `exec-watch` with `--api 3`.
 struct V3Watching {

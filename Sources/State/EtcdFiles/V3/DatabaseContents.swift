@@ -1,5 +1,4 @@
 package import StorageIO
-package import V3Auth
 import V3Model
 package import V3Store
 

@@ -1,4 +1,3 @@
-package import V3Auth
 import V3Model
 package import V3Store
 

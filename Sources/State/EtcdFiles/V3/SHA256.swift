@@ -1,4 +1,4 @@
-import CSHA256
+import CCrypto
 
 /// The SHA-256 of bytes that come in pieces.
 struct SHA256 {

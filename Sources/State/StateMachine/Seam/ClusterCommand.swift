@@ -1,7 +1,7 @@
 package import Cluster
 package import RaftModel
-internal import V3Auth
 package import V3Model
+import V3Store
 
 /// A command that a member proposes on its own behalf.
 ///

@@ -1,7 +1,6 @@
-internal import Cluster
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import Cluster
+import V3Model
+import V3Store
 
 /// Gives the entries that etcd's database lacks the effect that they had in etcd.
 ///

@@ -1,6 +1,5 @@
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import V3Model
+import V3Store
 
 /// Reads the v3 parts of a state, after `v3Begins`. See `StateFormat`.
 struct V3PartReader {

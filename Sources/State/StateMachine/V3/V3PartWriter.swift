@@ -1,6 +1,5 @@
-internal import V3Auth
-internal import V3Model
-internal import V3Store
+import V3Model
+import V3Store
 
 /// Writes the v3 parts of a state, one at a time. See `StateFormat`.
 struct V3PartWriter {

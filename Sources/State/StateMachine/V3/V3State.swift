@@ -1,5 +1,4 @@
-package import V3Auth
-internal import V3Model
+import V3Model
 package import V3Store
 
 /// The v3 part of a member's state: keys, leases, alarms and users. To be used by one thread.

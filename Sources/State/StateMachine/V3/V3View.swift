@@ -1,4 +1,3 @@
-package import V3Auth
 package import V3Store
 
 /// An immutable version of the v3 state. Any thread can read it.

@@ -1,6 +1,6 @@
-import V2Store
-import Linearizability
+import Models
 import StateMachine
+import V2Store
 
 /// Checks that keys with a time to live exist for that long, and not much longer.
 ///

@@ -1,7 +1,7 @@
 import MemberEngine
+import Models
 import Platform
 import V3Model
-import V3Reference
 
 /// Clients that each keep one lease alive, often until its last moment. At times they let it
 /// expire, or revoke it and grant its ID again. `LeaseChecker` judges what they are told.

@@ -1,8 +1,8 @@
 import Cluster
+import Models
 import RaftModel
 import StateMachine
 import V3Model
-import V3Reference
 import V3Store
 
 /// Applies the committed v3 entries to `V3Reference`, and judges the members' answers by it.

@@ -1,7 +1,7 @@
+import Models
 import Platform
 import StateMachine
 import V3Model
-import V3Reference
 import V3Store
 
 /// Clients that send random puts, deletions, transactions, compactions and reads, one at a time.

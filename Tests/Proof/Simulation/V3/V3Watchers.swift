@@ -1,8 +1,8 @@
 import Cluster
 import MemberEngine
+import Models
 import Platform
 import StateMachine
-import V3Reference
 import V3Store
 
 /// Watchers of all v3 keys. Each is a cursor into the views that its member reports after a turn.

@@ -1,4 +1,4 @@
-import Linearizability
+import Models
 
 /// A client that sends one request at a time, each to a random member.
 struct Client {

@@ -1,10 +1,10 @@
 import Cluster
 import MemberEngine
-import V2Store
-import Linearizability
+import Models
 import Platform
 import RaftModel
 import StateMachine
+import V2Store
 
 /// Clients that read and write single keys, one request at a time. Each key's history must be
 /// linearizable.

@@ -1,4 +1,4 @@
-import Linearizability
+import Models
 
 /// The keys that clients use, with the history of each.
 struct KeySpace {

@@ -1,8 +1,8 @@
-import StateMachine
 import MemberEngine
+import Models
 import Platform
-import Linearizability
 import RaftModel
+import StateMachine
 
 /// A client that sends a series of writes on one connection, without waiting for their answers.
 final class PipelinedWrites: Workload {

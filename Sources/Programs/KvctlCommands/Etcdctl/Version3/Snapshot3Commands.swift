@@ -1,0 +1,128 @@
+import DataDirTools
+import EtcdFiles
+import KVClient
+import StorageIO
+
+/// The group `snapshot`.
+enum Snapshot3Commands {
+    static let all = [
+        Etcdctl3Command("snapshot save FILE", "writes one member's v3 data into a file", save),
+        Etcdctl3Command(
+            "snapshot status FILE", "checks such a file, and prints its figures", status),
+        Etcdctl3Command(
+            "snapshot restore FILE", "makes a data dir for kvd from such a file",
+            flags: [
+                GoFlag(
+                    "data-dir", kind: .text(""), usage: "the new data dir; by default NAME.etcd"),
+                GoFlag("name", kind: .text("default"), usage: "the member's name"),
+                GoFlag(
+                    "initial-cluster", kind: .text("default=http://localhost:2380"),
+                    usage: "all members of the new cluster"),
+                GoFlag(
+                    "initial-cluster-token", kind: .text("etcd-cluster"),
+                    usage: "makes the IDs of one cluster differ from another's"),
+                GoFlag(
+                    "initial-advertise-peer-urls", kind: .text(""),
+                    usage: "has no effect: --initial-cluster has them"),
+                GoFlag("bump-revision", kind: .number("0"), usage: "raises the revision by this"),
+                GoFlag("mark-compacted", usage: "compacts at the raised revision"),
+                GoFlag(
+                    "skip-hash-check",
+                    usage: "takes a file without a checksum, such as a copied database"),
+            ], restore),
+    ]
+
+    /// The file gets its name only when it is whole, checked and durable.
+    private static func save(_ context: Etcdctl3Context) async throws {
+        let (cluster, path, storage) = (
+            try context.cluster(), context.arguments[0].text, PosixStorage()
+        )
+        guard cluster.endpoints.count == 1 else {
+            throw Etcdctl3Error(
+                "snapshot must be requested to one selected node, "
+                    + "not multiple [\(cluster.endpoints.joined(separator: " "))]",
+                .interrupted)
+        }
+        // The rename would replace a device or a pipe.
+        guard try storage.kind(of: path) ?? .file == .file else {
+            throw Etcdctl3Error("\(path) is no regular file. Give the name of one.", .interrupted)
+        }
+        let temporary = path + ".part"
+        do {
+            try await cluster.patiently {
+                try await download(
+                    from: cluster.client, to: storage.open(temporary, for: .replacing))
+            }
+            guard try DatabaseStatus(temporary, storage: storage).hasChecksum else {
+                throw Etcdctl3Error("the snapshot is cut short", .interrupted)
+            }
+            try storage.rename(temporary, to: path)
+            try storage.syncDirectory(parentPath(of: path))
+        } catch {
+            try? storage.remove(temporary)
+            throw Etcdctl3Error(error, .interrupted)
+        }
+        Console.print("Snapshot saved at \(path)")
+        let survey = try? await KeySpaceSurvey.first(like: cluster.client.client.configuration)
+        guard await survey?.v2().hasData == true else { return }
+        Console.error("the snapshot lacks the v2 keys: `kvctl backup` saves both key spaces")
+    }
+
+    private static func download(from client: KVClient.V3, to file: some StorageFile) async throws {
+        var count = 0
+        for try await piece in client.snapshot() {
+            try file.write(piece, at: count)
+            count += piece.count
+        }
+        try file.sync()
+    }
+
+    private static func status(_ context: Etcdctl3Context) async throws {
+        let status = try DatabaseStatus(context.arguments[0].text, storage: PosixStorage())
+        let row = [
+            String(status.hash, radix: 16), "\(status.revision)", "\(status.recordCount)",
+            TextTable.size(Int64(status.usedBytes)),
+        ]
+        let json =
+            #"{"hash":\#(status.hash),"revision":\#(status.revision),"#
+            + #""totalKey":\#(status.recordCount),"totalSize":\#(status.usedBytes)}"#
+        try context.output.show(
+            TextTable("hash, revision, total keys, total size", [row]), json: json
+        ) { lines in
+            lines.add("Hash", status.hash)
+            lines.add("Revision", status.revision)
+            lines.add("Keys", status.recordCount)
+            lines.add("Size", status.usedBytes)
+        }
+    }
+
+    private static func restore(_ context: Etcdctl3Context) async throws {
+        let (flags, storage) = (context.flags, PosixStorage())
+        var restoration = Restoration()
+        (restoration.source, restoration.name) = (context.arguments[0].text, flags.text("name"))
+        if !flags.bool("skip-hash-check"),
+            DatabaseContents.recognizes(restoration.source, storage: storage),
+            try !DatabaseStatus(restoration.source, storage: storage).hasChecksum
+        {
+            throw Etcdctl3Error("snapshot missing hash but --skip-hash-check=false")
+        }
+        restoration.target =
+            flags.text("data-dir").isEmpty ? restoration.name + ".etcd" : flags.text("data-dir")
+        (restoration.initialCluster, restoration.token) = (
+            flags.text("initial-cluster"), flags.text("initial-cluster-token")
+        )
+        (restoration.revisionBump, restoration.marksCompacted) = (
+            flags.integer("bump-revision"), flags.bool("mark-compacted")
+        )
+        // etcdctl reports only to standard error.
+        let output = Output { bytes in
+            Console.error(String(decoding: bytes, as: UTF8.self), terminator: "")
+            return .written
+        }
+        do throws(DumpError) { _ = try restoration.run(storage, output, Progress(nil)) } catch {
+            // kvd-dump has another name for the same option.
+            throw Etcdctl3Error("\(error)".replacing("--to ", with: "--data-dir "))
+        }
+        output.flush()
+    }
+}
