@@ -126,10 +126,9 @@ package enum Socket {
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 _ = getsockname(descriptor, $0, &size)
             }
-            // The port is at the same place for IPv4 and IPv6, in network order.
-            return pointer.withMemoryRebound(to: sockaddr_in.self, capacity: 1) {
-                UInt16(bigEndian: $0.pointee.sin_port)
-            }
+            // The port follows the family for IPv4 and IPv6 alike, in network order.
+            let offset = MemoryLayout<sa_family_t>.size
+            return UnsafeRawPointer(pointer).load(fromByteOffset: offset, as: UInt16.self).bigEndian
         }
     }
 }

@@ -73,16 +73,17 @@ extension ClientServer {
     private func checkRoot(of users: UserTable, _ request: ClientRequest, _ ticket: Ticket)
         -> RootCheck
     {
-        func root(_ name: [UInt8]) -> User? {
+        func passwordOfRoot(_ name: [UInt8]) -> [UInt8]? {
             let name = String(exactBytes: name)
             let isRoot = (try? users.authorizeRoot(Caller(timeless: name))) != nil
-            return isRoot ? users.user(name) : nil
+            return isRoot ? users.user(name)?.password : nil
         }
         guard let header = request.head.headers.first(name: "Authorization") else {
-            return commonName(of: request, ticket).flatMap(root) == nil ? .isNotRoot : .isRoot
+            return commonName(of: request, ticket).flatMap(passwordOfRoot) == nil
+                ? .isNotRoot : .isRoot
         }
         guard let credentials = BasicCredentials(header: header),
-            let hash = root(credentials.name)?.password
+            let hash = passwordOfRoot(credentials.name)
         else { return .isNotRoot }
         if let checked = request.checked, checked.hash == hash {
             return checked.isRight ? .isRoot : .isNotRoot
