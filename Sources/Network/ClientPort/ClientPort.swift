@@ -48,7 +48,7 @@ package final class ClientPort {
     package let eventLoop: any EventLoop
     package let connections: ConnectionCounts
     /// Serves on the engine's event loop; nil if there are client threads.
-    private var localLoop: ClientLoop?
+    package private(set) var localLoop: ClientLoop?
     private var threads: ClientThreads?
     private var loops: [NIOLoopBoundBox<ClientLoop>] = []
     private var protocols: [any ClientProtocol] = []
@@ -60,16 +60,17 @@ package final class ClientPort {
 
     /// - Parameters:
     ///   - clientLoops: the client threads. Without any, the engine's event loop serves clients.
+    ///   - clock: client threads always use the machine's.
     ///   - wake: called once for each batch of requests that gave the engine work.
     package init(
         engine: Engine, eventLoop: any EventLoop, clientLoops: [any EventLoop] = [],
-        limits: ConnectionLimits, wake: @escaping () -> Void
+        limits: ConnectionLimits, clock: PortClock = PortClock(), wake: @escaping () -> Void
     ) {
         precondition(clientLoops.count <= Ticket.threadsMax, "a ticket names its thread")
         (self.engine, self.eventLoop, self.wake) = (engine, eventLoop, wake)
         connections = ConnectionCounts(limit: limits.connectionsMax)
         if clientLoops.isEmpty {
-            let access = EngineAccess(.local(engine), wake: wake)
+            let access = EngineAccess(.local(engine), clock: clock, wake: wake)
             let loop = ClientLoop(access, eventLoop, limits, connections, thread: 0)
             localLoop = loop
             loops = [NIOLoopBoundBox(loop, eventLoop: eventLoop)]

@@ -1,6 +1,5 @@
 package import Cluster
 package import MemberEngine
-internal import Platform
 package import RaftModel
 package import StateMachine
 
@@ -19,16 +18,18 @@ package final class EngineAccess {
         case remote(RemoteEngine)
     }
 
+    package let clock: PortClock
     private let location: Location
     private let wake: () -> Void
     /// The local engine got a request in this batch.
     private var hasWork = false
     /// A lower bound of the local engine's last clock update.
-    private var advancedAt = MachineClock.monotonicNanoseconds
+    private var advancedAt: Int64
 
     /// - Parameter wake: called after each batch that gave a local engine work.
-    init(_ location: Location, wake: @escaping () -> Void = {}) {
-        (self.location, self.wake) = (location, wake)
+    init(_ location: Location, clock: PortClock = PortClock(), wake: @escaping () -> Void = {}) {
+        (self.location, self.clock, self.wake) = (location, clock, wake)
+        advancedAt = clock.monotonic
     }
 
     /// The engine, or nil on a client thread.
@@ -95,10 +96,10 @@ package final class EngineAccess {
     package var clusterTime: Int64 {
         switch location {
         case .local(let engine):
-            engine.advance()
+            engine.advance(by: clock)
             return engine.clusterTime
         case .remote(let remote):
-            return MachineClock.sinceBootNanoseconds &+ remote.state.clockOffset
+            return clock.sinceBoot &+ remote.state.clockOffset
         }
     }
 
@@ -143,7 +144,7 @@ package final class EngineAccess {
         switch location {
         case .local(let engine):
             // The engine's clock is stale after the process was paused.
-            if proposal.timeToLive != nil { engine.advance() }
+            if proposal.timeToLive != nil { engine.advance(by: clock) }
             engine.propose(proposal, ticket: ticket)
             hasWork = true
         case .remote(let remote): remote.enqueue(.write(proposal.detached()), ticket)
@@ -219,7 +220,7 @@ package final class EngineAccess {
             // must not count from before the pause.
             if now - advancedAt > 1_000_000_000 {
                 advancedAt = now
-                engine.advance()
+                engine.advance(by: clock)
             }
             engine.recordClientRequest()
         case .remote(let remote): remote.beginRequest()
@@ -246,7 +247,7 @@ extension Engine {
     package var appliedAt: AppliedAt { AppliedAt(raftIndex: appliedIndex, raftTerm: term) }
 
     /// Updates the engine's clocks, which otherwise show the time of its last turn.
-    package func advance() {
-        advance(monotonic: MachineClock.sinceBootNanoseconds, wall: WallClock.unixNanoseconds)
+    package func advance(by clock: PortClock = PortClock()) {
+        advance(monotonic: clock.sinceBoot, wall: clock.wall)
     }
 }

@@ -65,7 +65,8 @@ final class Feeds {
     func streams(before index: UInt64) -> [EventStream] {
         let feeds = byKey.values.filter { $0.oldestIndex ?? .max < index }
         let streams = feeds.flatMap(\.streams.values).map { ($0.live?.index ?? .max, $0) }
-        return streams.filter { $0.0 < index }.sorted { $0.0 < $1.0 }.map(\.1)
+        return streams.filter { $0.0 < index }
+            .sorted { ($0.0, $0.1.id.rawValue) < ($1.0, $1.1.id.rawValue) }.map(\.1)
     }
 
     private func change(_ feed: Feed, _ body: () -> Void) {

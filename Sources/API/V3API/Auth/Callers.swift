@@ -2,7 +2,6 @@ import ClientPort
 import GRPCServer
 import MemberEngine
 import Passwords
-import Platform
 import StateMachine
 import V3Model
 import V3Store
@@ -56,8 +55,8 @@ final class Callers {
 
     private func caller(of token: String, _ users: UserTable) -> Caller? {
         verifier.caller(
-            of: token, in: users, now: MachineClock.monotonicNanoseconds,
-            unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
+            of: token, in: users, now: v3.loop.clock.monotonic,
+            unixSeconds: v3.loop.clock.wall / 1_000_000_000)
     }
 
     private func identifyAfterCatchingUp(_ metadata: CallMetadata, _ then: @escaping Completion) {

@@ -1,6 +1,5 @@
 import ClientPort
 import MemberEngine
-import Platform
 import RaftModel
 import StateMachine
 import V3Store
@@ -12,9 +11,9 @@ final class TokenClock {
     private unowned let v3: V3Loop
     private var state = State.current
     /// The last tick with a leader, in monotonic nanoseconds. A paused process has no ticks.
-    private var ledAt = MachineClock.monotonicNanoseconds
+    private var ledAt: Int64
 
-    init(_ v3: V3Loop) { self.v3 = v3 }
+    init(_ v3: V3Loop) { (self.v3, ledAt) = (v3, v3.loop.clock.monotonic) }
 
     private var authenticator: Authenticator { v3.member.settings.authenticator }
     private var appliedIndex: UInt64 { v3.engine.appliedAt.raftIndex }

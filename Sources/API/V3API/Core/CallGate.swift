@@ -53,7 +53,7 @@ struct CallGate {
 
     private func hold(_ call: any Call, isWatch: Bool, start: @escaping () -> Void) {
         let timeout = v3.member.configuration.requestTimeout.inNanoseconds
-        let deadline = MachineClock.monotonicNanoseconds + (isWatch ? Self.watchPatience : timeout)
+        let deadline = v3.loop.clock.monotonic + (isWatch ? Self.watchPatience : timeout)
         wait(HeldCall(call: call, isWatch: isWatch, deadline: deadline, start: start))
     }
 
@@ -65,7 +65,7 @@ struct CallGate {
     private func resume(_ held: HeldCall, after outcome: Outcome) {
         guard held.call.isOpen else { return }
         guard !admits(held.call, isWatch: held.isWatch) else { return held.start() }
-        let hasTime = MachineClock.monotonicNanoseconds < held.deadline
+        let hasTime = v3.loop.clock.monotonic < held.deadline
         switch outcome {
         case .refused(.timedOut) where hasTime && held.isWatch: wait(held)
         case .refused(.mayLackWrites) where hasTime && held.isWatch: wait(held)

@@ -227,7 +227,7 @@ package final class V3Loop {
     }
 
     private func tick() {
-        let now = MachineClock.monotonicNanoseconds
+        let now = loop.clock.monotonic
         loop.refresh()
         for service in services { service.tick(now: now) }
         loop.flush()

@@ -1,6 +1,5 @@
 import ClientPort
 import MemberEngine
-import Platform
 import StateMachine
 import V3Model
 import V3Store
@@ -27,12 +26,12 @@ final class WriteCheck {
     func isNeeded(for entry: V3Entry, bytes: Int) -> Bool {
         if bytes > quotaBytes - v3.view.keys.quotaBytes { return true }
         guard case .leaseGrant = entry.command else { return false }
-        return currentAt < MachineClock.monotonicNanoseconds - Self.grantSlack
+        return currentAt < v3.loop.clock.monotonic - Self.grantSlack
     }
 
     /// Calls `then` with nil if the entry may be proposed.
     func catchUp(for entry: V3Entry, then: @escaping (V3Error?) -> Void) {
-        let askedAt = MachineClock.monotonicNanoseconds
+        let askedAt = v3.loop.clock.monotonic
         let ticket = v3.ticket { [self] outcome in
             if case .refused(let refusal) = outcome { return then(V3Error(refusal)) }
             currentAt = max(currentAt, askedAt)

@@ -87,13 +87,16 @@ final class RangeIndex<Element> {
         Self.visit(root, key, body)
     }
 
+    /// In the order of the spans, so that the random priorities have no effect on clients.
     var elements: [Element] {
-        var (found, pending) = ([Element](), [root])
-        while let next = pending.popLast() {
-            guard let node = next else { continue }
+        var found: [Element] = []
+        func collect(_ subtree: Node?) {
+            guard let node = subtree else { return }
+            collect(node.left)
             found.append(node.element)
-            pending += [node.left, node.right]
+            collect(node.right)
         }
+        collect(root)
         return found
     }
 

@@ -1,6 +1,5 @@
 internal import ClientPort
 internal import DequeModule
-internal import Platform
 internal import StateMachine
 internal import V3Store
 
@@ -149,7 +148,7 @@ final class WatchHub {
 
     private func scheduleTurn() {
         guard scheduledAt == nil else { return }
-        scheduledAt = MachineClock.monotonicNanoseconds
+        scheduledAt = loop.clock.monotonic
         loop.afterReadingSockets { [self] in runTurn() }
     }
 
@@ -157,9 +156,10 @@ final class WatchHub {
     /// any rate of writes, and those that are behind take a fifth of a busy loop.
     private func runTurn() {
         followRepair()
-        let waited = scheduledAt.take().map { MachineClock.monotonicNanoseconds - $0 } ?? 0
+        let waited = scheduledAt.take().map { loop.clock.monotonic - $0 } ?? 0
         runLive(nanoseconds: Self.liveTurnNanoseconds.nearest(to: waited))
-        var turn = Turn(nanoseconds: Self.catchUpTurnNanoseconds.nearest(to: waited / 4))
+        var turn = Turn(
+            nanoseconds: Self.catchUpTurnNanoseconds.nearest(to: waited / 4), by: loop.clock)
         while !turn.isOver, let next = catchUps.popFirst() {
             turn.count(steps: 1)
             if run(next, &turn) { catchUps.append(next) }
@@ -173,7 +173,7 @@ final class WatchHub {
     }
 
     private func runLive(nanoseconds: Int64) {
-        var turn = Turn(nanoseconds: nanoseconds)
+        var turn = Turn(nanoseconds: nanoseconds, by: loop.clock)
         while !turn.isOver, !live.isBetweenRounds || beginLiveRound() {
             live.collect(during: &turn)
             while !turn.isOver, !live.isBetweenRounds {

@@ -2,6 +2,7 @@ import ClientPort
 import DequeModule
 import GRPCServer
 import NIOCore
+import Platform
 import StateMachine
 import V3Model
 import V3Store
@@ -213,7 +214,9 @@ final class WatchStream: CallHandler, WatchReceiver {
     private func scheduleNotices() {
         guard noticeTimer == nil, progress.hasSubscribers else { return }
         let interval = TimeAmount(v3.member.settings.progressInterval).nanoseconds
-        let delay = TimeAmount.nanoseconds(interval + .random(in: 0...interval / 10))
+        var random = SplitMix64(seed: UInt64(bitPattern: v3.loop.clock.monotonic))
+        let delay = TimeAmount.nanoseconds(
+            interval + .random(in: 0...interval / 10, using: &random))
         noticeTimer = v3.loop.eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in
             noticeTimer = nil
             sendNotices()

@@ -11,7 +11,7 @@ package final class ClientLoop {
     package let eventLoop: any EventLoop
     package let counts: ConnectionCounts
     /// The time of the last tick or request, in monotonic nanoseconds.
-    package private(set) var now = MachineClock.monotonicNanoseconds
+    package private(set) var now: Int64
     package private(set) var isStopping = false
 
     package let limits: ConnectionLimits
@@ -30,9 +30,11 @@ package final class ClientLoop {
         _ counts: ConnectionCounts, thread: UInt8
     ) {
         (self.engine, self.eventLoop) = (engine, eventLoop)
-        (self.limits, self.counts) = (limits, counts)
+        (self.limits, self.counts, now) = (limits, counts, engine.clock.monotonic)
         (slots, watchIDs) = (ConnectionSlots(thread: thread), WatchIDs(thread: thread))
     }
+
+    package var clock: PortClock { engine.clock }
 
     func add(_ clientProtocol: any ClientProtocol) {
         services.append(clientProtocol.makeService(on: self))
@@ -71,7 +73,7 @@ package final class ClientLoop {
     /// of this loop that has been idle the longest.
     private func makeRoom() -> Bool {
         if counts.open < counts.limit { return true }
-        let latest = MachineClock.monotonicNanoseconds - limits.idleBeforeEviction.inNanoseconds
+        let latest = clock.monotonic - limits.idleBeforeEviction.inNanoseconds
         guard let oldest = slots.longestIdle(), oldest.since <= latest else {
             counts.countRefused()
             Self.log.warning(
@@ -129,7 +131,7 @@ package final class ClientLoop {
     /// - Parameter isAlone: false if the connection has other calls open.
     package func beginRequest(slot: UInt32, isAlone: Bool = true) -> Int64 {
         busyPolling.requestBegan(in: slot, isAlone: isAlone)
-        now = MachineClock.monotonicNanoseconds
+        now = clock.monotonic
         engine.beginRequest(now: now)
         return now
     }
@@ -206,7 +208,7 @@ package final class ClientLoop {
 
     /// Called at least twice a second. Runs the idle check about once a second.
     func tick() {
-        now = MachineClock.monotonicNanoseconds
+        now = clock.monotonic
         engine.tick(now: now)
         guard now - idleCheckedAt >= 1_000_000_000 else { return }
         idleCheckedAt = now
