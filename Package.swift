@@ -244,9 +244,10 @@ let swiftTargets: [Target] = [
         "Tests/Proof/Fuzzing",
         [
             "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
-            "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire", "Raft",
-            "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TextFormats", "V2API", "V2Store", "V3API", "V3Model", "V3Store", nioCore, nioEmbedded,
+            "KvctlCommands", "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire",
+            "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage",
+            "StorageIO", "TextFormats", "V2API", "V2Store", "V3API", "V3Model", "V3Store", nioCore,
+            nioEmbedded,
         ]),
     module("Tests/Proof/Models", ["Platform", "V3Model"]),
     module(
@@ -289,7 +290,7 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "DifferentialTests",
-        ["Platform", "ProcessSupport", "StorageIO", "TestSupport", "V3Model", "kvd"]),
+        ["Platform", "ProcessSupport", "StorageIO", "TestSupport", "V3Model", "kvd", protobuf]),
     tests(
         "DocsTests", ["ProcessSupport", "ServerSettings", "TestSupport", "kvd", "kvd-dump"],
         exclude: ["session.sh"]),

@@ -7,10 +7,8 @@
 /// --product protoc-gen-swift`). Run it in the repository's root:
 ///
 ///     protoc --plugin=protoc-gen-swift=PATH/.build/debug/protoc-gen-swift \
-///         --swift_opt=Visibility=Package --swift_opt=UseAccessLevelOnImports=true \
+///         --swift_opt=UseAccessLevelOnImports=true \
 ///         --swift_out=Tests/RaftTests/Schema --proto_path=Fixtures/schema raft.proto
 ///
 /// The file contains `swift-format-ignore-file`, so the lint skips it.
-package enum SchemaSupport {
-    package static let schemaPath = "Fixtures/schema/raft.proto"
-}
+enum SchemaSupport {}
