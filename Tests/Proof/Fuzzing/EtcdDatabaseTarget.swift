@@ -16,7 +16,10 @@ extension FuzzTarget {
             storage.replaceContents(of: "/db", with: Array(input))
             let facts = try? EtcdDatabase("/db", storage: storage)
             try require((facts?.newestKey?.count ?? 0) <= input.count, "a key beyond the file")
+            let status = try? DatabaseStatus("/db", storage: storage)
+            try require((status?.usedBytes ?? 0) <= input.count, "pages beyond the file")
             guard let found = try? DatabaseContents("/db", storage: storage) else { return false }
+            try requireInvariants(of: found.keys)
             var stream = DatabaseStream(keys: found.keys, users: found.users, index: 1)
             var snapshot: [UInt8] = []
             while let piece = stream.next(bytesMin: 1) { snapshot += piece }
@@ -32,4 +35,8 @@ extension FuzzTarget {
         target.memoryBytesBeside = 4 << 20
         return target
     }()
+
+    static func requireInvariants(of keys: RevisionView) throws(FuzzFinding) {
+        if let broken = keys.brokenInvariant { throw FuzzFinding("it does not hold: \(broken)") }
+    }
 }

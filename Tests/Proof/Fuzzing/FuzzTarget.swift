@@ -35,6 +35,7 @@ package struct FuzzTarget: Sendable {
         .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log,
         .segments, .archive, .configurationFile,
         .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
+        .etcdLog, .exportFile,
     ]
 
     package static func named(_ name: String) -> FuzzTarget? {

@@ -110,24 +110,34 @@ extension FuzzTarget {
         ) {
             input in
             let state = MemberState(options: StateOptions())
-            var rest = input
-            var applied = false
-            while rest.count > 3 {
-                let size = Int(rest[0]) << 8 | Int(rest[1])
-                let kind: Entry.Kind = rest[2] % 8 == 7 ? .confChange : .normal
-                let end = min(rest.count, 3 + size)
-                let entry = Entry(
-                    kind: kind, term: 1, index: state.appliedIndex + 1, data: Array(rest[3..<end]))
-                _ = state.apply(entry, monotonic: 1, wall: 1)
-                rest = UnsafeRawBufferPointer(rebasing: rest[end...])
-                applied = true
-            }
+            let entries = entries(in: input)
+            for entry in entries { applyWhole(entry, to: state) }
             try requireUsable(state.image())
-            return applied
+            return !entries.isEmpty
         }
         target.memoryPerByte = 256
         return target
     }()
+
+    static func entries(in input: UnsafeRawBufferPointer) -> [Entry] {
+        var (rest, entries) = (input, [Entry]())
+        while rest.count > 3 {
+            let end = min(rest.count, 3 + (Int(rest[0]) << 8 | Int(rest[1])))
+            entries.append(
+                Entry(
+                    kind: rest[2] % 8 == 7 ? .confChange : .normal, term: 1,
+                    index: UInt64(entries.count + 1), data: Array(rest[3..<end])))
+            rest = UnsafeRawBufferPointer(rebasing: rest[end...])
+        }
+        return entries
+    }
+
+    /// Applies it as the next entry, in as many turns as it takes.
+    static func applyWhole(_ entry: Entry, to state: MemberState) {
+        var entry = entry
+        entry.index = state.appliedIndex + 1
+        while case .unfinished = state.apply(entry, monotonic: 1, wall: 1) {}
+    }
 
     private static let commandTokens = [
         "/1/a", "/1", "/0/members/", "/0/version", "/2/users/", "PUT", "POST", "DELETE", "QGET",

@@ -29,7 +29,7 @@ struct ImportedNode: Equatable, Sendable {
 ///     {"keyBase64":"/w==","valueBase64":"/w=="}          bytes that are not UTF-8; only in v3
 ///
 /// The answers of the v2 API, with `node` and `nodes`, are read too.
-struct ExportFile {
+package struct ExportFile {
     struct ParseError: Error, Equatable, CustomStringConvertible {
         let line: Int
         let cause: String
@@ -79,6 +79,16 @@ struct ExportFile {
         if let value = entry.value { (line.value, line.valueBase64) = value.jsonFields }
         if entry.value == nil { line.dir = true }
         return try JSONOutput.line(line)
+    }
+
+    /// Reads a file as an import does, and writes its nodes as an export does. For the fuzzer.
+    package static func rewrite(_ bytes: [UInt8], hasDirectories: Bool) throws -> [UInt8] {
+        let file = try ExportFile(utf8: bytes, hasDirectories: hasDirectories)
+        return try (hasDirectories ? file.nodes : file.keysWithoutDirectories).flatMap { node in
+            let entry = Entry(
+                key: node.key, value: node.value, secondsToLive: node.ttl)
+            return Array(try line(of: entry).utf8) + [newline]
+        }
     }
 
     /// - Parameter hasDirectories: whether keys are paths of the v2 API.
