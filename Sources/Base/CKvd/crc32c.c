@@ -10,13 +10,6 @@
 // products are xored into the last word of c before its last step, which multiplies by x^32 and,
 // as the product of two reflected values is one bit short, by x once more. So the factor for n
 // words is x^(64 n - 33), kept in `folds`.
-//
-// Where there is AVX-512 with carry-less products of four pairs at once, inputs of 64 bytes and more
-// are folded instead: four registers of 64 bytes, or one, are moved on by as many bytes with two
-// products for each 16 bytes, their low halves by x^(n + 31), their high ones by x^(n - 33) for n
-// bits. At the end the 16 byte parts of the last one are moved to where its fourth is, and what is
-// left is an input of 16 bytes with the same crc. Twice as quick as the lanes, in the cache and out
-// of it, and from 128 bytes on.
 
 #include "CKvd.h"
 
@@ -25,8 +18,6 @@
 #define POLYNOMIAL 0x82F63B78u
 #define LANE_WORDS_MAX 512
 #define LANE_WORDS_MIN 4
-#define JOINED_MIN 5
-#define JOINED_MAX 1024
 
 static uint32_t slices[8][256];  // slicing-by-8: byte i of a word of eight
 
@@ -89,21 +80,6 @@ ACCELERATED static uint64_t fold(uint64_t state, size_t words) {
     return (uint64_t)_mm_cvtsi128_si64(product);
 }
 
-// Over the lower `count` bytes of a word, 1 to 8; the others are zero. Zeros before the first byte
-// leave a state of zero as it is.
-ACCELERATED static inline uint64_t part_of_word(uint64_t state, uint64_t word, size_t count) {
-    return STEP8(0, (word ^ state) << (64 - 8 * count)) ^ (count < 4 ? state >> 8 * count : 0);
-}
-
-// x^(8 n - 33) mod P, reflected; from 5 bytes on.
-static uint32_t byte_folds[JOINED_MAX + 1];
-
-ACCELERATED static inline uint32_t join(uint32_t state, uint32_t next, size_t count) {
-    __m128i product = _mm_clmulepi64_si128(
-        _mm_cvtsi32_si128((int)state), _mm_cvtsi32_si128((int)byte_folds[count]), 0);
-    return (uint32_t)STEP8(0, (uint64_t)_mm_cvtsi128_si64(product)) ^ next;
-}
-
 ACCELERATED static uint64_t three_lanes(uint64_t a, const uint8_t *p, size_t words) {
     uint64_t b = 0, c = 0;
     const uint8_t *pb = p + 8 * words, *pc = pb + 8 * words;
@@ -140,86 +116,6 @@ ACCELERATED static uint32_t update_by_instruction(
 }
 #endif
 
-#if defined(__x86_64__)
-#define FOLDED_MIN 64
-#define FOLDING __attribute__((target("avx512f,vpclmulqdq,pclmul,sse4.2")))
-
-// Pairs of x^(n + 31) and x^(n - 33) mod P, reflected, for the n by which the four products at once
-// move: all alike, or each to where the fourth is, which itself stays.
-static uint64_t by_2048[8], by_512[8], by_lane[8];
-
-// Moves `value` on, to where `next` is, and adds it there.
-FOLDING static inline __m512i moved(__m512i value, __m512i factors, __m512i next) {
-    return _mm512_ternarylogic_epi64(
-        _mm512_clmulepi64_epi128(value, factors, 0x00),
-        _mm512_clmulepi64_epi128(value, factors, 0x11), next, 0x96);
-}
-
-// The crc of 64 bytes.
-FOLDING static inline uint32_t reduced(__m512i value) {
-    __m512i one = moved(value, _mm512_loadu_si512(by_lane), _mm512_maskz_mov_epi64(0xc0, value));
-    __m256i half = _mm256_xor_si256(
-        _mm512_castsi512_si256(one), _mm512_extracti64x4_epi64(one, 1));
-    __m128i last = _mm_xor_si128(
-        _mm256_castsi256_si128(half), _mm256_extracti128_si256(half, 1));
-    uint64_t state = STEP8(0, (uint64_t)_mm_cvtsi128_si64(last));
-    return (uint32_t)STEP8(state, (uint64_t)_mm_extract_epi64(last, 1));
-}
-
-FOLDING static inline uint32_t update_by_folding(uint32_t start, const uint8_t *p, size_t count) {
-    if (count < FOLDED_MIN) return update_by_instruction(start, p, count);
-    __m512i a = _mm512_xor_si512(
-        _mm512_loadu_si512(p), _mm512_zextsi128_si512(_mm_cvtsi32_si128((int)start)));
-    const __m512i near = _mm512_loadu_si512(by_512);
-    p += 64;
-    count -= 64;
-    if (count >= 192) {
-        __m512i b = _mm512_loadu_si512(p);
-        __m512i c = _mm512_loadu_si512(p + 64);
-        __m512i d = _mm512_loadu_si512(p + 128);
-        p += 192;
-        count -= 192;
-        const __m512i far = _mm512_loadu_si512(by_2048);
-        for (; count >= 256; p += 256, count -= 256) {
-            a = moved(a, far, _mm512_loadu_si512(p));
-            b = moved(b, far, _mm512_loadu_si512(p + 64));
-            c = moved(c, far, _mm512_loadu_si512(p + 128));
-            d = moved(d, far, _mm512_loadu_si512(p + 192));
-        }
-        a = moved(moved(moved(a, near, b), near, c), near, d);
-    }
-    for (; count >= 64; p += 64, count -= 64) a = moved(a, near, _mm512_loadu_si512(p));
-    uint64_t state = reduced(a);
-    for (; count >= 8; p += 8, count -= 8) state = STEP8(state, load64(p));
-    // There are bytes enough before the last ones to load a whole word.
-    if (count > 0) state = part_of_word(state, load64(p + count - 8) >> (64 - 8 * count), count);
-    return (uint32_t)state;
-}
-
-FOLDING static inline uint32_t folded_with_head(
-    uint32_t state, uint64_t low, uint64_t high, size_t head_count, const uint8_t *p,
-    size_t count) {
-    uint64_t own = STEP8(state, low);
-    if (head_count > 8) own = part_of_word(own, high, head_count - 8);
-    return update_by_folding((uint32_t)own, p, count);
-}
-
-// Short inputs go on from zero, and what `state` adds to the whole is xored in last: the processor
-// starts on the next input before this one is done.
-FOLDING static uint32_t headed_by_folding(
-    uint32_t state, uint64_t low, uint64_t high, size_t head_count, const uint8_t *p,
-    size_t count) {
-    size_t whole = head_count + count;
-    if (__builtin_expect(whole > JOINED_MAX, 0))
-        return folded_with_head(state, low, high, head_count, p, count);
-    return join(state, folded_with_head(0, low, high, head_count, p, count), whole);
-}
-
-static int can_fold(void) {
-    return __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq");
-}
-#endif
-
 // a * b mod P of reflected polynomials: bit 31 is x^0.
 static uint32_t multiply(uint32_t a, uint32_t b) {
     uint32_t product = 0;
@@ -231,16 +127,6 @@ static uint32_t multiply(uint32_t a, uint32_t b) {
 }
 
 static uint32_t (*update)(uint32_t, const uint8_t *, size_t) = update_by_tables;
-
-static uint32_t headed_by_two(
-    uint32_t state, uint64_t low, uint64_t high, size_t head_count, const uint8_t *p,
-    size_t count) {
-    const uint64_t head[2] = {low, high};
-    return update(update(state, (const uint8_t *)head, head_count), p, count);
-}
-
-static uint32_t (*update_headed)(
-    uint32_t, uint64_t, uint64_t, size_t, const uint8_t *, size_t) = headed_by_two;
 
 __attribute__((constructor)) static void prepare(void) {
     for (uint32_t byte = 0; byte < 256; byte++) {
@@ -257,35 +143,14 @@ __attribute__((constructor)) static void prepare(void) {
 #if defined(__x86_64__)
     folds[1] = 1;  // x^31
     for (int n = 2; n <= 2 * LANE_WORDS_MAX; n++) folds[n] = multiply(folds[n - 1], powers[3]);
-    byte_folds[JOINED_MIN] = 1u << 24;  // x^7
-    for (int n = JOINED_MIN + 1; n <= JOINED_MAX; n++)
-        byte_folds[n] = multiply(byte_folds[n - 1], powers[0]);
-    // folds[n] has x^(64 n - 33): x^(2048 + 31) is that of 33 words.
-    for (int i = 0; i < 8; i += 2) {
-        by_2048[i] = folds[33], by_2048[i + 1] = folds[32];
-        by_512[i] = folds[9], by_512[i + 1] = folds[8];
-        if (i < 6) by_lane[i] = folds[7 - i], by_lane[i + 1] = folds[6 - i];
-    }
 #endif
 #if defined(ACCELERATED)
     if (has_instruction()) update = update_by_instruction;
-#endif
-#if defined(__x86_64__)
-    if (has_instruction() && can_fold()) {
-        update = update_by_folding;
-        update_headed = headed_by_folding;
-    }
 #endif
 }
 
 uint32_t kvd_crc32c(uint32_t crc, const void *bytes, size_t count) {
     return ~update(~crc, bytes, count);
-}
-
-uint32_t kvd_crc32c_headed(
-    uint32_t crc, uint64_t low, uint64_t high, size_t head_count, const void *bytes,
-    size_t count) {
-    return ~update_headed(~crc, low, high, head_count, bytes, count);
 }
 
 uint32_t kvd_crc32c_portable(uint32_t crc, const void *bytes, size_t count) {

@@ -4,7 +4,8 @@ import CKvd
 ///
 /// malloc ties each thread to one of its heaps, and a freed block returns to the heap that it came
 /// from. If a state were loaded on another heap than the engine's, every write would take new
-/// memory and leave a hole that the engine cannot use, up to twice the state's size.
+/// memory and leave a hole that the engine cannot use, up to twice the state's size: 1.6 GB of
+/// keys grow to 2.7 GB when they are written again, and to 1.7 GB on one heap.
 ///
 /// A thread cannot choose its heap. But once all heaps are in use, new threads get them in turn.
 package enum MainHeap {
@@ -51,6 +52,7 @@ package enum MainHeap {
 
     /// A thread that tells its heap, and then waits for one job.
     private struct Candidate {
+        /// The caller does not use what `run` holds until it has joined the thread.
         private struct Job: @unchecked Sendable {
             let run: () -> Void
         }

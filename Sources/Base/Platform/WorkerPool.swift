@@ -16,15 +16,16 @@ package final class WorkerPool {
     private struct Board {
         var waiting: [Task] = []
         var finished: Set<Int> = []
+        var isStopping = false
 
         mutating func take() -> Task? { waiting.isEmpty ? nil : waiting.removeFirst() }
     }
 
+    /// Any thread may use a semaphore.
     private final class Shared: @unchecked Sendable {
         let board = SleepingLock(Board())
         /// Counts the waiting tasks, and those that the owner has taken meanwhile.
         let signals = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
-        let isStopping = SleepingLock(false)
 
         init() { sem_init(signals, 0, 0) }
 
@@ -34,7 +35,7 @@ package final class WorkerPool {
         }
 
         func serve() {
-            while !isStopping.withLock({ $0 }) {
+            while !board.withLock({ $0.isStopping }) {
                 // A signal handler can interrupt the wait, which costs one empty round.
                 sem_wait(signals)
                 if let task = board.withLock({ $0.take() }) { run(task) }
@@ -62,7 +63,7 @@ package final class WorkerPool {
 
     /// Waits for the jobs that have begun, and drops the others.
     deinit {
-        shared.isStopping.withLock { $0 = true }
+        shared.board.withLock { $0.isStopping = true }
         for _ in threads { sem_post(shared.signals) }
         for thread in threads { thread.join() }
     }

@@ -60,42 +60,4 @@ struct ByteCursor {
         byte(0x1a)
         varint(UInt64(dataBytes))
     }
-
-    /// Like `frameHeader`, for a crc of five bytes and a length of one or two. Stores whole words:
-    ///
-    ///     record's length, 8 | 08 type 10 | crc, 5 bytes | 1a | length, 1 or 2 bytes
-    @inline(__always)
-    mutating func usualFrameHeader(
-        _ type: WALRecordType, crc: UInt64, dataBytes: UInt64, recordBytes: Int
-    ) {
-        pointer.storeBytes(of: UInt64(recordBytes).littleEndian, as: UInt64.self)
-        pointer += WALFormat.lengthBytes
-        // The crc overwrites the fourth byte.
-        let fields = 0x10_0008 | UInt32(type.rawValue) << 8
-        pointer.storeBytes(of: fields.littleEndian, as: UInt32.self)
-        let low = Self.spread(crc) | 0x8080_8080
-        let high = crc >> 28 | 0x1a << 8
-        if dataBytes >= 1 << 7 {
-            let word = low | high << 32 | Self.twoBytes(dataBytes) << 48
-            (pointer + 3).storeBytes(of: word.littleEndian, as: UInt64.self)
-            pointer += 11
-        } else {
-            let end = UInt16(truncatingIfNeeded: high)
-            (pointer + 3).storeBytes(
-                of: UInt32(truncatingIfNeeded: low).littleEndian, as: UInt32.self)
-            (pointer + 7).storeBytes(of: end.littleEndian, as: UInt16.self)
-            (pointer + 9).storeBytes(of: UInt8(truncatingIfNeeded: dataBytes), as: UInt8.self)
-            pointer += 10
-        }
-    }
-
-    /// Returns the two-byte varint of `value`, which must have 8 to 14 bits.
-    @inline(__always)
-    static func twoBytes(_ value: UInt64) -> UInt64 { value & 0x7f | 0x80 | (value &>> 7) &<< 8 }
-
-    /// Spreads the lower 28 bits over four bytes, seven in each.
-    @inline(__always)
-    static func spread(_ value: UInt64) -> UInt64 {
-        value & 0x7f | (value & 0x3f80) << 1 | (value & 0x1f_c000) << 2 | (value & 0xfe0_0000) << 3
-    }
 }

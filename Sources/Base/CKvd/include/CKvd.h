@@ -15,14 +15,6 @@
 // SSE4.2 or ARMv8 CRC instructions where the processor has them, tables elsewhere.
 uint32_t kvd_crc32c(uint32_t crc, const void *bytes, size_t count);
 
-// The same over the first `head_count` bytes, 8 to 16, of two words in memory's order, and then over
-// `count` bytes elsewhere. The words' other bytes are zero. Quicker for short inputs one after the
-// other: their own crc does not wait for `crc`, which is joined to it at the end, and nothing is
-// read that was only just written.
-uint32_t kvd_crc32c_headed(
-    uint32_t crc, uint64_t low, uint64_t high, size_t head_count, const void *bytes,
-    size_t count);
-
 // The same by tables only, whatever the processor has. For tests.
 uint32_t kvd_crc32c_portable(uint32_t crc, const void *bytes, size_t count);
 

@@ -1,4 +1,3 @@
-import CKvd
 import ProtoWire
 import RaftModel
 import StorageIO
@@ -57,81 +56,17 @@ struct BatchBuffer: ~Copyable {
         covered = size
     }
 
-    /// Adds entries. This repeats `Entry.encode`, because it is the hot path.
     mutating func add(_ entries: [Entry]) {
         // A span does not retain the data of each element, as an array's iterator does.
         let entries = entries.span
-        var prefix = EntryPrefix(.normal, term: 0)
         for i in entries.indices {
-            let (kind, term, index) = (entries[i].kind, entries[i].term, entries[i].index)
-            if term <= EntryPrefix.termMax, index <= EntryPrefix.indexMax,
-                EntryPrefix.dataBytes.contains(entries[i].data.count)
-            {
-                if term != prefix.term || kind != prefix.kind {
-                    prefix = EntryPrefix(kind, term: term)
-                }
-                let head = prefix.head(index: index, dataBytes: entries[i].data.count)
-                let slot = reserveRecord(for: head, dataBytes: head.count &+ entries[i].data.count)
-                let before = rolling
-                let bytes = entries[i].data.span.bytes
-                let crc = bytes.withUnsafeBytes { Self.put(head, $0, at: slot.data, before) }
-                finish(slot, crc)
-            } else {
-                addSlowly(kind, term: term, index: index, entries[i].data)
-            }
+            add(entries[i].kind, term: entries[i].term, index: entries[i].index, entries[i].data)
         }
     }
 
-    /// The location of a record's frame, and the sizes that are known before its crc.
-    private struct RecordSlot {
-        var frame: UnsafeMutableRawPointer
-        /// Bytes of the header without the crc.
-        var fixed: Int
-        var dataBytes: Int
-        /// The crc takes five bytes in 15 of 16 cases.
-        var data: UnsafeMutableRawPointer { frame + (fixed &+ 5) }
-    }
-
-    /// Makes room for a record.
+    /// This repeats `Entry.encode`, because it is the hot path.
     @inline(__always)
-    private mutating func reserveRecord(dataBytes: Int) -> RecordSlot {
-        precondition(marker != nil && dataBytes > 0 && dataBytes <= WALFormat.recordBytesMax)
-        let fixed = WALFormat.lengthBytes &+ 4 &+ ByteCursor.size(UInt64(dataBytes))
-        reserve(fixed &+ 5 &+ dataBytes)
-        return RecordSlot(
-            frame: memory.baseAddress.unsafelyUnwrapped + count, fixed: fixed, dataBytes: dataBytes)
-    }
-
-    /// Makes room for an entry that `EntryPrefix` encodes. Its size takes at most two bytes.
-    @inline(__always)
-    private mutating func reserveRecord(for head: EntryPrefix.Head, dataBytes: Int) -> RecordSlot {
-        precondition(marker != nil)
-        let fixed = WALFormat.lengthBytes &+ (dataBytes < 1 << 7 ? 5 : 6)
-        reserve(fixed &+ 5 &+ dataBytes &+ EntryPrefix.slackBytes)
-        return RecordSlot(
-            frame: memory.baseAddress.unsafelyUnwrapped + count, fixed: fixed, dataBytes: dataBytes)
-    }
-
-    /// Encodes an entry as two words and its data. The crc reads the words from registers and the
-    /// data from their source, because loading just-stored bytes in other widths is slow.
-    @inline(__always)
-    private static func put(
-        _ head: EntryPrefix.Head, _ source: UnsafeRawBufferPointer,
-        at data: UnsafeMutableRawPointer, _ before: CRC32C
-    ) -> CRC32C {
-        // The stores write whole words. The data overwrite the excess.
-        data.storeBytes(of: head.low.littleEndian, as: UInt64.self)
-        (data + 8).storeBytes(of: head.high.littleEndian, as: UInt64.self)
-        let bytes = source.baseAddress.unsafelyUnwrapped  // not empty
-        (data + head.count).copyMemory(from: bytes, byteCount: source.count)
-        return CRC32C(
-            kvd_crc32c_headed(before.value, head.low, head.high, head.count, bytes, source.count))
-    }
-
-    @inline(never)
-    private mutating func addSlowly(
-        _ kind: Entry.Kind, term: UInt64, index: UInt64, _ bytes: [UInt8]
-    ) {
+    private mutating func add(_ kind: Entry.Kind, term: UInt64, index: UInt64, _ bytes: [UInt8]) {
         var dataBytes = 4 &+ ByteCursor.size(term) &+ ByteCursor.size(index)
         if !bytes.isEmpty { dataBytes += 1 + ByteCursor.size(UInt64(bytes.count)) + bytes.count }
         add(.entry, dataBytes: dataBytes) { cursor in
@@ -160,49 +95,31 @@ struct BatchBuffer: ~Copyable {
         add(type, dataBytes: data.count) { cursor in data.withUnsafeBytes { cursor.bytes($0) } }
     }
 
+    /// The header has the crc of the data. So the data are encoded first, behind room for a crc of
+    /// five bytes, as 15 of 16 are. They move if it takes fewer.
     @inline(__always)
     private mutating func add(
         _ type: WALRecordType, dataBytes: Int, encode: (inout ByteCursor) -> Void
     ) {
-        let slot = reserveRecord(dataBytes: dataBytes)
-        var end = ByteCursor(slot.data)
+        precondition(marker != nil && dataBytes > 0 && dataBytes <= WALFormat.recordBytesMax)
+        let fixedBytes = WALFormat.lengthBytes &+ 4 &+ ByteCursor.size(UInt64(dataBytes))
+        reserve(fixedBytes &+ 5 &+ dataBytes)
+        let frame = memory.baseAddress.unsafelyUnwrapped + count  // never empty
+        let data = frame + (fixedBytes &+ 5)
+        var end = ByteCursor(data)
         encode(&end)
-        precondition(end.pointer == slot.data + dataBytes, "a wrong encodedSize")
-        var crc = rolling
-        crc.update(UnsafeRawBufferPointer(start: slot.data, count: dataBytes))
-        finish(type, at: slot, crc: crc)
-    }
-
-    /// Writes the header of an entry that `EntryPrefix` encodes.
-    @inline(__always)
-    private mutating func finish(_ slot: RecordSlot, _ crc: CRC32C) {
-        guard crc.value >= 1 << 28 else { return finish(.entry, at: slot, crc: crc) }
-        rolling = crc
-        var header = ByteCursor(slot.frame)
-        header.usualFrameHeader(
-            .entry, crc: UInt64(crc.value), dataBytes: UInt64(truncatingIfNeeded: slot.dataBytes),
-            recordBytes: slot.fixed &+ 5 &- WALFormat.lengthBytes &+ slot.dataBytes)
-        assert(header.pointer == slot.data)
-        count = count &+ slot.fixed &+ 5 &+ slot.dataBytes
-    }
-
-    /// Writes the header of a record whose data are in place. If the crc takes fewer than five
-    /// bytes, the data move.
-    @inline(never)
-    private mutating func finish(_ type: WALRecordType, at slot: RecordSlot, crc: CRC32C) {
-        let dataBytes = slot.dataBytes
+        precondition(end.pointer == data + dataBytes, "a wrong encodedSize")
         let before = rolling
-        rolling = crc
+        rolling.update(UnsafeRawBufferPointer(start: data, count: dataBytes))
+        let crc = rolling
         let crcBytes = ByteCursor.size(UInt64(crc.value))
-        let headerBytes = slot.fixed &+ crcBytes
-        if crcBytes < 5 {
-            (slot.frame + headerBytes).copyMemory(from: slot.data, byteCount: dataBytes)
-        }
-        var header = ByteCursor(slot.frame)
+        let headerBytes = fixedBytes &+ crcBytes
+        if crcBytes < 5 { (frame + headerBytes).copyMemory(from: data, byteCount: dataBytes) }
+        var header = ByteCursor(frame)
         header.frameHeader(
             type, crc: crc.value, dataBytes: dataBytes,
             recordBytes: headerBytes &- WALFormat.lengthBytes &+ dataBytes)
-        precondition(header.pointer == slot.frame + headerBytes)
+        precondition(header.pointer == frame + headerBytes)
         let start = count &+ headerBytes
         if dataBytes >= Self.sharedCRCBytesMin {
             cover(upTo: start)
