@@ -127,8 +127,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Network/GRPCServer",
         [
-            "CGzip", "CNghttp2", "ClientPort", "HTTPServer", "MemberEngine", "Metrics", "Platform",
-            "ProtoWire", "RouteServer", deque, log, nioCore, nioHTTP,
+            "CGzip", "CNghttp2", "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics",
+            "Platform", "ProtoWire", "RouteServer", deque, log, nioCore, nioHTTP,
         ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
     module(
@@ -221,8 +221,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/ServerSettings",
         [
-            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "WebPage",
-            arguments, log,
+            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "V2Store",
+            "WebPage", log,
         ]),
     program("Sources/Programs/kvctl", ["KvctlCommands", "Platform", nioCore]),
     program("Sources/Programs/kvd", ["Daemon"]),

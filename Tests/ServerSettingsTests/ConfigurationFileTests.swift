@@ -164,8 +164,8 @@ import Testing
 
     /// A flag that is added later is reachable, too.
     @Test func everySettingHasAKey() {
-        for flag in FlagTable.all
-        where flag.isSetting && !["check", "config-file"].contains(flag.name) {
+        for flag in FlagTable.settings
+        where !["check", "config-file", "version", "interface"].contains(flag.name) {
             #expect(FileKeys.flag(for: FileKeys.key(for: flag.name))?.name == flag.name)
         }
     }

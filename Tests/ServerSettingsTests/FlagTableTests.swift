@@ -5,16 +5,21 @@ import TextFormats
 @testable import ServerSettings
 
 @Suite struct FlagTableTests {
-    /// `read` traps if the table and the properties of `ServerArguments` disagree.
-    @Test func tableMatchesArguments() {
-        let arguments = ServerArguments.read(canonical: FlagValues().canonicalArguments)
-        #expect(arguments.name == "default")
-        let settings = Mirror(reflecting: arguments).children.count
-        #expect(settings == FlagTable.all.filter(\.isSetting).count)
+    /// A row that was copied from another one would set the wrong value.
+    @Test func aRowIsNamedAfterItsFlag() {
+        let rows = Mirror(reflecting: FlagTable.rows).children
+        for case (let label, let flag as any TypedFlag) in rows {
+            #expect(label?.lowercased() == flag.definition.name.replacing("-", with: ""))
+        }
+        #expect(FlagTable.settings.count > 100)
+    }
+
+    @Test func lenientFlagsAreInTheTable() {
+        #expect(LenientFlags.names.allSatisfy { FlagTable.flag($0)?.isOfEtcd3 == true })
     }
 
     @Test func defaultsAreValid() throws {
-        for flag in FlagTable.all where flag.isSetting {
+        for flag in FlagTable.settings {
             #expect(try flag.canonical(flag.defaultValue) == flag.defaultValue, "\(flag.name)")
         }
     }
@@ -114,5 +119,12 @@ import TextFormats
             #expect(fault.exitCode == 1 && fault.notes.count == 3)
             #expect(fault.description == "text. Do this.")
         }
+    }
+}
+
+extension FlagTable {
+    /// The flags that set a value of the server.
+    static var settings: [FlagDefinition] {
+        Mirror(reflecting: rows).children.compactMap { ($0.value as? any TypedFlag)?.definition }
     }
 }

@@ -23,7 +23,7 @@ import Testing
         let flags = "--auto-compaction-mode=revision --auto-compaction-retention="
         #expect(try read(flags + "1000").keySpace.retainedRevisions == 1000)
         let unused = try read(flags + "1h")
-        #expect(unused.keySpace == KeySpaceSettings())
+        #expect(unused.keySpace == KeySpaceSettings(.defaults))
         #expect(unused.notes.contains { $0.text.contains("needs a number of revisions") })
     }
 
@@ -39,7 +39,7 @@ import Testing
     ])
     func aMalformedValueGetsAWarning(_ flag: String) throws {
         let configuration = try read(flag)
-        #expect(configuration.keySpace == KeySpaceSettings())
+        #expect(configuration.keySpace == KeySpaceSettings(.defaults))
         #expect(configuration.notes.contains { $0.text.hasPrefix("invalid value") })
     }
 

@@ -1,4 +1,5 @@
 package import Addresses
+import Cluster
 package import HTTPServer
 package import Sockets
 
@@ -8,16 +9,16 @@ package struct ProxyConfiguration: Sendable {
     /// Peer URLs to ask for the members, in order. They are never dropped.
     package var seeds: [EndpointURL]
     /// How long a failed endpoint is skipped.
-    package var failureWait = Duration.seconds(5)
-    package var refreshInterval = Duration.seconds(30)
+    package var failureWait = Defaults.proxyFailureWait
+    package var refreshInterval = Defaults.proxyRefreshInterval
     /// nil for no limit.
-    package var dialTimeout: Duration? = .seconds(1)
+    package var dialTimeout: Duration? = Defaults.proxyDialTimeout
     /// How long a member may accept no data of a request, or nil for no limit.
-    package var writeTimeout: Duration? = .seconds(5)
+    package var writeTimeout: Duration? = Defaults.proxyWriteTimeout
     /// How long a pending answer may bring no data, or nil for no limit.
     package var readTimeout: Duration?
     /// `--max-request-bytes`: limits the part of a body that is kept for a repetition.
-    package var requestBytesMax = 10 << 20
+    package var requestBytesMax = Defaults.formBytesMax
     /// Limits and timeouts for clients, as on a member's port. `connectionsMax` also limits the
     /// connections to members.
     package var port = ConnectionLimits()

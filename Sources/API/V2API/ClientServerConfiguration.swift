@@ -1,3 +1,4 @@
+import Cluster
 package import HTTPServer
 package import LogOutput
 package import Passwords
@@ -14,7 +15,7 @@ package struct ClientServerConfiguration: Sendable {
     /// `--max-watchers`
     package var watchersMax = Int.max
     /// `--max-key-bytes`, the limit of keys that are written or watched.
-    package var keyBytesMax = 32 << 10
+    package var keyBytesMax = Defaults.keyBytesMax
     /// The most elements in such a key.
     package var keyDepthMax = 1024
 

@@ -21,10 +21,10 @@ package struct EngineConfiguration: Sendable {
     package var pendingMax = 65_536
     package var store = StateOptions()
     /// The log after the last snapshot exceeds the state's size by at most this.
-    package var snapshotSlackBytes = 256 << 20
+    package var snapshotSlackBytes = SnapshotPolicy().slackBytes
     /// `--snapshot-count` and `--snapshot-bytes`: see `SnapshotPolicy`.
-    package var snapshotEntryCount: UInt64 = 10_000
-    package var snapshotLogBytes = 64 << 20
+    package var snapshotEntryCount = Defaults.snapshotEntryCount
+    package var snapshotLogBytes = Defaults.snapshotLogBytes
     package var flow = FlowLimits()
     /// Applied entries that stay in memory although all followers have them, within
     /// `flow.cachedBytes`. A new leader may need them.
@@ -38,7 +38,7 @@ package struct EngineConfiguration: Sendable {
     /// nil if a leader sends and writes everything at once.
     package var hold: HoldSettings?
     /// Entries between comparisons of the members' stores, or 0 for none.
-    package var verifyEntryCount: UInt64 = 10_000
+    package var verifyEntryCount = Defaults.verifyEntryCount
     /// `--strict-reconfig-check`: see `Membership.keepsQuorum`.
     package var refusesUnsafeReconfiguration = false
     package var mode = EtcdMode()

@@ -1,3 +1,4 @@
+internal import Cluster
 package import NIOCore
 
 /// The limits of gRPC connections. The defaults are etcd's, where it has one.
@@ -14,11 +15,11 @@ package struct GRPCSettings: Sendable {
     package var resetsMax = 20_000
 
     /// `--grpc-keepalive-min-time`: the shortest time between a client's pings; zero for any.
-    package var pingIntervalMin = Duration.seconds(5)
+    package var pingIntervalMin = Defaults.pingIntervalMin
     /// `--grpc-keepalive-interval`: the silence after which the server pings; zero for never.
-    package var keepaliveInterval = Duration.seconds(2 * 3600)
+    package var keepaliveInterval = Defaults.keepaliveInterval
     /// `--grpc-keepalive-timeout`
-    package var keepaliveTimeout = Duration.seconds(20)
+    package var keepaliveTimeout = Defaults.keepaliveTimeout
     /// The time that a request message may take to arrive.
     package var requestTimeout = Duration.seconds(120)
     /// The longest time for which a client may read nothing of a complete response, or of its

@@ -1,10 +1,11 @@
 package import ClientPort
+import Cluster
 package import NIOCore
 
 /// The limits of requests and answers. Those of connections are the port's.
 package struct RouteSettings: Sendable {
     /// etcd's limit for a form.
-    package static let etcdFormBytesMax = 10 << 20
+    package static let etcdFormBytesMax = Defaults.formBytesMax
 
     /// Requests that one connection may have in flight. Beyond that, nothing more is read from it.
     package var inFlightMax = 128

@@ -4,6 +4,8 @@ internal import Addresses
 enum ConflictChecks {
     /// The longest election timeout that etcd accepts, in milliseconds.
     static let electionTimeoutMillisecondsMax: UInt64 = 50_000
+    /// An empty member needs a quarter of this. A smaller number was meant as megabytes.
+    private static let memoryBytesMin = 32 << 20
 
     /// Returns the faults, and sets URL flags from the old address flags that replace them.
     ///
@@ -20,7 +22,7 @@ enum ConflictChecks {
             faults += timeouts(values)
         }
         faults += DiscoveryFlags.faults(in: values)
-        faults += MemoryFlag.faults(in: values)
+        faults += memoryLimit(values)
         return faults
     }
 
@@ -77,9 +79,8 @@ enum ConflictChecks {
     }
 
     private static func advertising(_ values: FlagValues) -> [ConfigurationError] {
-        let mayFallBack =
-            values.isSet("discovery") && values.text("discovery-fallback") == "proxy"
-        let mayBeProxy = values.text("proxy") != "off" || mayFallBack
+        let mayFallBack = values.isSet("discovery") && values.discoveryFallback == .proxy
+        let mayBeProxy = values.proxy != .off || mayFallBack
         guard !mayBeProxy, values.role == .member, values.isSet("listen-client-urls"),
             !values.isSet("advertise-client-urls"), values.filePlaces == nil
         else { return [] }
@@ -87,24 +88,28 @@ enum ConflictChecks {
         let second =
             "When listening on specific address(es), this etcd process must advertise "
             + "accessible url(s) to each connected client."
-        let listening = (try? EndpointURL.list(values.text("listen-client-urls"))) ?? []
         // A wildcard address cannot be advertised.
-        let example = listening.map { url in
+        let example = values.listenClientUrls.map { url in
             url.isUnspecifiedHost ? "\(url.scheme)://THIS-HOST:\(url.portText)" : "\(url)"
         }
         let advice = "Add -advertise-client-urls \(example.joined(separator: ","))."
         return [ConfigurationError(.check, text, second: second, advice: advice)]
     }
 
+    private static func memoryLimit(_ values: FlagValues) -> [ConfigurationError] {
+        guard let bytes = values.maxMemoryBytes, bytes < memoryBytesMin else { return [] }
+        let text = "-max-memory-bytes[\(bytes)] should be 0, or at least \(memoryBytesMin)"
+        return [ConfigurationError(.check, text, advice: "It counts bytes: 1 GiB is \(1 << 30).")]
+    }
+
     private static func timeouts(_ values: FlagValues) -> [ConfigurationError] {
-        guard let heartbeat = UInt64(values.text("heartbeat-interval")),
-            let election = UInt64(values.text("election-timeout"))
-        else { preconditionFailure("number flags are checked when they are set") }
+        let (heartbeat, election) = (values.heartbeatInterval, values.electionTimeout)
         var faults: [ConfigurationError] = []
         if heartbeat == 0 {
             // etcd divides by it and panics.
             let text = "-heartbeat-interval[0ms] should be at least 1ms"
-            faults.append(ConfigurationError(.check, text, advice: "The default is 100."))
+            let advice = "The default is \(FlagValues.defaults.heartbeatInterval)."
+            faults.append(ConfigurationError(.check, text, advice: advice))
         }
         let (least, overflows) = heartbeat.multipliedReportingOverflow(by: 5)
         if overflows || least > election {

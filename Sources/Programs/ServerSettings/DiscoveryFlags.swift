@@ -16,15 +16,15 @@ enum DiscoveryFlags {
         add("initial-advertise-peer-urls", values.text("listen-peer-urls"))
         guard !values.isSet("discovery"), !values.isSet("discovery-srv") else { return }
         let urls = values.text("initial-advertise-peer-urls").split(separator: ",")
-        let pairs = urls.map { "\(values.text("name"))=\($0)" }
+        let pairs = urls.map { "\(values.name)=\($0)" }
         add("initial-cluster", pairs.joined(separator: ","))
     }
 
     static func faults(in values: FlagValues) -> [ConfigurationError] {
         var faults: [ConfigurationError] = []
-        if let fault = tokenFault(values.text("discovery")) { faults.append(fault) }
+        if let fault = tokenFault(values.discovery) { faults.append(fault) }
         // The proxy is only used with a discovery URL.
-        let proxy = values.text("discovery").isEmpty ? "" : values.text("discovery-proxy")
+        let proxy = values.discovery.isEmpty ? "" : values.text("discovery-proxy")
         if !proxy.isEmpty, HTTPProxy(proxy) == nil {
             let text = "-discovery-proxy \(proxy.withoutPassword) is not the http URL of a proxy"
             faults.append(
@@ -33,7 +33,7 @@ enum DiscoveryFlags {
                     advice: "Write it like http://10.0.0.1:3128 or http://USER:PASSWORD@HOST:PORT.")
             )
         }
-        let advertised = values.text("advertise-url")
+        let advertised = values.advertiseUrl
         if !advertised.isEmpty, (try? ServiceURL(advertised)) == nil {
             faults.append(
                 ConfigurationError(

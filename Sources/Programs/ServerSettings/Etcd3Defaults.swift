@@ -10,7 +10,7 @@ enum Etcd3Defaults {
         guard values.role == .member else { return }
         let hasFile = values.filePlaces != nil
         if hasFile { addDefaultsOfFile(to: &values, addresses) }
-        guard values.text("proxy") == "off" else { return }
+        guard values.proxy == .off else { return }
         if values.isSet("initial-cluster") {
             addAdvertisedPeerURL(to: &values, addresses)
         } else if hasFile || (values.isSet(advertisedPeers) && values.isSet("name")) {
@@ -49,7 +49,7 @@ enum Etcd3Defaults {
     private static func addAdvertisedPeerURL(
         to values: inout FlagValues, _ addresses: AddressPlaceholders
     ) {
-        let prefix = values.text("name") + "="
+        let prefix = values.name + "="
         let own = values.text("initial-cluster").listItems.filter { $0.hasPrefix(prefix) }
         guard !values.isSet(advertisedPeers), own.count == 1 else { return }
         let url = String(own[0].dropFirst(prefix.count))
@@ -62,9 +62,9 @@ enum Etcd3Defaults {
 
     private static func addClusterOfOne(to values: inout FlagValues) {
         guard !values.isSet("discovery"), !values.isSet("discovery-srv"),
-            values.text("initial-cluster-state") == "new"
+            values.initialClusterState == .new
         else { return }
-        let pairs = values.text(advertisedPeers).listItems.map { "\(values.text("name"))=\($0)" }
+        let pairs = values.text(advertisedPeers).listItems.map { "\(values.name)=\($0)" }
         values.set(
             "initial-cluster", to: pairs.joined(separator: ","), by: .derived(from: advertisedPeers)
         )

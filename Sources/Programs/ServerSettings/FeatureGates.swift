@@ -53,8 +53,8 @@ struct FeatureGates: Equatable, Sendable {
 }
 
 extension ServerConfiguration {
-    mutating func readFeatureGates(_ arguments: ServerArguments) {
-        guard let gates = try? FeatureGates(parsing: arguments.featureGates) else { return }
+    mutating func readFeatureGates(_ values: FlagValues) {
+        guard let gates = try? FeatureGates(parsing: values.featureGates) else { return }
         notes += gates.notes
         guard gates.setsLocalAddress else { return }
         peerSourceAddress =

@@ -14,8 +14,8 @@ extension FlagDefinition {
         return try canonical(text)
     }
 
-    /// Validates a value and returns the form that `ServerArguments` parses: `true` or `false`,
-    /// decimal numbers, and everything else as written.
+    /// Validates a value and returns the form that `Flag` converts: `true` or `false`, decimal
+    /// numbers, and everything else as written.
     func canonical(_ text: String) throws(ValueError) -> String {
         switch kind {
         case .text, .ignored, .withoutEffect:

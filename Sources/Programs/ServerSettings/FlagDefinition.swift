@@ -1,3 +1,4 @@
+/// A flag's name, syntax and meaning, without the type of its value.
 struct FlagDefinition: Sendable {
     enum Kind: Sendable, Equatable {
         case text
@@ -77,16 +78,6 @@ struct FlagDefinition: Sendable {
 
     var isWithoutEffect: Bool {
         if case .withoutEffect = kind { true } else { false }
-    }
-
-    /// Whether the flag is a property of `ServerArguments`.
-    var isSetting: Bool {
-        switch kind {
-        case .oldAddress, .ignored, .withdrawn, .withoutEffect, .refused: false
-        case .syntax: true
-        case .text, .boolean, .unsigned, .choice, .urls, .origins, .tlsVersion, .cipherSuites:
-            !["version", "interface"].contains(name)
-        }
     }
 
     /// Returns the warning for a flag without effect, or nil for all others.

@@ -1,36 +1,12 @@
-/// Flags that etcd 3 added, apart from those of TLS and of the ports. `Fixtures/cli/etcd3.tsv`
-/// lists all flags of etcd 3.4.45, 3.5.33, 3.6.14 and 3.7.1.
+/// The flags of etcd 3 that set nothing. `Fixtures/cli/etcd3.tsv` lists all flags of etcd 3.4.45,
+/// 3.5.33, 3.6.14 and 3.7.1.
 extension FlagTable {
-    static let ofEtcd3 =
-        v2Switches + logging + raftTuning + grpcTuning + WatchProgress.definitions + keySpace
-        + refused + withoutEffect + superseded + tokens
-
-    private static let v2Switches: [FlagDefinition] = [
-        .init(
-            "enable-v2", .boolean, default: "true", .etcd3, since: "3.2",
-            "Serves the keys, users, members and statistics of the v2 API. On the data dir of an "
-                + "etcd 3 with v3 auth, the default is false. If it is not set, v2 keys that were "
-                + "never used are closed while v3 has auth."),
-        .init(
-            "enable-v3", .boolean, default: "true", .own, since: "kvd 0.1",
-            "Serves the v3 API. If it is not set, v3 keys that were never used are closed while v2 "
-                + "has auth, and a discovery service has no v3 API."),
-        .init(
-            "v2-deprecation", .text, default: "not-yet", .etcd3, since: "3.5",
-            "Each stage after not-yet is enable-v2=false. No stage deletes v2 keys."),
-        .init(
-            "feature-gates", .syntax(.featureGates), .etcd3, since: "3.6",
-            "SetMemberLocalAddr=true calls peers from the first advertised peer address that is "
-                + "no loopback address. LeaseCheckpoint=true is "
-                + "experimental-enable-lease-checkpoint. The other gates get a warning."),
-    ]
-
     static let etcdInternals = "it tunes or traces a part of etcd that kvd does not have"
     static let alwaysVerifies =
         "kvd always verifies its data at a start, and compares members as -verify-every says"
 
     /// None of these keeps a caller out.
-    private static let withoutEffect: [FlagDefinition] =
+    static let withoutEffect: [FlagDefinition] =
         without(
             etcdInternals, "experimental-gRPC-addr experimental-auto-compaction-retention",
             booleans: "experimental-v3demo", since: "2.3")
@@ -67,7 +43,7 @@ extension FlagTable {
             booleans: "socket-reuse-address")
 
     /// Flags for things that kvd does in another way.
-    private static let superseded: [FlagDefinition] = [
+    static let superseded: [FlagDefinition] = [
         without(
             alwaysVerifies,
             """
@@ -120,7 +96,7 @@ extension FlagTable {
     }
 
     /// Ignoring these would weaken access control, or show clients an empty store.
-    private static let refused: [FlagDefinition] =
+    static let refused: [FlagDefinition] =
         refuse(
             "discovery-endpoints", "kvd has no discovery by the v3 API",
             advice: "Use -discovery, or name the members with -initial-cluster.")

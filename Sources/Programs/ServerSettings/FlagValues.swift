@@ -1,4 +1,5 @@
 /// The flags' values and their sources. Flags without one have their default.
+@dynamicMemberLookup
 struct FlagValues: Sendable {
     enum Source: Equatable, Sendable {
         case commandLine
@@ -15,6 +16,9 @@ struct FlagValues: Sendable {
         let source: Source
     }
 
+    /// No flag is set.
+    static let defaults = FlagValues()
+
     let role: ServerRole
     private var values: [String: Value] = [:]
     /// Words after the last flag.
@@ -24,6 +28,11 @@ struct FlagValues: Sendable {
     var notes: [ConfigurationNote] = []
 
     init(role: ServerRole = .member) { self.role = role }
+
+    subscript<Typed>(dynamicMember row: KeyPath<FlagTable, Flag<Typed>>) -> Typed {
+        let flag = FlagTable.rows[keyPath: row]
+        return flag.value(of: text(flag.definition.name))
+    }
 
     /// Returns a flag's value in canonical form, or its default.
     func text(_ name: String) -> String {
@@ -66,11 +75,5 @@ struct FlagValues: Sendable {
     mutating func set(_ name: String, to text: String, by source: Source) {
         precondition(FlagTable.flag(name) != nil, "only flags of the table have values")
         values[name] = Value(text: text, source: source)
-    }
-
-    /// Every non-empty setting as a `--name=value` word for `ServerArguments`.
-    var canonicalArguments: [String] {
-        let settings = FlagTable.all.filter { $0.isSetting && !text($0.name).isEmpty }
-        return settings.map { "--\($0.name)=\(text($0.name))" }
     }
 }

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import TextFormats
 
 /// The settings of the v3 key space: its history, its size, its leases, and learners.
@@ -6,31 +7,28 @@ package struct KeySpaceSettings: Equatable, Sendable {
     package private(set) var retainedTime: Duration?
     package private(set) var retainedRevisions: Int64?
     /// nil for no limit.
-    package private(set) var quotaBytes: Int? = 2 << 30
-    package private(set) var writesLeaseCheckpoints = false
-    package private(set) var learnersMax = 1
+    package private(set) var quotaBytes: Int? = Defaults.quotaBytes
+    package let writesLeaseCheckpoints: Bool
+    package let learnersMax: Int
 
     /// The upper bound keeps nanoseconds within an Int64.
     private static let retainedHoursMax = 100 * 365 * 24
 
-    init() {}
-
-    init(_ arguments: ServerArguments) {
-        let retention = arguments.autoCompactionRetention
-        if arguments.autoCompactionMode == "revision" {
+    init(_ values: FlagValues) {
+        let retention = values.autoCompactionRetention
+        if values.autoCompactionMode == "revision" {
             retainedRevisions = Int64(retention).flatMap { $0 > 0 ? $0 : nil }
         } else {
             retainedTime = Self.time(retention).flatMap { $0 > .zero ? $0 : nil }
         }
-        if let quota = GoValue.integer(arguments.quotaBackendBytes), quota != 0 {
+        if let quota = GoValue.integer(values.quotaBackendBytes), quota != 0 {
             quotaBytes = quota > 0 ? quota : nil
         }
-        let gates = try? FeatureGates(parsing: arguments.featureGates)
+        let gates = try? FeatureGates(parsing: values.featureGates)
         writesLeaseCheckpoints =
-            arguments.experimentalEnableLeaseCheckpoint || gates?.writesLeaseCheckpoints == true
-        let limit =
-            arguments.maxLearners == 1 ? arguments.experimentalMaxLearners : arguments.maxLearners
-        learnersMax = Int(clamping: limit)
+            values.experimentalEnableLeaseCheckpoint || gates?.writesLeaseCheckpoints == true
+        let isDefault = values.maxLearners == Defaults.learnersMax
+        learnersMax = isDefault ? values.experimentalMaxLearners : values.maxLearners
     }
 
     /// A number without a unit means hours. Returns nil if the text is no retention.
@@ -44,38 +42,10 @@ package struct KeySpaceSettings: Equatable, Sendable {
     }
 }
 
-extension FlagTable {
-    static let keySpace: [FlagDefinition] = [
-        .init(
-            "auto-compaction-retention", .syntax(.retention), default: "0", .etcd3, since: "3.0",
-            "The v3 history that is kept: hours, a duration, or a number of revisions. With 0 "
-                + "only clients compact."),
-        .init(
-            "auto-compaction-mode", .syntax(.word(["periodic", "revision"])), default: "periodic",
-            .etcd3, since: "3.3", "Whether auto-compaction-retention is a time or revisions."),
-        .init(
-            "quota-backend-bytes", .syntax(.integer), default: "0", .etcd3, since: "3.0",
-            "The size of v3 keys and history that raises the alarm NOSPACE. 0 means 2 GiB, and a "
-                + "negative number no limit."),
-        .init(
-            "experimental-enable-lease-checkpoint", .boolean, default: "false", .etcd3,
-            since: "3.4",
-            "Logs the rest of long leases every 5 minutes, so that a new leader or a restart does "
-                + "not start them anew."),
-        .init(
-            "max-learners", .unsigned(0...1000), default: "1", .etcd3, since: "3.6",
-            "The learners that the v3 API can add without promoting them."),
-        .init(
-            "experimental-max-learners", .unsigned(0...1000), default: "1", .etcd3, since: "3.5",
-            "The former name of max-learners."),
-    ]
-}
-
 extension ServerConfiguration {
-    mutating func readKeySpace(_ arguments: ServerArguments) {
-        keySpace = KeySpaceSettings(arguments)
-        let retention = arguments.autoCompactionRetention
-        guard arguments.autoCompactionMode == "revision", !retention.isEmpty,
+    mutating func noteUnusedRetention(_ values: FlagValues) {
+        let retention = values.autoCompactionRetention
+        guard values.autoCompactionMode == "revision", !retention.isEmpty,
             Int64(retention) == nil
         else { return }
         notes.append(

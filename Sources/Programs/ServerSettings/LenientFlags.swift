@@ -2,13 +2,18 @@ internal import Addresses
 internal import Cluster
 internal import TextFormats
 
-/// Earlier kvds ignored these flags of etcd 3, and started with any value. So a value that cannot
-/// be followed gets a warning, although etcd refuses it. In a configuration file it is a fault.
+/// kvd 0.2 ignored these flags of etcd 3, and started with any value. So a value that cannot be
+/// followed gets a warning, although etcd refuses it. In a configuration file it is a fault.
 enum LenientFlags {
     static let names = Set(
-        [FlagTable.logging, FlagTable.raftTuning, FlagTable.grpcTuning, FlagTable.keySpace]
-            .joined().map(\.name)
-            + ["listen-metrics-urls", "socket-reuse-port", "self-signed-cert-validity"])
+        """
+        log-level log-outputs log-output logger log-format enable-log-rotation
+        log-rotation-config-json initial-election-tick-advance raft-read-timeout raft-write-timeout
+        grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout
+        max-concurrent-streams auto-compaction-retention auto-compaction-mode quota-backend-bytes
+        experimental-enable-lease-checkpoint max-learners experimental-max-learners
+        listen-metrics-urls socket-reuse-port self-signed-cert-validity
+        """.split(whereSeparator: \.isWhitespace).map(String.init))
 
     /// Sets a lenient flag with a malformed value to its default, so that it stays a sign of etcd
     /// 3. Returns false for other flags.

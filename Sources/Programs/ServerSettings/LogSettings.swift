@@ -31,20 +31,20 @@ package struct LogSettings: Equatable, Sendable {
     }
 
     /// The lines are those of etcd 2, unless a setting needs etcd 3's logger zap.
-    init(_ arguments: ServerArguments) {
-        level = (try? Self.level(named: arguments.logLevel)) ?? .info
-        let given = [arguments.logOutputs, arguments.logOutput].map(\.listItems)
+    init(_ values: FlagValues) {
+        level = (try? Self.level(named: values.logLevel)) ?? .info
+        let given = [values.logOutputs, values.logOutput]
         let names = given.first { !$0.isEmpty && $0 != ["default"] } ?? ["default"]
         var seen: Set<Output> = []
         outputs = names.map(Output.init(named:)).filter { seen.insert($0).inserted }
         let needsZap =
-            !arguments.logFormat.isEmpty
+            !values.logFormat.isEmpty
             || names.contains { !["default", "stdout", "stderr"].contains($0) }
-        let isZap = arguments.logger.isEmpty ? needsZap : arguments.logger == "zap"
-        format = !isZap ? .text : arguments.logFormat == "console" ? .console : .json
+        let isZap = values.logger.isEmpty ? needsZap : values.logger == "zap"
+        format = !isZap ? .text : values.logFormat == "console" ? .console : .json
         rotation =
-            arguments.enableLogRotation
-            ? (try? Self.rotation(parsing: arguments.logRotationConfigJson)) ?? LogRotation() : nil
+            values.enableLogRotation
+            ? (try? Self.rotation(parsing: values.logRotationConfigJson)) ?? LogRotation() : nil
     }
 
     var notes: [ConfigurationNote] {
@@ -95,29 +95,4 @@ package struct LogSettings: Equatable, Sendable {
         }
         return rotation
     }
-}
-
-extension FlagTable {
-    static let logging: [FlagDefinition] = [
-        .init(
-            "log-level", .syntax(.logLevel), default: "info", .logging, since: "3.4",
-            "The lowest level that is logged: debug, info, warn, error, panic or fatal."),
-        .init(
-            "log-outputs", .text, default: "default", .logging, since: "3.4",
-            "Where lines go: stderr (the default), stdout, systemd/journal, or files."),
-        .init("log-output", .text, .logging, since: "3.0", "The older name of log-outputs."),
-        .init(
-            "logger", .syntax(.word(["capnslog", "zap"])), .logging, since: "3.4",
-            "capnslog writes the text lines of etcd 2, zap those of log-format. Without it: zap "
-                + "with log-format, a file or systemd/journal, and capnslog otherwise."),
-        .init(
-            "log-format", .syntax(.word(["json", "console"])), .logging, since: "3.5",
-            "The lines of zap: JSON objects (the default), or columns for a console."),
-        .init(
-            "enable-log-rotation", .boolean, default: "false", .logging, since: "3.5",
-            "Replaces a full file of log-outputs by a new one."),
-        .init(
-            "log-rotation-config-json", .syntax(.logRotation), .logging, since: "3.5",
-            "JSON with maxsize (MiB, 100), maxage (days), maxbackups, localtime and compress."),
-    ]
 }

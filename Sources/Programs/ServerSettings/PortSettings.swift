@@ -11,35 +11,13 @@ package struct PortSettings: Equatable, Sendable {
     package var reusesPort = false
 }
 
-extension FlagTable {
-    static let ports: [FlagDefinition] = [
-        .init(
-            "listen-metrics-urls", .urls, .member, since: "3.3",
-            "Further URLs that serve /metrics, /health, /livez and /readyz, and no keys."),
-        .init(
-            "listen-client-http-urls", .urls, .member, since: "3.4",
-            "Where to serve HTTP clients. listen-client-urls then serve only gRPC."),
-        .init(
-            "socket-reuse-port", .boolean, default: "false", .member, since: "3.5",
-            "Lets other processes bind the same ports (SO_REUSEPORT)."),
-        .init(
-            "discovery-srv-name", .text, .clustering, since: "3.3",
-            "Makes discovery-srv look for _etcd-server-ssl-NAME and _etcd-server-NAME."),
-        .init(
-            "compatibility", .choice(["auto", "etcd2", "etcd3"]), default: "auto", .own,
-            since: "kvd 0.1",
-            "Whose form /version and /health have. auto: etcd3 with a configuration file or once "
-                + "the cluster holds v3 data; a new cluster has its version at once."),
-    ]
-}
-
 extension ServerConfiguration {
-    mutating func readPorts(_ arguments: ServerArguments) {
-        ports.metricsURLs = arguments.listenMetricsUrls?.urls ?? []
-        ports.reusesPort = arguments.socketReusePort
+    mutating func readPorts(_ values: FlagValues) {
+        ports.metricsURLs = values.listenMetricsUrls
+        ports.reusesPort = values.socketReusePort
         // The proxy of etcd ignores the flag.
-        guard let http = arguments.listenClientHttpUrls, proxy.mode == .off else { return }
-        (ports.grpcURLs, listenClientURLs) = (listenClientURLs, http.urls)
+        guard !values.listenClientHttpUrls.isEmpty, proxy.mode == .off else { return }
+        (ports.grpcURLs, listenClientURLs) = (listenClientURLs, values.listenClientHttpUrls)
     }
 
     /// The URLs that use the certificate of the client port if they are `https`.

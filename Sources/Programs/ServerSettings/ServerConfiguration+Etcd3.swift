@@ -8,10 +8,10 @@ internal import Cluster
 ///     the peer port, the client port of a proxy    compare a caller's address with its certificate
 ///     --client-cert-auth                           takes a certificate's common name as the user
 extension ServerConfiguration {
-    mutating func readMode(_ arguments: ServerArguments) {
+    mutating func readMode(_ values: FlagValues) {
         let flags = FlagTable.all.filter { $0.isOfEtcd3 && setFlags.contains($0.name) }.map(\.name)
         var start = EtcdMode.Start()
-        start.setting = Compatibility(rawValue: arguments.compatibility)
+        start.setting = Compatibility(rawValue: values.compatibility)
         (start.hasConfigurationFile, start.servesV3) = (configurationFile != nil, servesV3)
         start.flag = flags.first.map(spelling)
         start.decisiveFlag = flags.first { !LenientFlags.names.contains($0) }.map(spelling)

@@ -1,5 +1,6 @@
 internal import Addresses
 internal import Cluster
+internal import Platform
 internal import TextFormats
 
 extension ServerConfiguration {
@@ -9,21 +10,13 @@ extension ServerConfiguration {
         from values: FlagValues, _ addresses: AddressPlaceholders,
         faults: inout [ConfigurationError]
     ) -> ServerConfiguration? {
-        let arguments = ServerArguments.read(canonical: values.canonicalArguments)
-        guard let bootstrap = bootstrapSource(arguments, values, faults: &faults) else {
-            return nil
-        }
-        var configuration = ServerConfiguration(
-            arguments, bootstrap: bootstrap, role: values.role, setFlags: values.setNames,
-            notes: values.notes)
-        configuration.readPorts(arguments)
-        configuration.dnsServiceSuffix = arguments.discoverySrvName
-        configuration.settingVariables = values.variables
-        configuration.filePlaces = values.filePlaces
-        configuration.readMode(arguments)
+        guard let bootstrap = bootstrapSource(values, faults: &faults) else { return nil }
+        var configuration = ServerConfiguration(values, bootstrap: bootstrap)
+        configuration.readPorts(values)
+        configuration.readMode(values)
         configuration.notes += configuration.log.notes
-        configuration.readFeatureGates(arguments)
-        configuration.readKeySpace(arguments)
+        configuration.readFeatureGates(values)
+        configuration.noteUnusedRetention(values)
         configuration.dropUnusableMetricsURLs()
         configuration.emptyAddressVariables = AddressPlaceholders.variables.values.sorted()
             .filter(addresses.isEmpty)
@@ -32,96 +25,88 @@ extension ServerConfiguration {
         return configuration
     }
 
-    private init(
-        _ arguments: ServerArguments, bootstrap: BootstrapSource, role: ServerRole,
-        setFlags: Set<String>, notes: [ConfigurationNote]
-    ) {
-        isCheckOnly = arguments.check
-        name = arguments.name
-        isDataDirectoryDefault = arguments.dataDir.isEmpty
-        dataDirectory = arguments.dataDir.isEmpty ? "\(arguments.name).etcd" : arguments.dataDir
-        walDirectory = arguments.walDir.nilIfEmpty
-        snapshotEntryCount = arguments.snapshotCount == 0 ? 10000 : arguments.snapshotCount
-        heartbeatInterval = arguments.heartbeatInterval.duration
-        electionTimeout = arguments.electionTimeout.duration
+    private init(_ values: FlagValues, bootstrap: BootstrapSource) {
+        isCheckOnly = values.check
+        name = values.name
+        isDataDirectoryDefault = values.dataDir.isEmpty
+        dataDirectory = values.dataDir.isEmpty ? "\(values.name).etcd" : values.dataDir
+        walDirectory = values.walDir
+        snapshotEntryCount =
+            values.snapshotCount == 0 ? Defaults.snapshotEntryCount : values.snapshotCount
+        heartbeatInterval = Duration(clamping: values.heartbeatInterval, times: .milliseconds(1))
+        electionTimeout = Duration(clamping: values.electionTimeout, times: .milliseconds(1))
         // A heartbeat of 0 has already been reported as a fault.
         electionTicks = Int(
-            arguments.electionTimeout.count / max(1, arguments.heartbeatInterval.count))
-        listenPeerURLs = arguments.listenPeerUrls.urls
-        listenClientURLs = arguments.listenClientUrls.urls
-        snapshotFilesMax = Int(clamping: arguments.maxSnapshots)
-        walFilesMax = Int(clamping: arguments.maxWals)
-        allowedOrigins = arguments.cors
+            electionTimeout.inMilliseconds / max(1, heartbeatInterval.inMilliseconds))
+        listenPeerURLs = values.listenPeerUrls
+        listenClientURLs = values.listenClientUrls
+        snapshotFilesMax = values.maxSnapshots
+        walFilesMax = values.maxWals
+        allowedOrigins = values.cors
         hostNames = Set(
-            arguments.hostWhitelist.split(separator: ",").map { String($0).trimmingSpaces() })
-        historyEventsCount = Int(clamping: arguments.historyEvents)
-        historyBytesMax = Int(clamping: arguments.historyBytes)
-        requestBytesMax = Int(clamping: arguments.maxRequestBytes)
-        servesV2 = arguments.enableV2 && ["", "not-yet"].contains(arguments.v2Deprecation)
-        servesV3 =
-            arguments.enableV3 && (role != .discoveryService || setFlags.contains("enable-v3"))
-        v3Limits = V3Limits(arguments, setFlags: setFlags)
-        servesGateway = arguments.enableGrpcGateway
-        keyBytesMax = Int(clamping: arguments.maxKeyBytes)
-        connectionsMax = Self.limit(arguments.maxConnections)
-        clientThreads = Self.limit(arguments.clientThreads)
-        watchersMax = Self.limit(arguments.maxWatchers)
-        memoryBytesMax = Self.limit(arguments.maxMemoryBytes)
-        webPage = arguments.ui
-        snapshotLogBytes = Int(clamping: arguments.snapshotBytes)
-        verifyEntryCount = arguments.verifyEvery
-        // At most 100 years, because `Duration` would overflow in sums.
-        let scrubSeconds = min(arguments.scrubInterval, Milliseconds.maximum / 1000)
-        scrubInterval = scrubSeconds == 0 ? nil : .seconds(Int64(scrubSeconds))
-        walArchiveDirectory = arguments.walArchive.nilIfEmpty
-        rejoins = arguments.rejoin
+            values.hostWhitelist.split(separator: ",").map { String($0).trimmingSpaces() })
+        historyEventsCount = values.historyEvents
+        historyBytesMax = values.historyBytes
+        requestBytesMax = values.maxRequestBytes
+        servesV2 = values.enableV2 && ["", "not-yet"].contains(values.v2Deprecation)
+        let isService = values.role == .discoveryService
+        servesV3 = values.enableV3 && (!isService || values.isSet("enable-v3"))
+        v3Limits = V3Limits(values)
+        keySpace = KeySpaceSettings(values)
+        servesGateway = values.enableGrpcGateway
+        keyBytesMax = values.maxKeyBytes
+        connectionsMax = values.maxConnections
+        clientThreads = values.clientThreads
+        watchersMax = values.maxWatchers
+        memoryBytesMax = values.maxMemoryBytes
+        webPage = values.ui
+        snapshotLogBytes = values.snapshotBytes
+        verifyEntryCount = values.verifyEvery
+        scrubInterval = values.scrubInterval
+        walArchiveDirectory = values.walArchive
+        rejoins = values.rejoin
 
-        advertisedPeerURLs = arguments.initialAdvertisePeerUrls.urls
-        advertisedClientURLs = arguments.advertiseClientUrls.urls
+        advertisedPeerURLs = values.initialAdvertisePeerUrls
+        advertisedClientURLs = values.advertiseClientUrls
         self.bootstrap = bootstrap
-        initialClusterState = arguments.initialClusterState
-        initialClusterToken = arguments.initialClusterToken
-        discoveryFallback = arguments.discoveryFallback
-        discoveryProxy = arguments.discoveryProxy.nilIfEmpty
-        dnsServer = arguments.dnsServer.nilIfEmpty
-        refusesUnsafeReconfiguration = arguments.strictReconfigCheck
-        forcesNewCluster = arguments.forceNewCluster
+        initialClusterState = values.initialClusterState
+        initialClusterToken = values.initialClusterToken
+        discoveryFallback = values.discoveryFallback
+        discoveryProxy = values.discoveryProxy
+        dnsServer = values.dnsServer
+        dnsServiceSuffix = values.discoverySrvName
+        refusesUnsafeReconfiguration = values.strictReconfigCheck
+        forcesNewCluster = values.forceNewCluster
 
-        discoveryService =
-            role == .discoveryService ? DiscoveryServiceSettings(arguments) : nil
-        proxy = arguments.proxySettings
-        clientTLS = arguments.clientTLS
-        peerTLS = arguments.peerTLS
-        tlsProtocol = TLSProtocolSettings(arguments)
-        tokens = TokenSettings(arguments)
+        discoveryService = isService ? DiscoveryServiceSettings(values) : nil
+        proxy = ProxySettings(values)
+        clientTLS = .ofClients(values)
+        peerTLS = .ofPeers(values)
+        tlsProtocol = TLSProtocolSettings(values)
+        tokens = TokenSettings(values)
         // etcd takes 0 while it makes no certificate. A certificate's year has four digits.
-        selfSignedYears = Int(min(max(arguments.selfSignedCertValidity, 1), 1000))
+        selfSignedYears = Int(min(max(values.selfSignedCertValidity, 1), 1000))
         skipsPeerAddressCheck =
-            arguments.peerSkipClientSanVerification
-            || arguments.experimentalPeerSkipClientSanVerification
+            values.peerSkipClientSanVerification
+            || values.experimentalPeerSkipClientSanVerification
 
-        raftTuning = RaftTuning(arguments)
-        grpcTuning = GRPCTuning(arguments)
-        log = LogSettings(arguments)
-        isDebugLogging = arguments.debug
-        logPackageLevels = arguments.logPackageLevels
-        self.setFlags = setFlags
-        self.notes = notes
-    }
-
-    /// Returns the limit that a flag sets, or nil for 0, which means no limit.
-    private static func limit(_ number: UInt64) -> Int? {
-        number == 0 ? nil : Int(clamping: number)
+        raftTuning = RaftTuning(values)
+        grpcTuning = GRPCTuning(values)
+        log = LogSettings(values)
+        isDebugLogging = values.debug
+        logPackageLevels = values.logPackageLevels
+        (setFlags, settingVariables) = (values.setNames, values.variables)
+        (filePlaces, notes) = (values.filePlaces, values.notes)
     }
 
     /// Returns nil and adds a fault if `--initial-cluster` is malformed.
     private static func bootstrapSource(
-        _ arguments: ServerArguments, _ values: FlagValues, faults: inout [ConfigurationError]
+        _ values: FlagValues, faults: inout [ConfigurationError]
     ) -> BootstrapSource? {
-        if !arguments.discovery.isEmpty { return .discovery(arguments.discovery) }
-        if !arguments.discoverySrv.isEmpty { return .dns(arguments.discoverySrv) }
+        if !values.discovery.isEmpty { return .discovery(values.discovery) }
+        if !values.discoverySrv.isEmpty { return .dns(values.discoverySrv) }
         do throws(EndpointURLError) {
-            return .cluster(try InitialCluster(initialClusterText(arguments)))
+            return .cluster(try InitialCluster(initialClusterText(values)))
         } catch {
             faults.append(
                 ConfigurationError(
@@ -133,47 +118,45 @@ extension ServerConfiguration {
 
     /// Returns the value of `--initial-cluster`. In its default, `--name` replaces the member's
     /// name.
-    private static func initialClusterText(_ arguments: ServerArguments) -> String {
-        guard arguments.initialCluster == FlagTable.defaultInitialCluster,
-            !arguments.name.isEmpty
-        else { return arguments.initialCluster }
+    private static func initialClusterText(_ values: FlagValues) -> String {
+        guard values.initialCluster == FlagTable.defaultInitialCluster,
+            !values.name.isEmpty
+        else { return values.initialCluster }
         let urls = FlagTable.defaultPeerURLs.split(separator: ",")
-        return urls.map { "\(arguments.name)=\($0)" }.joined(separator: ",")
+        return urls.map { "\(values.name)=\($0)" }.joined(separator: ",")
     }
 }
 
-extension ServerArguments {
-    fileprivate var proxySettings: ProxySettings {
-        ProxySettings(
-            mode: proxy, failureWait: proxyFailureWait.duration,
-            refreshInterval: proxyRefreshInterval.duration, dialTimeout: proxyDialTimeout.limit,
-            writeTimeout: proxyWriteTimeout.limit, readTimeout: proxyReadTimeout.limit)
+extension ProxySettings {
+    fileprivate init(_ values: FlagValues) {
+        mode = values.proxy
+        (failureWait, refreshInterval) = (values.proxyFailureWait, values.proxyRefreshInterval)
+        dialTimeout = values.proxyDialTimeout.nilIfZero
+        writeTimeout = values.proxyWriteTimeout.nilIfZero
+        readTimeout = values.proxyReadTimeout.nilIfZero
     }
+}
 
+extension TLSSettings {
     /// The deprecated `ca-file` sets a trusted CA and requires client certificates.
-    fileprivate var clientTLS: TLSSettings {
+    fileprivate static func ofClients(_ values: FlagValues) -> TLSSettings {
         TLSSettings(
-            certificateFile: certFile.nilIfEmpty, keyFile: keyFile.nilIfEmpty,
-            trustedCAFiles: [trustedCaFile, caFile].filter { !$0.isEmpty },
-            isCertificateDemandedByFlag: clientCertAuth || !caFile.isEmpty, isAutomatic: autoTls,
-            revocationListFile: clientCrlFile.nilIfEmpty,
-            allowedCommonNames: clientCertAllowedCn.listItems,
-            allowedHosts: clientCertAllowedHostname.listItems)
+            certificateFile: values.certFile, keyFile: values.keyFile,
+            trustedCAFiles: [values.trustedCaFile, values.caFile].compactMap { $0 },
+            isCertificateDemandedByFlag: values.clientCertAuth || values.caFile != nil,
+            isAutomatic: values.autoTls, revocationListFile: values.clientCrlFile,
+            allowedCommonNames: values.clientCertAllowedCn,
+            allowedHosts: values.clientCertAllowedHostname)
     }
 
-    fileprivate var peerTLS: TLSSettings {
+    fileprivate static func ofPeers(_ values: FlagValues) -> TLSSettings {
         TLSSettings(
-            certificateFile: peerCertFile.nilIfEmpty, keyFile: peerKeyFile.nilIfEmpty,
-            trustedCAFiles: [peerTrustedCaFile, peerCaFile].filter { !$0.isEmpty },
-            isCertificateDemandedByFlag: peerClientCertAuth || !peerCaFile.isEmpty,
-            isAutomatic: peerAutoTls, callingCertificateFile: peerClientCertFile.nilIfEmpty,
-            callingKeyFile: peerClientKeyFile.nilIfEmpty,
-            revocationListFile: peerCrlFile.nilIfEmpty,
-            allowedCommonNames: peerCertAllowedCn.listItems,
-            allowedHosts: peerCertAllowedHostname.listItems)
+            certificateFile: values.peerCertFile, keyFile: values.peerKeyFile,
+            trustedCAFiles: [values.peerTrustedCaFile, values.peerCaFile].compactMap { $0 },
+            isCertificateDemandedByFlag: values.peerClientCertAuth || values.peerCaFile != nil,
+            isAutomatic: values.peerAutoTls, callingCertificateFile: values.peerClientCertFile,
+            callingKeyFile: values.peerClientKeyFile, revocationListFile: values.peerCrlFile,
+            allowedCommonNames: values.peerCertAllowedCn,
+            allowedHosts: values.peerCertAllowedHostname)
     }
-}
-
-extension String {
-    fileprivate var nilIfEmpty: String? { isEmpty ? nil : self }
 }

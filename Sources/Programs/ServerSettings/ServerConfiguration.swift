@@ -30,9 +30,9 @@ package struct ServerConfiguration: Equatable, Sendable {
             peerTLS.isCertificateDemandedByCA = mode.followsEtcd3
         }
     }
-    package var keySpace = KeySpaceSettings()
+    package var keySpace: KeySpaceSettings
     /// `--discovery-srv-name`, or empty.
-    package var dnsServiceSuffix = ""
+    package var dnsServiceSuffix: String
     /// The number of snapshot files to keep, or 0 for all.
     package var snapshotFilesMax: Int
     /// The number of log segments to keep, or 0 for all.
@@ -44,12 +44,12 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var historyEventsCount: Int
     package var historyBytesMax: Int
     /// `--enable-v2` and `--v2-deprecation`
-    package var servesV2 = true
+    package var servesV2: Bool
     /// `--enable-v3`
-    package var servesV3 = true
-    package var v3Limits = V3Limits()
+    package var servesV3: Bool
+    package var v3Limits: V3Limits
     /// `--enable-grpc-gateway`
-    package var servesGateway = true
+    package var servesGateway: Bool
     /// `--max-request-bytes` as given. The limit is `formBytesMax`.
     package var requestBytesMax: Int
     package var keyBytesMax: Int
@@ -93,7 +93,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var peerTLS: TLSSettings
     package var tlsProtocol: TLSProtocolSettings
     package var selfSignedYears: Int
-    package var tokens = TokenSettings()
+    package var tokens: TokenSettings
     var skipsPeerAddressCheck: Bool
 
     /// The IP address that calls to peers come from, or nil to let the routes decide.
@@ -114,7 +114,7 @@ package struct ServerConfiguration: Equatable, Sendable {
     /// Names of the flags that were set on the command line, in the environment or in the file.
     package var setFlags: Set<String>
     /// The variables of the flags that the environment set.
-    package var settingVariables: [String: String] = [:]
+    package var settingVariables: [String: String]
     /// The variables of `AddressPlaceholders` without a value on this machine.
     package var emptyAddressVariables: [String] = []
     /// This machine's address, if known, for suggested settings.

@@ -21,9 +21,8 @@ package struct DiscoveryServiceSettings: Equatable, Sendable {
     /// The URL before the token in answers, or nil to use the host that the client called.
     package var advertisedURL: ServiceURL?
 
-    init(_ arguments: ServerArguments) {
-        let seconds = min(arguments.tokenTtl, Milliseconds.maximum / 1000)
-        tokenTTL = seconds == 0 ? nil : .seconds(Int64(seconds))
-        advertisedURL = try? ServiceURL(arguments.advertiseUrl)
+    init(_ values: FlagValues) {
+        tokenTTL = values.tokenTtl
+        advertisedURL = try? ServiceURL(values.advertiseUrl)
     }
 }

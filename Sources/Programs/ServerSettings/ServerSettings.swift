@@ -7,15 +7,14 @@ internal import Cluster
 ///                                           and its source ◀── ConfigurationFile ◀── YAML
 ///                        │
 ///                        ▼
-///     ConflictChecks (etcd's, in its order) ──▶ ServerArguments ──▶ ServerConfiguration
-///                                               swift-argument-parser    typed, complete
+///     ConflictChecks (etcd's, in its order) ──────────────────────▶ ServerConfiguration
+///                                                                        typed, complete
 ///                                                                        │
 ///     HostEnvironment: addresses, /etc/environment,                      ▼
 ///     whether the data dir holds a member ─────────▶ ConfigurationProblems: faults, warnings
 ///
-/// `FlagTable` defines each flag's name, kind, default and meaning. Parsing, help and environment
-/// follow from it. A new flag needs a line there, a property of `ServerArguments` and one of
-/// `ServerConfiguration`. A test compares the three.
+/// `FlagTable` defines each flag's name, type, default and meaning. Parsing, help and environment
+/// follow from it.
 ///
 /// All faults are collected, so that an operator sees them in one run. The first one is the fault
 /// at which etcd stops, and it determines the exit code. Source: `reference/cli.md` §1 to §4.
@@ -28,9 +27,9 @@ package enum Configuration {
         let role = ServerRole(arguments)
         let words = Array(arguments.dropFirst(role.words.count))
         let early = earlyValues(words, environment, machine)
-        let path = early.text("config-file")
+        let path = early.configFile
         let file = path.isEmpty ? nil : ConfigurationFile(path: path, machine: machine)
-        let interface = early.isSet("interface") ? early.text("interface") : file?.text("interface")
+        let interface = early.isSet("interface") ? early.interface : file?.text("interface")
         let addresses = AddressPlaceholders(
             environment: environment, machine: machine, interface: interface ?? "")
         var values = FlagValues(role: role)
@@ -41,8 +40,8 @@ package enum Configuration {
         case .complete:
             break
         }
-        if faults.isEmpty, values.text("version") == "true" {
-            let form = Compatibility(rawValue: early.text("compatibility")) ?? .etcd3
+        if faults.isEmpty, values.version {
+            let form = Compatibility(rawValue: early.compatibility) ?? .etcd3
             return .exit(ExitReport(code: 0, standardOutput: ProductVersion.report(as: form)))
         }
         let variables =
@@ -93,7 +92,7 @@ package enum Configuration {
         var faults: [ConfigurationError] = []
         _ = CommandLineScanner.scan(arguments, none, into: &values, faults: &faults)
         // As in etcd, an empty flag does not hide the variable.
-        if values.text("config-file").isEmpty { values.unset("config-file") }
+        if values.configFile.isEmpty { values.unset("config-file") }
         EnvironmentReader.read(environment, none, into: &values, faults: &faults)
         return values
     }

@@ -13,13 +13,13 @@ package struct TLSProtocolSettings: Equatable, Sendable {
     /// The suites of `--cipher-suites` that kvd does not have.
     let missingSuites: [String]
 
-    init(_ arguments: ServerArguments) {
-        let listed = CipherSuites.names(in: arguments.cipherSuites)
+    init(_ values: FlagValues) {
+        let listed = CipherSuites.names(in: values.cipherSuites)
         cipherSuites = listed.filter(CipherSuites.ofTLS12.contains)
         missingSuites = listed.filter(CipherSuites.missing.contains)
         var versions = Set(Version.allCases)
-        if Version(rawValue: arguments.tlsMinVersion) == .tls13 { versions.remove(.tls12) }
-        if Version(rawValue: arguments.tlsMaxVersion) == .tls12 { versions.remove(.tls13) }
+        if Version(rawValue: values.tlsMinVersion) == .tls13 { versions.remove(.tls12) }
+        if Version(rawValue: values.tlsMaxVersion) == .tls12 { versions.remove(.tls13) }
         if cipherSuites.isEmpty, !listed.isEmpty { versions.remove(.tls12) }
         self.versions = versions
     }

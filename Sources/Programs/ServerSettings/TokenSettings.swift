@@ -10,8 +10,8 @@ package struct TokenSettings: Equatable, Sendable {
     }
 
     package private(set) var kind = Kind.simple
-    package private(set) var lifetimeSeconds: Int64 = 300
-    package private(set) var bcryptCost = 10
+    package private(set) var lifetimeSeconds = Int64(FlagValues.defaults.authTokenTtl)
+    package private(set) var bcryptCost = Int(FlagValues.defaults.bcryptCost)
 
     private static let algorithms =
         ["HS", "RS", "PS", "ES"].flatMap { [$0 + "256", $0 + "384", $0 + "512"] } + ["EdDSA"]
@@ -21,15 +21,15 @@ package struct TokenSettings: Equatable, Sendable {
 
     init() {}
 
-    init(_ arguments: ServerArguments) {
+    init(_ values: FlagValues) {
         // The flag's check has refused a malformed text.
-        self = (try? TokenSettings(parsing: arguments.authToken)) ?? TokenSettings()
+        self = (try? TokenSettings(parsing: values.authToken)) ?? TokenSettings()
         // As in etcd, the default replaces a cost that bcrypt lacks, and a lifetime of 0.
-        if Self.bcryptCosts.contains(arguments.bcryptCost) {
-            bcryptCost = Int(arguments.bcryptCost)
+        if Self.bcryptCosts.contains(values.bcryptCost) {
+            bcryptCost = Int(values.bcryptCost)
         }
-        if kind == .simple, arguments.authTokenTtl > 0 {
-            lifetimeSeconds = Int64(clamping: arguments.authTokenTtl)
+        if kind == .simple, values.authTokenTtl > 0 {
+            lifetimeSeconds = Int64(clamping: values.authTokenTtl)
         }
     }
 
@@ -65,20 +65,4 @@ package struct TokenSettings: Equatable, Sendable {
         }
         lifetimeSeconds = ttl.components.seconds
     }
-}
-
-extension FlagTable {
-    static let tokens: [FlagDefinition] = [
-        .init(
-            "auth-token", .syntax(.authToken), default: "simple", .security, since: "3.2",
-            "The tokens of v3 users: simple, or jwt with the options sign-method, priv-key, "
-                + "pub-key and ttl."),
-        .init(
-            "auth-token-ttl", .unsigned(0...UInt64(Int64.max)), default: "300", .security,
-            since: "3.4", "The seconds after its last use at which a simple token ends."),
-        .init(
-            "bcrypt-cost", .unsigned(0...UInt64(Int64.max)), default: "10", .security, since: "3.4",
-            "The cost of new password hashes of v3 users, from 4 to 31. Each step doubles the time."
-        ),
-    ]
 }

@@ -1,25 +1,28 @@
+internal import Cluster
+
 /// The limits of a request of the v3 API.
 package struct V3Limits: Equatable, Sendable {
     /// `--max-request-bytes` if it is set, and otherwise etcd's default.
-    package var requestBytesMax = 3 << 19
+    package let requestBytesMax: Int
     /// `--max-txn-ops`
-    package var operationsMax = 128
-    package var progressInterval = WatchProgress.intervalByDefault
+    package let operationsMax: Int
+    /// `--watch-progress-notify-interval`, which etcd 3.4 and 3.5 spell with `experimental-`.
+    package let progressInterval: Duration
 
-    /// An entry has to fit a message of the peer streams, with room to spare.
-    private static let requestBytesRange = 1...1 << 25
-
-    static let definition = FlagDefinition(
-        "max-txn-ops", .unsigned(0...UInt64(Int64.max)), default: "128", .etcd3, since: "3.3",
-        "The most comparisons, and operations in a branch, of a v3 transaction.")
-
-    init() {}
-
-    init(_ arguments: ServerArguments, setFlags: Set<String>) {
-        operationsMax = Int(clamping: arguments.maxTxnOps)
-        progressInterval = WatchProgress.interval(arguments, setFlags: setFlags)
-        guard setFlags.contains("max-request-bytes") else { return }
-        let (wanted, range) = (Int(clamping: arguments.maxRequestBytes), Self.requestBytesRange)
-        requestBytesMax = min(max(wanted, range.lowerBound), range.upperBound)
+    init(_ values: FlagValues) {
+        // An entry has to fit a message of the peer streams, with room to spare.
+        requestBytesMax =
+            values.isSet("max-request-bytes")
+            ? min(max(values.maxRequestBytes, 1), 32 << 20) : Defaults.v3RequestBytesMax
+        operationsMax = values.maxTxnOps
+        let interval =
+            values.isSet("watch-progress-notify-interval")
+            ? values.watchProgressNotifyInterval : values.experimentalWatchProgressNotifyInterval
+        // As in etcd, zero stands for the default. The upper bound keeps deadlines within an Int64.
+        if let interval, interval > .zero {
+            progressInterval = min(max(interval, .milliseconds(100)), .seconds(365 * 86400))
+        } else {
+            progressInterval = Defaults.progressInterval
+        }
     }
 }

@@ -1,4 +1,5 @@
 package import ClientPort
+internal import Cluster
 
 /// The flags that concern the v3 API.
 package struct V3Settings: Sendable {
@@ -7,13 +8,13 @@ package struct V3Settings: Sendable {
     /// Whether `--enable-v3` is given. Then v2 auth does not close keys that were never used.
     package var opensUnusedKeys = false
     /// `--max-request-bytes`: the size of a write's entry in the log.
-    package var requestBytesMax = 3 << 19
+    package var requestBytesMax = Defaults.v3RequestBytesMax
     /// `--max-txn-ops`
-    package var operationsMax = 128
+    package var operationsMax = Defaults.operationsMax
     /// `--max-watchers`; nil for the default.
     package var watchersMax: Int?
     /// `--watch-progress-notify-interval`
-    package var progressInterval = Duration.seconds(600)
+    package var progressInterval = Defaults.progressInterval
     /// `--auth-token`, `--auth-token-ttl` and `--bcrypt-cost`
     package var authenticator = Authenticator()
     /// Pays for long transactions and large responses.

@@ -1,3 +1,4 @@
+import Cluster
 import StateMachine
 
 /// Decides when a snapshot is due, and how far the log may grow until it is saved.
@@ -32,9 +33,9 @@ struct SnapshotPolicy: Equatable, Sendable {
     private static let roomBytesMin = 1 << 20
 
     /// `--snapshot-count`.
-    var entriesMin: UInt64 = 10_000
+    var entriesMin = Defaults.snapshotEntryCount
     /// `--snapshot-bytes`.
-    var logBytesMax = 64 << 20
+    var logBytesMax = Defaults.snapshotLogBytes
     var slackBytes = 256 << 20
     /// The current `MemberState.keyBytes`.
     var keyBytes = 0

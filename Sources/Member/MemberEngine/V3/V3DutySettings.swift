@@ -1,3 +1,5 @@
+import Cluster
+
 /// The settings of the work that a member does by itself for the v3 key space.
 package struct V3DutySettings: Sendable {
     /// The history that automatic compaction keeps.
@@ -9,11 +11,11 @@ package struct V3DutySettings: Sendable {
     /// nil if only clients compact.
     package var retention: Retention?
     /// `--quota-backend-bytes`; nil for no limit.
-    package var quotaBytes: Int? = 2 << 30
+    package var quotaBytes: Int? = Defaults.quotaBytes
     /// How often the leader writes the rest of long leases into the log; nil for never.
     package var checkpointInterval: Duration?
     /// `--max-learners`: the limit that this member's additions of learners name.
-    package var learnersMax = 1
+    package var learnersMax = Defaults.learnersMax
 
     package init() {}
 }
