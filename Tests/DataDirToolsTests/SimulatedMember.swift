@@ -146,12 +146,22 @@ final class SimulatedMember {
         }
     }
 
-    // MARK: The two judges
+    // MARK: The judges
 
     func verify() throws -> Captured {
         let storage = storage
         return try Captured.run { output, progress throws(DumpError) in
             try Verification.run("/data", storage, output, progress)
+        }
+    }
+
+    /// Returns why `--check` refuses the data dir, or nil.
+    func check() -> String? {
+        do throws(RecoveryError) {
+            _ = try StartPreview("/data", walPath: directory.walPath, storage: storage)
+            return nil
+        } catch {
+            return error.description
         }
     }
 

@@ -3,6 +3,7 @@ import DataDirTools
 import Foundation
 import RaftModel
 import StateMachine
+import StateRecovery
 import Storage
 import StorageIO
 import TestSupport
@@ -307,6 +308,9 @@ import Testing
                     try Verification.run(path, PosixStorage(), output, progress)
                 }
                 if !verified.isWell { Issue.record("\(verified.text)") }
+                let preview = try StartPreview(
+                    path, walPath: "\(path)/member/wal", storage: PosixStorage())
+                #expect(preview.lostIndex == nil)
                 var dump = StoreDump()
                 dump.directory = path
                 let made = dump

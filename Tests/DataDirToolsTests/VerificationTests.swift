@@ -71,7 +71,9 @@ import Testing
                     UInt64(1 + random.below(8)), term: UInt64(1 + random.below(3)))
             }
             let verified = try member.verify()
+            let refusal = member.check()
             let starts = member.starts()
+            #expect((refusal == nil) == starts, "seed \(seed): \(refusal ?? "accepted")")
             counts[starts, default: 0] += 1
             #expect(verified.isWell == starts, "seed \(seed): \(verified.text)")
         }

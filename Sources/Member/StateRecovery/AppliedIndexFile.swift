@@ -1,4 +1,6 @@
+import Cluster
 package import RaftModel
+package import StateMachine
 package import Storage
 package import StorageIO
 
@@ -8,7 +10,7 @@ package import StorageIO
 /// itself does not show that anything is missing, but this file does.
 ///
 /// A lower bound is enough for that, so the index is written only now and then, without a sync. The
-/// bytes are those of a `CommitMark` with an empty boot id, which older kvds read as a lower bound,
+/// bytes are those of a `CommitMark` with an empty boot id, which kvd 0.1 reads as a lower bound,
 /// too.
 package struct AppliedIndexFile<IO: FileStorage>: Sendable {
     private let path: String
@@ -43,5 +45,21 @@ extension CommitMarkContents {
     /// log is long enough, or if the mark is another member's.
     package func lostIndex(of member: MemberID, logEndingAt lastIndex: UInt64) -> UInt64? {
         member == self.member && values.commit > lastIndex ? values.commit : nil
+    }
+}
+
+extension MemberState {
+    /// Whether the next entry is committed, although the log of `member` does not say so.
+    ///
+    /// It is if the member has applied it. And the only voter commits an entry by saving it, and
+    /// answers before its log says so. A conf change may end that.
+    ///
+    /// - Parameter mark: must be read before the log. A later one may belong to entries that have
+    ///   replaced those that were read.
+    package func knowsCommitted(
+        _ entry: Entry, savedBy member: MemberID, mark: CommitMarkContents?
+    ) -> Bool {
+        if let mark, mark.member == member, entry.index <= mark.values.commit { return true }
+        return entry.kind == .normal && membership.ids == [member]
     }
 }

@@ -11,21 +11,22 @@ import V3Store
 ///     import ─▶ the committed entries ─▶ a snapshot of kvd ─▶ the log names it ─▶ the member runs
 ///
 /// A crash before the snapshot has its name leaves etcd's files, and the next start begins again.
-/// Afterwards an older kvd refuses the dir. Raft's log begins at the snapshot, so a new member gets
+/// Afterwards kvd 0.2 refuses the dir. Raft's log begins at the snapshot, so a new member gets
 /// that and not etcd's entries.
-extension Recovery {
-    /// Returns whether v3 data were imported.
-    func importEtcdData(
-        _ directory: DataDirectory<IO>, _ logger: Logger
+extension EtcdImport {
+    /// Returns whether v3 data were imported into `state`, which is that of a `StartingPoint`.
+    static func run(
+        into state: MemberState, isSnapshotOwn: Bool, _ directory: DataDirectory<some FileStorage>,
+        _ logger: Logger
     ) throws(RecoveryError) -> Bool {
-        guard EtcdImport.isOpen(for: state),
+        guard isOpen(for: state),
             let source = try EtcdImport(
                 snapPath: directory.snapPath, walPath: directory.walPath,
-                after: EtcdImport.Base(index: snapshot.index, isOwn: hasOwnSnapshot),
+                after: Base(index: state.appliedIndex, isOwn: isSnapshotOwn),
                 storage: directory.storage),
             source.fate == .imported
         else { return false }
-        try checkIsOwn(source, directory)
+        try source.checkIsOwn(directory)
         logger.notice("importing the v3 data of \(source.databasePath)")
         var pace = ProgressPace()
         try source.load(into: state, storage: directory.storage) { read, total in
@@ -36,19 +37,19 @@ extension Recovery {
 
     /// A member that has continued a database has renamed it and saved a snapshot. So a dir with
     /// neither has got another `snap` since, on which the log must not be replayed.
-    private func checkIsOwn(
-        _ source: EtcdImport, _ directory: DataDirectory<IO>
-    ) throws(RecoveryError) {
+    private func checkIsOwn(_ directory: DataDirectory<some FileStorage>) throws(RecoveryError) {
         let names = try RecoveryError.disk { () throws(StorageError) in
             try directory.storage.list(directory.snapPath)
         }
-        guard source.isAdopted, directory.etcdDatabases == [.current],
+        guard isAdopted, directory.etcdDatabases == [.current],
             !names.contains(where: { $0.hasSuffix(".ksnap") || $0.hasSuffix(".broken") }),
             RunNote(directory.path, storage: directory.storage).exists
         else { return }
-        throw RecoveryError(restored: source.databasePath, besideOldLogOf: directory)
+        throw RecoveryError(restored: databasePath, besideOldLogOf: directory)
     }
+}
 
+extension Recovery {
     /// Saves the state after the committed entries.
     mutating func saveImport(
         _ directory: DataDirectory<IO>, _ options: Options

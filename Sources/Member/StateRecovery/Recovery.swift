@@ -8,7 +8,7 @@ package import StorageIO
 
 /// The state of a member that starts, as read from its data dir.
 ///
-///     newest snapshot that the log contains ─▶ the log after it ─▶ are applied entries missing?
+///     StartingPoint: a snapshot and the log after it ─▶ are applied entries missing?
 ///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
 ///       ─▶ StreamedReplay: the committed entries; once, around it, the import from an etcd 3
 ///       ─▶ the first entries of a new cluster ─▶ --force-new-cluster ─▶ the vote record
@@ -30,7 +30,7 @@ package struct Recovery<IO: FileStorage> {
     /// Whether the snapshot is one of kvd's.
     package internal(set) var hasOwnSnapshot: Bool
     /// The snapshots that are newer than `snapshot`, and that the log does not contain.
-    var passedOver: [SnapshotName] = []
+    let passedOver: [SnapshotName]
 
     /// Whether etcd wrote the data dir.
     package var isEtcds: Bool {
@@ -127,7 +127,8 @@ package struct Recovery<IO: FileStorage> {
         try SnapshotDirectory(directory.snapPath, storage: directory.storage)
             .setAside(passedOver, because: "the log does not contain it", options.logger)
         if log.report.writer != .kvd { describeEtcd(options.logger) }
-        let isImporting = try importEtcdData(directory, options.logger)
+        let isImporting = try EtcdImport.run(
+            into: state, isSnapshotOwn: hasOwnSnapshot, directory, options.logger)
         let tail = isImporting ? KeptTail(entryCount: 0) : options.keptTail
         try replay(directory.storage, keeping: tail, options)
         if isImporting { try saveImport(directory, options) }
@@ -170,10 +171,15 @@ package struct Recovery<IO: FileStorage> {
     /// A log that lost its end may have lost the last vote, which the vote record still has.
     private mutating func recallVote() {
         guard let (term, vote) = vote.recalled else { return }
-        let state = log.hardState
-        guard term > state.term || (term == state.term && state.vote == .none && vote != .none)
-        else { return }
-        (log.hardState.term, log.hardState.vote) = (term, vote)
+        log.hardState.recall(term: term, vote: vote)
+    }
+}
+
+extension HardState {
+    /// Takes over a promise if it is later than this one.
+    package mutating func recall(term: UInt64, vote: MemberID) {
+        guard term > self.term || (term == self.term && self.vote == .none) else { return }
+        (self.term, self.vote) = (term, vote)
     }
 }
 

@@ -1,6 +1,8 @@
 /// A member's state in files: connects `StateMachine` with `Storage`.
 ///
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
+///     data dir ─▶ StartPreview                  the same without a write or a lock, for --check
+///     snapshots, log ─▶ StartingPoint           what both go on from
 ///     files copied into it ─▶ MixedFiles        one history, or a refusal; `RunNote` shows a copy
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with

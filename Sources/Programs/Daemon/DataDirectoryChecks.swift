@@ -156,7 +156,7 @@ struct DataDirectoryChecks {
                     + "them out or refuses them, so they are not checked")
             return findings
         }
-        do throws(DumpError) {
+        do throws(RecoveryError) {
             let preview = try StartPreview(path, walPath: configuration.walPath, storage: storage)
             if let index = preview.lostIndex, !configuration.forcesNewCluster {
                 findings.refuse(

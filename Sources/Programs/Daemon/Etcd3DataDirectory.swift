@@ -1,5 +1,4 @@
 import Cluster
-import DataDirTools
 import EtcdFiles
 import Logging
 import ServerSettings

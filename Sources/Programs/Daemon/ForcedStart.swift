@@ -1,11 +1,11 @@
 import Addresses
 import Cluster
-import DataDirTools
 import Logging
 import NIOCore
 import PeerTransport
 import RaftModel
 import ServerSettings
+import StateRecovery
 import Storage
 import StorageIO
 

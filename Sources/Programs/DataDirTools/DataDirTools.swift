@@ -11,11 +11,11 @@
 ///
 /// They show both key spaces. On the dir of an etcd 3 they import its v3 data as a start would.
 ///
-/// The server's checks before a start use `LogSearch` and `StartPreview`.
+/// The server's checks before a start use `LogSearch`.
 ///
 /// Data flow: `MemberFiles` finds the files. `LogScan` visits the log's records, `DecodedRecord`
-/// decodes them, and `LogDump` writes them to an `Output`. `LogCheck` tells whether a start would
-/// accept the log. For a store, `StateSource` loads the newest suitable snapshot, and `LogFollower`
+/// decodes them, and `LogDump` writes them to an `Output`. `LogCheck` asks the start's reader
+/// about the log. For a store, `StateSource` loads the newest suitable snapshot, and `LogFollower`
 /// applies the committed entries after it.
 ///
 /// The commands only read a member's files and take no lock, so a server may be running on them.

@@ -1,10 +1,14 @@
-import Cluster
 import ProtoWire
 import RaftModel
 import StateMachine
+import StateRecovery
 import Storage
 
-/// Applies the committed entries of a log while the log is read.
+/// Applies the committed entries of a log while the log is read, up to a `RestorePoint`.
+///
+/// A start verifies its whole log first. This reads no further than its target, which may lie
+/// before damage, or early in a large archive. It checks records by the start's `LogReplay`, and
+/// applies entries by the start's `ReplayedLog`.
 ///
 /// Keeps only the entries that may not be committed, so a log of any length takes no more memory
 /// than its store.
@@ -19,6 +23,7 @@ final class LogFollower {
     private let snapshot: WALSnapshotRecord
     private let target: RestorePoint
     private(set) var replay: LogReplay
+    private var replayed: ReplayedLog
     private var commit: UInt64 = 0
     private(set) var problem: Problem?
     /// Whether the target has been reached.
@@ -26,10 +31,11 @@ final class LogFollower {
     /// The time of the first SYNC after the target time, in Unix nanoseconds.
     private(set) var laterTime: Int64?
 
-    /// - Parameter state: the state at `snapshot`.
-    init(_ state: MemberState, from snapshot: WALSnapshotRecord, until target: RestorePoint) {
-        (self.state, self.snapshot, self.target) = (state, snapshot, target)
-        replay = LogReplay(from: snapshot)
+    /// - Parameter state: the state of a snapshot, or the empty one.
+    init(_ state: MemberState, until target: RestorePoint) {
+        (self.state, self.target) = (state, target)
+        snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
+        (replay, replayed) = (LogReplay(from: snapshot), ReplayedLog(reading: state))
         isDone = snapshot.index > 0 && target.isReached(by: state)
     }
 
@@ -52,7 +58,7 @@ final class LogFollower {
         }
         if record.type == .state || record.type == .snapshot {
             commit = max(commit, replay.hardState.commit)
-            applyCommitted()
+            applyEntries { $0.index <= commit }
         }
         return problem == nil && !isComplete
     }
@@ -62,26 +68,12 @@ final class LogFollower {
 
     /// Call at the end of the log.
     ///
-    /// - Parameter applied: an index that the member is known to have applied.
-    func finish(applied: UInt64) {
+    /// - Parameter mark: see `MemberState.knowsCommitted`.
+    func finish(mark: CommitMarkContents?) {
         guard problem == nil, !isComplete else { return }
-        if let code = replay.finish() {
-            problem = reason(code)
-            return
-        }
-        commit = max(commit, applied)
-        applyCommitted()
-        applyWritesOfSoleVoter()
-    }
-
-    /// The only voter commits an entry by saving it, and answers before its log says so. A conf
-    /// change may end that.
-    private func applyWritesOfSoleVoter() {
-        guard let own = replay.metadata?.memberID, state.membership.ids == [own],
-            let last = ForcedCluster.kept(replay.entries, commit: commit).last
-        else { return }
-        commit = max(commit, last.index)
-        applyCommitted()
+        problem = replay.finish().map(reason)
+        guard let own = replay.metadata?.memberID else { return }
+        applyEntries { $0.index <= commit || state.knowsCommitted($0, savedBy: own, mark: mark) }
     }
 
     private func reason(_ code: WALError.Code) -> Problem {
@@ -98,10 +90,10 @@ final class LogFollower {
         }
     }
 
-    private func applyCommitted() {
+    private func applyEntries(while isCommitted: (Entry) -> Bool) {
         guard replay.hasSnapshot else { return }
         for entry in replay.entries {
-            guard entry.index <= commit, problem == nil, !isDone else { break }
+            guard problem == nil, !isDone, isCommitted(entry) else { break }
             apply(entry)
         }
         replay.advanceSnapshot(to: state.appliedIndex)
@@ -112,7 +104,7 @@ final class LogFollower {
             (isDone, laterTime) = (true, synced)
             return
         }
-        if let text = state.follow(entry) {
+        if let text = replayed.follow(entry, on: state) {
             problem = .broken(text)
             return
         }
@@ -127,5 +119,20 @@ final class LogFollower {
             }
             return view.leaderTime &+ (WallStamp(view)?.offset ?? 0)
         }
+    }
+}
+
+extension ReplayedLog {
+    /// A tool needs no voters, and reads on after the removal of the log's member.
+    init(reading state: MemberState) {
+        var start = SnapshotMetadata()
+        (start.index, start.term) = (state.appliedIndex, state.appliedTerm)
+        self.init(after: start, state, member: nil)
+    }
+
+    /// Applies the next entry. Returns why it cannot be applied, or nil.
+    mutating func follow(_ entry: Entry, on state: MemberState) -> String? {
+        _ = apply(entry, to: state, monotonic: 0, wall: 0)
+        return problem
     }
 }

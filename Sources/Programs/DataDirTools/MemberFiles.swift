@@ -103,10 +103,6 @@ package struct MemberFiles: Equatable, Sendable {
 
     // MARK: What lies there
 
-    /// A running server makes snapshots and then releases segments that a tool may be about to
-    /// read. The tool then reads again, at most this many times.
-    static let attemptsMax = 10
-
     /// The member's snapshots, newest first. Each file's path is `directory.path(of: name)`.
     func snapshots<IO: FileStorage>(
         _ storage: IO

@@ -57,6 +57,7 @@ extension Progress {
         for target: RestorePoint = .end, _ storage: some FileStorage
     ) throws(DumpError) -> MemberState {
         let state = MemberState()
+        state.acceptsAnyVersion = true
         if let snapshot { state.restore(snapshot.image, monotonic: 0) }
         guard importsEtcdData, EtcdImport.isOpen(for: state), let snapPath = files.snapPath else {
             return state

@@ -53,7 +53,6 @@ struct SavedState {
             from: snapshot, files, importsEtcdData: importsEtcdData, storage)
         guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
         else { return nil }
-        state.acceptsAnyVersion = true
         try apply(log.entries, to: state, files)
         return SavedState(state: state, notes: log.notes)
     }
@@ -61,8 +60,9 @@ struct SavedState {
     private static func apply(
         _ entries: [Entry], to state: MemberState, _ files: MemberFiles
     ) throws(DumpError) {
+        var replayed = ReplayedLog(reading: state)
         for entry in entries {
-            guard let problem = state.follow(entry) else { continue }
+            guard let problem = replayed.follow(entry, on: state) else { continue }
             throw DumpError(
                 "\(files.walPath): \(problem). What is in "
                     + "front of it can be had with --at-index \(entry.index - 1).")

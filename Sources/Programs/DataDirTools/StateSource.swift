@@ -18,8 +18,6 @@ struct StateSource {
 
     struct Options {
         var target = RestorePoint.end
-        /// Refuses the entries and cluster versions that stop a server.
-        var isStrict = false
         /// If false, the dir of an etcd 3 yields only its v2 state.
         var importsEtcdData = true
         /// A directory with further snapshots.
@@ -67,18 +65,11 @@ struct StateSource {
     private static func replay(
         _ files: MemberFiles, _ options: Options, _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
-        for _ in 0..<MemberFiles.attemptsMax {
-            let snapshots = try snapshots(files, options, storage)
-            do throws(DumpError) {
-                return try replay(files, from: snapshots, options, storage, progress)
-            } catch {
-                // A running server may have released segments since.
-                guard try self.snapshots(files, options, storage) != snapshots else {
-                    throw error
-                }
-            }
-        }
-        throw DumpError("\(files.walPath) changes faster than it can be read. Try again.")
+        try LiveFiles.read(
+            files.walPath,
+            snapshots: { () throws(DumpError) in try snapshots(files, options, storage) },
+            failure: { DumpError($0) }
+        ) { paths throws(DumpError) in try replay(files, from: paths, options, storage, progress) }
     }
 
     private static func replay(
@@ -150,35 +141,31 @@ struct StateSource {
         let state = try progress.makeState(
             from: loaded, files, importsEtcdData: options.importsEtcdData, for: options.target,
             storage)
-        state.acceptsAnyVersion = !options.isStrict
-        let target = options.target
-        let snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
-        let follower = LogFollower(state, from: snapshot, until: target)
-        // Read the applied index before the log, which then contains it. A later one may belong to
-        // entries that have replaced those that were read.
+        let (target, index) = (options.target, state.appliedIndex)
+        let follower = LogFollower(state, until: target)
         let mark = try files.mark(storage)
-        let scan = try progress.readLog(
-            files.walPath, storage, from: snapshot.index > 0 ? snapshot.index : nil
-        ) { follower.take($0) }
-        let metadata = follower.replay.metadata
-        follower.finish(
-            applied: mark?.member == metadata?.memberID ? mark?.values.commit ?? 0 : 0)
+        let scan = try progress.readLog(files.walPath, storage, from: index > 0 ? index : nil) {
+            follower.take($0)
+        }
+        follower.finish(mark: mark)
         switch follower.problem {
         case .otherSnapshot(let text) where loaded != nil:
-            passedOver.append("snapshot of index \(snapshot.index): \(text)")
+            passedOver.append("snapshot of index \(index): \(text)")
             return nil
         case .otherSnapshot(let text)?, .broken(let text)?:
             throw failure(scan, "\(files.walPath): \(text)", state, passedOver)
         case nil: break
         }
         try check(target, follower, scan, files, passedOver)
-        guard let metadata else {
+        guard let metadata = follower.replay.metadata else {
             throw DumpError("\(files.walPath): the log does not say whose it is.")
         }
+        var hardState = follower.replay.hardState
+        if let vote = try files.vote(storage), vote.member == metadata.memberID {
+            hardState.recall(term: vote.term, vote: vote.vote)
+        }
         return StateSource(
-            state: state, metadata: metadata,
-            hardState: try promised(files, follower.replay.hardState, metadata, storage),
-            tail: follower.replay.entries)
+            state: state, metadata: metadata, hardState: hardState, tail: follower.replay.entries)
     }
 
     /// Throws if the target was not reached, or if damage precedes it.
@@ -241,18 +228,5 @@ struct StateSource {
             text += " What is in front of it can be had with --at-index \(state.appliedIndex)."
         }
         return DumpError(text)
-    }
-
-    private static func promised(
-        _ files: MemberFiles, _ state: HardState, _ metadata: WALMetadata,
-        _ storage: some FileStorage
-    ) throws(DumpError) -> HardState {
-        guard let vote = try files.vote(storage), vote.member == metadata.memberID,
-            vote.term >= state.term
-        else { return state }
-        var state = state
-        if vote.term > state.term || state.vote == .none { state.vote = vote.vote }
-        state.term = vote.term
-        return state
     }
 }

@@ -2,6 +2,7 @@ import Cluster
 package import RaftModel
 
 /// The committed entries that a start has applied to the snapshot's state before the engine runs.
+/// The tools apply entries through it, too.
 package struct ReplayedLog: Sendable {
     /// An applied entry after which the member must not serve.
     package enum Stop: Equatable, Sendable {
@@ -17,11 +18,15 @@ package struct ReplayedLog: Sendable {
     /// The size of the applied entries' data.
     package private(set) var dataBytes = 0
     package private(set) var stop: Stop?
-    private let member: MemberID
+    /// Names the entry at which a server would stop, unless that entry removes the member.
+    package private(set) var problem: String?
+    private let member: MemberID?
     private var isOver = false
 
-    /// - Parameter state: the state of `snapshot`.
-    package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID) {
+    /// - Parameters:
+    ///   - state: the state of `snapshot`.
+    ///   - member: the replay ends with its removal. With nil it goes on.
+    package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID?) {
         (snapshotIndex, snapshotKeyBytes) = (snapshot.index, state.keyBytes)
         (end, self.member) = (snapshot, member)
     }
@@ -36,14 +41,14 @@ package struct ReplayedLog: Sendable {
         switch state.apply(entry, monotonic: monotonic, wall: wall) {
         case .nothing, .confChange(_, .failure): break
         case .command(let outcome):
-            if let note = outcome.note { clusterChanged(note) }
+            if let note = outcome.note { clusterChanged(note, at: entry.index) }
         case .confChange(let change, .success(let effect)):
             if let change { changeVoters(change) }
-            if case .removed(member) = effect { halt(with: .removed) }
-        default:
-            // The entry is not applied, such as an unknown one. The engine meets it again.
-            isOver = true
-            return false
+            if case .removed(let id) = effect, id == member { halt(with: .removed) }
+        case .unknown(let text):
+            return refuse("entry \(entry.index) is no command of this kvd: \(text)")
+        case .conflict(let conflict): return refuse("at entry \(entry.index) \(conflict)")
+        case .unfinished: return refuse(nil)
         }
         (end.index, end.term) = (entry.index, entry.term)
         dataBytes += entry.data.count
@@ -51,10 +56,18 @@ package struct ReplayedLog: Sendable {
         return true
     }
 
-    private mutating func clusterChanged(_ note: Applied.ClusterNote) {
+    /// The entry is not applied, so the engine meets it again.
+    private mutating func refuse(_ problem: String?) -> Bool {
+        (self.problem, isOver) = (problem, true)
+        return false
+    }
+
+    private mutating func clusterChanged(_ note: Applied.ClusterNote, at index: UInt64) {
         switch note {
-        case .learner(member, .success(.removed)): halt(with: .removed)
-        case .versionTooHigh(let text, _): halt(with: .versionTooHigh(text))
+        case .learner(let id, .success(.removed)) where id == member: halt(with: .removed)
+        case .versionTooHigh(let text, let fault):
+            problem = "entry \(index) needs a newer kvd: \(fault.dropLast())"
+            halt(with: .versionTooHigh(text))
         default: break
         }
     }

@@ -41,6 +41,12 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
         return directory
     }
 
+    /// Returns the dir without its locks, for a caller that only reads.
+    package static func unlocked(_ path: String, storage: IO, walPath: String) -> DataDirectory {
+        DataDirectory(
+            storage: storage, path: path, walPath: walPath, locks: [], logLock: LogLock(nil))
+    }
+
     /// Whether the log's directory has any file other than prepared segments and the file system's
     /// own.
     public func hasWAL() throws(DataDirectoryError) -> Bool {

@@ -32,6 +32,8 @@ public struct LogReader<IO: FileStorage> {
 
     private let storage: IO
     private let directory: String
+    /// Whether a server may be writing to the log.
+    private let isLive: Bool
     private var replay: LogReplay
     private var report = RecoveryReport()
     private var closed: [WALSegmentName] = []
@@ -53,13 +55,24 @@ public struct LogReader<IO: FileStorage> {
         ).log
     }
 
+    /// Reads the log as a start does, while a server may be writing to it. Keeps no entries.
+    package static func inspect(
+        _ directory: String, storage: IO, from snapshot: WALSnapshotRecord,
+        progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
+    ) throws(WALError) -> RecoveredLog {
+        try readWithTail(
+            directory, storage: storage, from: snapshot, expecting: nil, keepsEntries: false,
+            isLive: true, progress: progress
+        ).log
+    }
+
     static func readWithTail(
         _ directory: String, storage: IO, from snapshot: WALSnapshotRecord,
-        expecting expected: WALMetadata?, keepsEntries: Bool = true,
+        expecting expected: WALMetadata?, keepsEntries: Bool = true, isLive: Bool = false,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (log: RecoveredLog, tail: Tail) {
         var reader = LogReader(
-            storage: storage, directory: directory,
+            storage: storage, directory: directory, isLive: isLive,
             replay: LogReplay(from: snapshot, keepsEntries: keepsEntries))
         let segments = try reader.segmentsToRead()
         if let progress {
@@ -77,7 +90,8 @@ public struct LogReader<IO: FileStorage> {
         var log = try reader.finish(expecting: expected)
         if !keepsEntries {
             log.storedEntries = StoredEntries(
-                directory: directory, segments: Array(segments), positions: reader.replay.positions)
+                directory: directory, segments: Array(segments), positions: reader.replay.positions,
+                isLive: isLive)
         }
         return (log, tail)
     }
@@ -140,12 +154,15 @@ public struct LogReader<IO: FileStorage> {
         _ name: WALSegmentName, rolling: CRC32C?, isLast: Bool
     ) throws(WALError) -> Tail {
         let path = "\(directory)/\(name)"
-        let (scanner, verdict) = try WAL<IO>.rethrowing(path) { () throws(StorageError) in
-            let window = try SegmentWindow(
+        let open = { [storage, progress] () throws(StorageError) in
+            try SegmentWindow(
                 try storage.open(path, for: .reading), progress: progress.map { $0.add })
-            var scanner = SegmentScanner(window, sequence: name.sequence, rolling: rolling)
-            let stop = try scanner.run(&replay)
-            return (scanner, try SegmentEnd(on: stop, of: scanner, replay, isLast: isLast))
+        }
+        let reopen = isLive ? open : nil
+        let (scanner, verdict) = try WAL<IO>.rethrowing(path) { () throws(StorageError) in
+            var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
+            let end = try scanner.readToEnd(&replay, isLast: isLast, reopen: reopen)
+            return (scanner, end)
         }
         var junkEnd = scanner.offset
         switch verdict {

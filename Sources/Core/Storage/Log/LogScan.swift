@@ -106,37 +106,25 @@ package struct LogScan<IO: FileStorage> {
     private mutating func scan(
         _ path: String, _ name: WALSegmentName, isLast: Bool
     ) throws(StorageError) -> SegmentScanner {
-        var scanner = SegmentScanner(
-            try SegmentWindow(try storage.open(path, for: .reading)), sequence: name.sequence,
-            rolling: rolling)
-        var retriedAt = -1
+        let open = { [storage] () throws(StorageError) in
+            try SegmentWindow(try storage.open(path, for: .reading))
+        }
+        var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
         while true {
-            do throws(StorageError) {
-                let stop = try scanner.run(&replay)
-                let verdict = try SegmentEnd(on: stop, of: scanner, replay, isLast: isLast)
-                switch verdict {
-                case .clean: return scanner
-                case .torn(let reason, let dataEnd):
-                    summary.cut = RecoveryReport.Cut(
-                        file: path, offsetBytes: scanner.offset,
-                        bytes: dataEnd - scanner.offset, reason: reason)
-                    return scanner
-                case .wrong where retriedAt != scanner.offset:
-                    break
-                case .wrong(let code, let offset, let recordNumber, let goodIndices):
-                    let error = WALError(
-                        code, file: path, offsetBytes: offset, recordNumber: recordNumber,
-                        goodIndices: goodIndices)
-                    try record(error, of: scanner)
-                    guard !isOver, try passDamage(&scanner) else { return scanner }
-                    continue
-                }
-            } catch  where error.operation == .read && retriedAt != scanner.offset {
-                // A running server has cut the segment and begun the next one.
+            switch try scanner.readToEnd(&replay, isLast: isLast, reopen: open) {
+            case .clean: return scanner
+            case .torn(let reason, let dataEnd):
+                summary.cut = RecoveryReport.Cut(
+                    file: path, offsetBytes: scanner.offset, bytes: dataEnd - scanner.offset,
+                    reason: reason)
+                return scanner
+            case .wrong(let code, let offset, let recordNumber, let goodIndices):
+                let error = WALError(
+                    code, file: path, offsetBytes: offset, recordNumber: recordNumber,
+                    goodIndices: goodIndices)
+                try record(error, of: scanner)
+                guard !isOver, try passDamage(&scanner) else { return scanner }
             }
-            // Reads again, because a running server may have been writing here.
-            retriedAt = scanner.offset
-            scanner.window = try SegmentWindow(try storage.open(path, for: .reading))
         }
     }
 

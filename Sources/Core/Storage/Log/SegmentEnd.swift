@@ -85,3 +85,28 @@ enum SegmentEnd {
         return try !scanner.isAtBrokenMarker()
     }
 }
+
+extension SegmentScanner {
+    /// Feeds `replay` the rest of the segment, and classifies its end.
+    ///
+    /// - Parameter reopen: is given if a server may be writing to the segment. A place that seems
+    ///   damaged is then read a second time.
+    mutating func readToEnd(
+        _ replay: inout some RecordReplay, isLast: Bool,
+        reopen: (() throws(StorageError) -> SegmentWindow)?
+    ) throws(StorageError) -> SegmentEnd {
+        var retriedAt = -1
+        while true {
+            do throws(StorageError) {
+                let stop = try run(&replay)
+                let end = try SegmentEnd(on: stop, of: self, replay, isLast: isLast)
+                if case .refused = stop { return end }
+                guard case .wrong = end, reopen != nil, retriedAt != offset else { return end }
+            } catch  where error.operation == .read && reopen != nil && retriedAt != offset {
+                // The server has cut the segment and begun the next one.
+            }
+            retriedAt = offset
+            if let reopen { window = try reopen() }
+        }
+    }
+}

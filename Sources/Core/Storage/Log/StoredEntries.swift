@@ -23,6 +23,8 @@ package struct StoredEntries: Sendable {
     let directory: String
     let segments: [WALSegmentName]
     let positions: EntryPositions
+    /// Whether a server may be writing to the log.
+    let isLive: Bool
 
     /// The size of all entry records that `read` passes, valid or not.
     package var sizeBytes: Int { positions.recordBytes }
@@ -37,12 +39,13 @@ package struct StoredEntries: Sendable {
         for name in segments where !filter.isDone {
             let path = "\(directory)/\(name)"
             let end: SegmentEnd
+            let open = { () throws(StorageError) in
+                try SegmentWindow(try storage.open(path, for: .reading))
+            }
             do throws(StorageError) {
-                let window = try SegmentWindow(try storage.open(path, for: .reading))
-                var scanner = SegmentScanner(window, sequence: name.sequence, rolling: rolling)
-                let stop = try scanner.run(&filter)
+                var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
                 // All entries were intact at the first reading, so no write is torn before them.
-                end = try SegmentEnd(on: stop, of: scanner, filter, isLast: false)
+                end = try scanner.readToEnd(&filter, isLast: false, reopen: isLive ? open : nil)
                 rolling = scanner.rolling
             } catch {
                 throw WALError(.storage(error), file: path)

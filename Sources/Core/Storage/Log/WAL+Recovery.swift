@@ -19,10 +19,11 @@ extension WAL {
         return try open(verified, in: directory, storage: storage, options: options)
     }
 
-    /// A log that is locked and was read, and that nothing was written to.
+    /// A log that was read, and that nothing was written to.
     package struct Verified: Sendable {
-        fileprivate let locked: LockedSegment<IO>
-        fileprivate let log: RecoveredLog
+        /// nil for a data dir without locks, whose log cannot be opened.
+        fileprivate let locked: LockedSegment<IO>?
+        package let log: RecoveredLog
         fileprivate let tail: LogReader<IO>.Tail
     }
 
@@ -37,16 +38,17 @@ extension WAL {
     }
 
     /// The first half of `recover`, which only reads. It uses the lock that `directory` holds.
+    /// A server may be writing to a dir that is `unlocked`.
     ///
     /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
     package static func verify(
         in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord,
         keepsEntries: Bool = true, progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> Verified {
-        let locked =
-            if let held = directory.logLock.segment { held } else {
-                try lock(directory.walPath, directory.storage)
-            }
+        var locked = directory.logLock.segment
+        if locked == nil, !directory.locks.isEmpty {
+            locked = try lock(directory.walPath, directory.storage)
+        }
         return try verify(
             locked, in: directory.walPath, storage: directory.storage, from: snapshot,
             expecting: nil, keepsEntries: keepsEntries, progress: progress)
@@ -65,20 +67,21 @@ extension WAL {
     /// The caller locks the log before it is read, because a server that is stopping may still
     /// write.
     private static func verify(
-        _ locked: LockedSegment<IO>, in directory: String, storage: IO,
+        _ locked: LockedSegment<IO>?, in directory: String, storage: IO,
         from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, keepsEntries: Bool,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)?
     ) throws(WALError) -> Verified {
         let (log, tail) = try LogReader<IO>.readWithTail(
             directory, storage: storage, from: snapshot, expecting: expected,
-            keepsEntries: keepsEntries, progress: progress)
+            keepsEntries: keepsEntries, isLive: locked == nil, progress: progress)
         return Verified(locked: locked, log: log, tail: tail)
     }
 
     private static func open(
         _ verified: Verified, in directory: String, storage: IO, options: WALOptions
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
-        let (locked, log, tail) = (verified.locked, verified.log, verified.tail)
+        guard let locked = verified.locked else { preconditionFailure("a writer has the lock") }
+        let (log, tail) = (verified.log, verified.tail)
         let path = "\(directory)/\(tail.position.segment)"
         let file = locked.file
         let (hasReserve, sizeBytes) = try rethrowing(path) { () throws(StorageError) in

@@ -1,0 +1,92 @@
+package import Cluster
+import Logging
+import RaftModel
+import StateMachine
+package import Storage
+package import StorageIO
+
+/// The steps of `Recovery` that only read: the `StartingPoint`, the import from an etcd 3, and the
+/// committed entries. Takes no lock, so a server may be running on the data dir.
+package struct StartPreview {
+    package let identity: WALMetadata
+    /// As of the committed entries.
+    package let membership: Membership
+    /// The index that the member had applied, if the log ends before it.
+    package let lostIndex: UInt64?
+
+    /// The other members.
+    package var peers: [Member] { membership.listed.filter { $0.id != identity.memberID } }
+
+    /// Throws what a start would refuse the data dir for, or why the member would stop at an entry.
+    ///
+    /// - Parameter importsEtcdData: if false, the dir of an etcd 3 yields only its v2 state.
+    package init(
+        _ dataDirectory: String, walPath: String, importsEtcdData: Bool = true,
+        storage: some FileStorage
+    ) throws(RecoveryError) {
+        let directory = DataDirectory.unlocked(dataDirectory, storage: storage, walPath: walPath)
+        self = try LiveFiles.read(
+            walPath, snapshots: { () throws(RecoveryError) in try Self.snapshots(in: directory) },
+            failure: { RecoveryError("etcdmain", $0) }
+        ) { names throws(RecoveryError) in try StartPreview(directory, names, importsEtcdData) }
+    }
+
+    private init<IO: FileStorage>(
+        _ directory: DataDirectory<IO>, _ snapshots: [SnapshotName], _ importsEtcdData: Bool
+    ) throws(RecoveryError) {
+        let (storage, walPath) = (directory.storage, directory.walPath)
+        let silent = Logger(label: "etcdserver") { (_: String) in SwiftLogNoOpLogHandler() }
+        let options = Recovery<IO>.Options(
+            store: StateOptions(), wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
+        // Before the log, which then contains what a running server has applied.
+        let mark = try RecoveryError.disk { () throws(StorageError) in
+            try CommitMark.look(at: directory.markPath, storage: storage)
+        }
+        var damaged: [String] = []
+        let point: StartingPoint<IO>
+        do throws(RecoveryError) {
+            point = try StartingPoint.find(among: snapshots, in: directory, options) {
+                _, problem throws(RecoveryError) in
+                damaged.append(" Passed over: \(problem)")
+            }
+        } catch {
+            // A start logs these before it refuses.
+            throw RecoveryError(error.label, error.description + damaged.joined())
+        }
+        let (state, log) = (point.state, point.verified.log)
+        let member = log.metadata.memberID
+        if importsEtcdData {
+            _ = try EtcdImport.run(
+                into: state, isSnapshotOwn: point.hasOwnSnapshot, directory, silent)
+        }
+        let replay = StreamedReplay(
+            ReplayedLog(after: point.snapshot, state, member: member), state, monotonic: 0, wall: 0,
+            silent)
+        try RecoveryError.log { () throws(WALError) in
+            try replay.run(log, keeping: KeptTail(entryCount: 0), storage: storage)
+        }
+        // The engine would apply these.
+        var replayed = replay.replayed
+        for entry in replay.kept {
+            guard state.knowsCommitted(entry, savedBy: member, mark: mark),
+                replayed.apply(entry, to: state, monotonic: 0, wall: 0)
+            else { break }
+        }
+        if let problem = replayed.problem {
+            throw RecoveryError("etcdserver", "\(walPath): \(problem).")
+        }
+        (identity, membership) = (log.metadata, state.membership)
+        lostIndex = mark?.lostIndex(of: member, logEndingAt: log.lastIndex)
+    }
+
+    /// A start creates a missing `snap`.
+    private static func snapshots(
+        in directory: DataDirectory<some FileStorage>
+    ) throws(RecoveryError) -> [SnapshotName] {
+        let (path, storage) = (directory.snapPath, directory.storage)
+        return try RecoveryError.disk { () throws(StorageError) -> [SnapshotName] in
+            guard try storage.kind(of: path) == .directory else { return [] }
+            return try SnapshotDirectory(path, storage: storage).list()
+        }
+    }
+}

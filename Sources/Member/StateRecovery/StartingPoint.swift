@@ -1,0 +1,118 @@
+import Logging
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+/// The snapshot and the log that a member goes on from: the newest snapshot that is intact and that
+/// the log contains, or none. `Recovery` and `StartPreview` both begin here. Changes no file.
+struct StartingPoint<IO: FileStorage> {
+    let verified: WAL<IO>.Verified
+    /// The state of the snapshot.
+    let state: MemberState
+    /// Its index is 0 if there is none.
+    let snapshot: SnapshotMetadata
+    let snapshotStateBytes: Int
+    /// Whether the snapshot is one of kvd's.
+    let hasOwnSnapshot: Bool
+    /// The snapshots that are newer than `snapshot`, and that the log does not contain.
+    let passedOver: [SnapshotName]
+
+    /// - Parameter onDamage: is called for each snapshot that is damaged, with its problem.
+    static func find(
+        among names: [SnapshotName], in directory: DataDirectory<IO>,
+        _ options: Recovery<IO>.Options,
+        onDamage: (SnapshotName, String) throws(RecoveryError) -> Void
+    ) throws(RecoveryError) -> StartingPoint {
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
+        var passedOver: [SnapshotName] = []
+        for name in names {
+            let verification = LogVerification(
+                of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
+                snapshotBytes: fileBytes(of: name, snapshots), options.logger)
+            let loaded: LoadedSnapshot
+            do throws(SnapshotLoadError) { loaded = try snapshots.load(name) } catch {
+                guard case .damaged(let problem) = error else {
+                    throw RecoveryError("etcdserver", "\(error)")
+                }
+                try onDamage(name, problem)
+                continue
+            }
+            let verified: WAL<IO>.Verified
+            do throws(WALError) { verified = try verification.finish() } catch {
+                guard error.concernsOnlyTheSnapshot else { throw RecoveryError(error) }
+                // The member stopped while it took the snapshot over from a leader, so an older one
+                // and the log are all that it ever acknowledged.
+                options.logger.warning("snapshot \(name) is passed over: \(error.problem)")
+                passedOver.append(name)
+                continue
+            }
+            try checkCluster(loaded, name, verified.log, directory)
+            options.logger.info(
+                "loaded snapshot \(name): \(loaded.image.keyCounts) at index \(name.index)")
+            let point = StartingPoint(loaded, verified, passedOver, options)
+            try point.checkRestoreIsWhole(name, directory)
+            return point
+        }
+        let verified = try RecoveryError.log { () throws(WALError) in
+            try LogVerification(of: directory, after: .none, snapshotBytes: 0, options.logger)
+                .finish()
+        }
+        return StartingPoint(nil, verified, passedOver, options)
+    }
+
+    private init(
+        _ loaded: LoadedSnapshot?, _ verified: WAL<IO>.Verified, _ passedOver: [SnapshotName],
+        _ options: Recovery<IO>.Options
+    ) {
+        let log = verified.log
+        self.verified = verified
+        state = MemberState(options: options.store)
+        if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        // Another member's wall clock can differ from this one's.
+        if let header = loaded?.header, header.member == log.metadata.memberID {
+            state.clock.snapshotWasWritten(atWall: header.createdAt)
+        }
+        state.logOrigin = LogOrigin(
+            lastIndex: log.lastIndex, isEtcds: log.report.writer != .kvd,
+            writtenAt: options.logWrittenAt)
+        snapshot = loaded?.image.metadata ?? SnapshotMetadata()
+        snapshotStateBytes = loaded?.stateBytes ?? 0
+        (hasOwnSnapshot, self.passedOver) = (loaded?.header != nil, passedOver)
+    }
+
+    /// The snapshot may be another member's, because leaders send theirs, but not another
+    /// cluster's.
+    private static func checkCluster(
+        _ loaded: LoadedSnapshot, _ name: SnapshotName, _ log: RecoveredLog,
+        _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        guard let cluster = loaded.header?.cluster, cluster != log.metadata.clusterID else {
+            return
+        }
+        throw RecoveryError(
+            "etcdserver",
+            """
+            \(directory.snapPath)/\(name) is of cluster \(cluster), but the log in \
+            \(directory.walPath) of cluster \(log.metadata.clusterID): one of the two does not \
+            belong here. Move the snapshot out of the dir, or check --data-dir and --wal-dir
+            """)
+    }
+
+    /// A restored snapshot can have the index and term of an entry in the old log. Its own log
+    /// names it.
+    private func checkRestoreIsWhole(
+        _ name: SnapshotName, _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        guard state.hasOnlyUnstartedMembers, name.format == .etcd || !state.v3.view.isEmpty,
+            !verified.log.snapshots.contains(where: { $0.index == name.index })
+        else { return }
+        throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
+    }
+
+    /// Returns 0 for a file that cannot be read. Its load reports why.
+    private static func fileBytes(of name: SnapshotName, _ snapshots: SnapshotDirectory<IO>) -> Int
+    {
+        (try? snapshots.storage.open(snapshots.path(of: name), for: .reading).sizeBytes()) ?? 0
+    }
+}
