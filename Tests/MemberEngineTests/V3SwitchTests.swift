@@ -27,6 +27,22 @@ import V3Store
         #expect(cluster.tick(until: { cluster[old].state.v3.isOn }))
     }
 
+    @Test func aNameThatIsNotUTF8WaitsForEveryMember() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 3)
+        try #require(try propose(.v3Switch, on: leader, cluster).isReadable)
+        func addRole(_ name: [UInt8]) throws -> Refusal? {
+            let command = AuthCommand.roleAdd(.init(name: String(exactBytes: name)))
+            let entry = V3Entry(.auth(command), by: .member)
+            return try propose(.v3(entry), on: leader, cluster).refusal
+        }
+        let others = cluster.ids.filter { $0 != cluster.ids[leader] }
+        cluster[leader].setSupportsV3(others[0], true, byteNames: true)
+        #expect(try addRole([0x61]) == nil)
+        #expect(try addRole([0xff]) == .memberLacksByteNames(others[1]))
+        cluster[leader].setSupportsV3(others[1], true, byteNames: true)
+        #expect(try addRole([0xff]) == nil)
+    }
+
     @Test func aMemberThatWasAwayGetsTheKeysBySnapshot() throws {
         let (cluster, leader) = try EngineCluster.started(size: 3) {
             ($0.snapshotEntryCount, $0.catchUpEntries, $0.trimLogBytes) = (10, 1, 1)

@@ -22,7 +22,7 @@ extension MemberDriver {
         self.abilities[member] = abilities
         engine.setIsKvd(member, abilities.isKvd)
         engine.setOrdersProposals(member, abilities.ordersProposals)
-        engine.setSupportsV3(member, abilities.supportsV3)
+        engine.setSupportsV3(member, abilities.supportsV3, byteNames: abilities.keepsByteNames)
         noteV3(abilities.supportsV3, of: member)
         engine.setToleratesExpirySteps(member, abilities.toleratesExpirySteps)
         if !abilities.isKvd, knownKvds.remove(member) != nil {

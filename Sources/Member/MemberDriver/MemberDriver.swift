@@ -68,7 +68,7 @@ package final class MemberDriver<IO: MemberIO> {
     /// The members in the data dir's note.
     var notedKvds: Set<MemberID>
 
-    /// The members that have said that they lack the v3 API: see `isExcluded`.
+    /// The members whose `abilities` lack v3: see `isExcluded`. Each turn asks for them.
     var membersWithoutV3: Set<MemberID> = []
 
     /// Set during a clean stop.

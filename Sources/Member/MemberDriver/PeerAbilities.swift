@@ -2,10 +2,12 @@
 package struct PeerAbilities: Equatable, Sendable {
     /// Has the features of every released kvd. False for an etcd.
     package var isKvd: Bool
-    /// False for an older kvd, which sets its clock by the time up to which a SYNC removes keys.
+    /// False for a kvd before 0.3: it sets its clock by the time up to which a SYNC removes keys.
     package var toleratesExpirySteps = true
-    /// False for an older kvd and for an etcd.
+    /// False for a kvd before 0.3 and for an etcd.
     package var supportsV3: Bool
+    /// Keeps the bytes of v3 names that are not UTF-8. False for a kvd before 0.4.
+    package var keepsByteNames = false
     /// Accepts snapshots as files. Others get them as etcd's JSON, inside the message.
     package var takesSnapshotFiles: Bool
     /// Takes ordered proposals when it leads.

@@ -584,9 +584,9 @@ extension Engine {
         expirySteps.setIsTolerated(by: member, isTolerant)
     }
 
-    /// Records whether a member can apply v3 entries.
-    package func setSupportsV3(_ member: MemberID, _ isSupported: Bool) {
-        v3.setIsSupported(isSupported, by: member)
+    /// Records whether a member can apply v3 entries, and those with names that are not UTF-8.
+    package func setSupportsV3(_ member: MemberID, _ isSupported: Bool, byteNames: Bool = false) {
+        v3.setIsSupported(isSupported, byteNames: byteNames, by: member)
     }
 
     /// Why the cluster cannot take its first v3 write now; nil if it can, or if it has taken one.

@@ -51,10 +51,12 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case mayLackWrites
     /// A read requested a later index than this member reached in time.
     case behind(wanted: UInt64, at: UInt64)
-    /// v3 cannot be switched on, because that member is an older kvd or an etcd.
+    /// v3 cannot be switched on, because that member is an etcd or a kvd before 0.3.
     case memberLacksV3(String)
     /// v3 cannot be switched on, because that member has not announced its features.
     case memberUnheard(String)
+    /// A name is not UTF-8, and that member would apply the command differently.
+    case memberLacksByteNames(MemberID)
 
     /// The `cause` of the error 300 that clients see, with etcd's texts where it has one.
     package var description: String {
@@ -116,6 +118,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
             etcdserver: the first v3 write needs all members, and member \(member) does not \
             answer; start it, or remove it
+            """
+        case .memberLacksByteNames(let member):
+            """
+            a name is not UTF-8, and member \(member) has not announced that it takes such names. \
+            Start or upgrade that member
             """
         }
     }

@@ -128,7 +128,7 @@ extension RunningMember: PeerTransportDelegate {
         // An etcd has no features, and goes by its own clock.
         abilities.toleratesExpirySteps = features.isEmpty || features.contains(.expirySteps)
         abilities.supportsV3 = features.contains(.v3)
-        ByteNameSupport.shared.set(features.contains(.byteNames), by: peer)
+        abilities.keepsByteNames = features.contains(.byteNames)
         driver.learnt(abilities, of: peer)
     }
 

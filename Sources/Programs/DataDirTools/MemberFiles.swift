@@ -117,7 +117,9 @@ package struct MemberFiles: Equatable, Sendable {
 
     /// Returns nil unless an etcd 3 has left its database.
     func databasePath(_ storage: some FileStorage) -> String? {
-        snapPath.flatMap { (try? storage.kind(of: "\($0)/db")) == .file ? "\($0)/db" : nil }
+        snapPath.map(EtcdDatabaseName.current.path).flatMap {
+            (try? storage.kind(of: $0)) == .file ? $0 : nil
+        }
     }
 
     /// The size of all segments of the log.

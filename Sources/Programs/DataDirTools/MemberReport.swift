@@ -97,7 +97,8 @@ package struct MemberReport {
         output.line("snapshots:   \(snapshots.count)")
         for (name, bytes) in snapshots { output.line("  \(name) \(bytes) bytes") }
         for name in otherSnapshotFiles {
-            let use = name == "db" ? "the database of an etcd 3" : "not read by a start"
+            let isDatabase = name == EtcdDatabaseName.current.rawValue
+            let use = isDatabase ? "the database of an etcd 3" : "not read by a start"
             output.line("  \(name) (\(use))")
         }
         for line in start { output.line("start:       \(line)") }

@@ -11,7 +11,7 @@ struct PieceReader {
         case none, short, bad
     }
 
-    init(_ bytes: UnsafeRawBufferPointer, from offset: Int, isKept: Bool = false) {
+    init(_ bytes: UnsafeRawBufferPointer, from offset: Int, isKept: Bool) {
         (self.bytes, self.offset, self.isKept) = (bytes, offset, isKept)
     }
 

@@ -55,8 +55,6 @@ final class AuthService: V3Service {
         v3.unary { [unowned self] (call, request: Request, caller) in
             v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
                 try view.users.authorizeRoot(caller)
-                try ByteNameSupport.shared.check(
-                    command(request), v3.engine.membership, own: v3.member.memberID)
                 hidePassword(in: command(request), for: call) { [self] in propose($0, caller, call)
                 }
             }

@@ -40,13 +40,16 @@ package struct V3Duties {
 
     // MARK: The start of v3
 
-    mutating func setIsSupported(_ isSupported: Bool, by member: MemberID) {
-        support.set(isSupported, by: member)
+    mutating func setIsSupported(_ isSupported: Bool, byteNames: Bool, by member: MemberID) {
+        support.set(isSupported, byteNames: byteNames, by: member)
     }
 
-    /// Returns why a proposal cannot switch v3 on now, or nil.
+    /// Returns why another member could not apply a proposal, or nil.
     func refusal(of proposal: Proposal, _ state: MemberState) -> Refusal? {
         assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
+        if proposal.isV3, proposal.hasByteNames {
+            return support.refusalOfByteNames(state.membership, own: configuration.member)
+        }
         return proposal.switchesV3On ? support.refusal(state.membership, configuration) : nil
     }
 

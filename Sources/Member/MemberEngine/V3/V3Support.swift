@@ -8,8 +8,19 @@ import RaftModel
 struct V3Support {
     /// The members that have announced their features since this one started.
     private var announced: [MemberID: Bool] = [:]
+    /// The members that keep the bytes of a name that is not UTF-8, as kvd does from 0.4 on.
+    private var withByteNames: Set<MemberID> = []
 
-    mutating func set(_ isSupported: Bool, by member: MemberID) { announced[member] = isSupported }
+    mutating func set(_ isSupported: Bool, byteNames: Bool, by member: MemberID) {
+        announced[member] = isSupported
+        if byteNames { withByteNames.insert(member) } else { withByteNames.remove(member) }
+    }
+
+    /// Returns why a name that is not UTF-8 cannot go into the log now, or nil.
+    func refusalOfByteNames(_ membership: Membership, own: MemberID) -> Refusal? {
+        membership.listed.first { $0.id != own && !withByteNames.contains($0.id) }
+            .map { .memberLacksByteNames($0.id) }
+    }
 
     /// Returns why v3 cannot be switched on now, or nil.
     func refusal(_ membership: Membership, _ configuration: EngineConfiguration) -> Refusal? {

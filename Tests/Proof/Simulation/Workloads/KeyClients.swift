@@ -314,7 +314,7 @@ final class KeyClients: Workload {
             switch refusal {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
                 .stateIsVoid, .loadingSnapshot, .deletionTooLarge, .memberLacksV3, .memberUnheard,
-                .quotaExceeded:
+                .quotaExceeded, .memberLacksByteNames:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,

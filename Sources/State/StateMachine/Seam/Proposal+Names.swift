@@ -1,0 +1,29 @@
+import V3Model
+
+extension Proposal {
+    /// Whether it names a user or a role of v3 by bytes that are not UTF-8.
+    package var hasByteNames: Bool {
+        guard case .v3(let entry) = command, case .auth(let auth) = entry.command else {
+            return false
+        }
+        return auth.names.contains { !$0.utf8.elementsEqual($0.exactBytes) }
+    }
+}
+
+extension AuthCommand {
+    /// The users and roles that it changes or refers to.
+    fileprivate var names: [String] {
+        switch self {
+        case .enable, .disable, .authenticate: []
+        case .userAdd(let request): [request.name]
+        case .userDelete(let request): [request.name]
+        case .userChangePassword(let request): [request.name]
+        case .userGrantRole(let request): [request.user, request.role]
+        case .userRevokeRole(let request): [request.name, request.role]
+        case .roleAdd(let request): [request.name]
+        case .roleDelete(let request): [request.role]
+        case .roleGrantPermission(let request): [request.name]
+        case .roleRevokePermission(let request): [request.role]
+        }
+    }
+}
