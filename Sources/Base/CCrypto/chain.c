@@ -5,7 +5,7 @@
 #include <openssl/x509v3.h>
 
 // `openssl x509 -req -signkey` makes roots without basicConstraints. Go refuses them, but BoringSSL
-// and so earlier kvds do not. A certificate that names hosts is meant as a leaf.
+// and so kvds before 0.3 do not. A certificate that names hosts is meant as a leaf.
 static int is_unmarked_root(X509 *certificate) {
     return (X509_get_extension_flags(certificate) & (EXFLAG_SS | EXFLAG_BCONS)) == EXFLAG_SS
         && X509_get_key_usage(certificate) & KU_KEY_CERT_SIGN

@@ -62,7 +62,7 @@ package struct EtcdImport {
         let log = LogSurvey(walPath, after: index, base: base, storage)
         (missed, isAdopted, self.walPath) = (log.missed, log.decision == .adopted, walPath)
         let hasData = database?.hasV3Data != false || log.hasV3Writes
-        // Only an older kvd makes a snapshot without the v3 data, and then releases their log.
+        // Only a kvd before 0.3 makes a snapshot without the v3 data, and then releases their log.
         if log.decision == .abandoned || (base.isOwn && !log.reachesBase) {
             fate = hasData ? .abandoned : .noData
             if hasData, database != nil, log.isWholeUpToDecision {

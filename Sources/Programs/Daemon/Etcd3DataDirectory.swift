@@ -9,7 +9,7 @@ import TextFormats
 
 /// A data dir that an etcd 3 has used. Its database has etcd's name until v3 takes writes.
 ///
-/// The start imports its v3 data, unless an earlier kvd has continued without them. Then their
+/// The start imports its v3 data, unless a kvd before 0.3 has continued without them. Then their
 /// users protect nothing. From 3.4 on, etcd serves the v2 API only with `--enable-v2`, so such a
 /// dir with v3 auth needs that flag.
 struct Etcd3DataDirectory {

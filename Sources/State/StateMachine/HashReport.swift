@@ -18,7 +18,7 @@ package struct HashReport: Equatable, Sendable {
     }
 
     /// Returns the report for index 0, by which a member that has started asks all members for
-    /// their hashes after this entry. An older kvd has no hash for that index, and ignores it.
+    /// their hashes after this entry. A kvd before 0.4 has no hash for that index, and ignores it.
     package static func inquiry(by member: MemberID, isFirstStart: Bool) -> HashReport {
         HashReport(member: member, index: 0, hash: isFirstStart ? 1 : 0)
     }

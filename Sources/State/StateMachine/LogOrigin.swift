@@ -14,7 +14,7 @@ package struct LogOrigin: Sendable {
         (self.lastIndex, self.isEtcds, self.writtenAt) = (lastIndex, isEtcds, writtenAt)
     }
 
-    /// etcd's times are wall times. Those of an older kvd can be behind by any amount, but no
+    /// etcd's times are wall times. Those of a kvd before 0.3 can be behind by any amount, but no
     /// command is younger than its file.
     func stamp(ofSync time: Int64, at index: UInt64) -> WallStamp? {
         guard index <= lastIndex else { return nil }

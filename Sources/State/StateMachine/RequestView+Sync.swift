@@ -1,7 +1,7 @@
 package import RaftModel
 
-/// A SYNC that is a step of a large expiry has two times. etcd and older kvds read only the first,
-/// so all members remove the same keys:
+/// A SYNC that is a step of a large expiry has two times. etcd and kvds before 0.3 read only the
+/// first, so all members remove the same keys:
 ///
 ///     time        keys expire up to this time
 ///     prevIndex   the cluster's time, which is later; 0 if the SYNC is no step

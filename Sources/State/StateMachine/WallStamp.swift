@@ -1,7 +1,7 @@
 package import RaftModel
 
 /// How the cluster's time relates to the members' wall clocks. Each SYNC command carries one, in
-/// fields that etcd and older kvds ignore and leave at 0:
+/// fields that etcd and kvds before 0.3 ignore and leave at 0:
 ///
 ///     time         the cluster's time, by which keys expire
 ///     expiration   the same moment as clients are told it: `time + offset`

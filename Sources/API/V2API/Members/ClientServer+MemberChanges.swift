@@ -82,7 +82,8 @@ extension ClientServer {
         do throws(EndpointURLError) { urls = try EndpointURL.list(texts) } catch {
             throw .url(error)
         }
-        // An etcd 2.3 or an older kvd cannot use such a URL. A cluster that has one has neither.
+        // An etcd 2.3 or a kvd before 0.3 cannot use such a URL. A cluster that has one has
+        // neither.
         if let socket = urls.first(where: \.isUnixSocket),
             !engine.membership.listed.flatMap(\.peerURLs).contains(where: { $0.hasPrefix("unix") })
         {

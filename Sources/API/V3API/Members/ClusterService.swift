@@ -64,7 +64,7 @@ final class ClusterService: V3Service {
                 return propose(change, for: call, then: reply)
             }
             let limit = v3.member.configuration.v3.learnersMax
-            // An older kvd does not know such a learner.
+            // A kvd before 0.3 does not know such a learner.
             v3.whenOn(for: call) { [self] in
                 propose(.adding(learner: member, learnersMax: limit), for: call, then: reply)
             }
@@ -138,7 +138,7 @@ final class ClusterService: V3Service {
         guard let urls = try? EndpointURL.list(texts), !urls.isEmpty else {
             throw .invalidMemberURLs
         }
-        // An etcd 2.3 or an older kvd cannot use a socket. A cluster that has one has neither.
+        // An etcd 2.3 or a kvd before 0.3 cannot use a socket. A cluster that has one has neither.
         let known = v3.engine.membership.listed.flatMap(\.peerURLs)
         guard
             !urls.contains(where: \.isUnixSocket) || known.contains(where: { $0.hasPrefix("unix") })

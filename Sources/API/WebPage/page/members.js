@@ -92,7 +92,7 @@ function row(member, leader) {
     ...cells.map((cell) => element('td', {}, cell)));
 }
 
-/** An older kvd reports none of these figures. */
+/** A kvd before 0.4 reports none of these figures. */
 function storeRow(member) {
   const { v3, memory } = member.status;
   const cell = (text, note) => element('td', {}, text ?? '–', note && element('small', {}, note));

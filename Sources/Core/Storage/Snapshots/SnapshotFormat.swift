@@ -30,7 +30,7 @@ enum SnapshotFormat {
     /// "kvd snap" and "kvd tail" as bytes.
     static let headerMagic = Array("kvd snap".utf8)
     static let trailerMagic = Array("kvd tail".utf8)
-    /// Version 2 has the same layout. It marks a state with v3 parts, which an older kvd must
+    /// Version 2 has the same layout. It marks a state with v3 parts, which a kvd before 0.3 must
     /// refuse and not take for damage.
     static let versions: ClosedRange<UInt32> = 1...2
     static let trailerBytes = 40

@@ -8,7 +8,7 @@ import DequeModule
 ///     proposed in term t ──applied──▶ done
 ///              └── an entry of a later term is applied ──▶ lost: proposed again, before all others
 ///
-/// That holds for ordered proposals (`Raft+OrderedProposals`). An etcd or an older kvd passes a
+/// That holds for ordered proposals (`Raft+OrderedProposals`). An etcd or a kvd before 0.3 passes a
 /// proposal on to the next leader, so it is never known to be lost. The others wait for it for a
 /// while, and it is not proposed again.
 struct SentCommands {

@@ -10,9 +10,9 @@ import StateMachine
 /// start, and since this member was last paused. `ClusterClock` explains why a change of leader
 /// never shortens a time to live.
 ///
-/// If some member is an etcd 2.3, or the leader an older kvd, the leader does not answer. Then this
-/// member puts a mark into the log, and the next SYNC after it has the time. `now` is monotonic
-/// nanoseconds.
+/// If some member is an etcd 2.3, or the leader a kvd before 0.3, the leader does not answer. Then
+/// this member puts a mark into the log, and the next SYNC after it has the time. `now` is
+/// monotonic nanoseconds.
 struct FollowerClock {
     /// The interval between questions while there are clients. Clocks drift, and the questions show
     /// the leader that there are clients.
@@ -89,7 +89,7 @@ struct FollowerClock {
             return false
         }
         // A leader that cannot commit writes no SYNC either. If a second mark comes through
-        // without one, the leader is an idle older kvd.
+        // without one, the leader is an idle kvd before 0.3.
         guard mark.askedAt - appliedAt >= syncWait else { return true }
         // Its clock is ahead of the last SYNC by at most its interval.
         let time = clock.asLeader(monotonic: now, wall: wall) &+ Timeouts.idleSync

@@ -39,7 +39,7 @@ struct LeaderTime {
 
     mutating func askAgain(at time: Int64) { nextQuestionAt = time }
 
-    /// The leader is an older kvd.
+    /// The leader is a kvd before 0.3.
     mutating func answeredWithoutTime() { hasAnsweredWithoutTime = true }
 
     /// Whether the leader may be a version that never tells its time. Lost answers do not count as

@@ -8,7 +8,7 @@ enum TimeQuestion {
     /// Marks the contexts of questions. Those of reads are lower.
     private static let flag: UInt64 = 1 << 63
 
-    /// The answer of an older kvd.
+    /// The answer of a kvd before 0.3.
     static let noTime: Int64 = 0
     /// The answer of a leader whose first SYNC is not applied yet.
     static let timeIsComing: Int64 = 1

@@ -123,7 +123,7 @@ struct MemberReport: Encodable, Sendable {
         }
     }
 
-    /// Asks the v3 API of an etcd or an older kvd. Returns nil if it does not tell this user.
+    /// Asks the v3 API of an etcd or a kvd before 0.4. Returns nil if it does not tell this user.
     @discardableResult
     private mutating func askForFigures(_ endpoint: String, _ client: KVClient) async
         -> KVClient.V3.Status?

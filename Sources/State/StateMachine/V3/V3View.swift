@@ -33,7 +33,7 @@ package final class V3View: Sendable {
             && keys.alarms.isEmpty && users.revision == 1
     }
 
-    /// Zero while v3 is off, so that older members compute the same hash of the whole state.
+    /// Zero while v3 is off, so that kvds before 0.3 compute the same hash of the whole state.
     package var contentHash: UInt64 {
         guard isOn else { return 0 }
         return (keys.contentHash &* 0x9e37_79b9_7f4a_7c15 &+ users.contentHash) | 1
