@@ -1,3 +1,5 @@
+import StorageIO
+
 /// Why a command failed. The description names the file and says what to do.
 package struct DumpError: Error, Equatable, Sendable, CustomStringConvertible {
     package var description: String
@@ -21,5 +23,12 @@ package struct DumpError: Error, Equatable, Sendable, CustomStringConvertible {
         do throws(Failure) { return try body() } catch {
             throw DumpError("\(error)")
         }
+    }
+}
+
+extension FileStorage {
+    /// Returns nil if nothing is at the path.
+    func lookUp(_ path: String) throws(DumpError) -> StorageKind? {
+        try DumpError.catching { () throws(StorageError) in try kind(of: path) }
     }
 }

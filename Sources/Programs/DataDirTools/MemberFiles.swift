@@ -68,10 +68,7 @@ package struct MemberFiles: Equatable, Sendable {
     private static func list(
         _ path: String, _ storage: some FileStorage
     ) throws(DumpError) -> [String] {
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: path)
-        }
-        guard let kind else {
+        guard let kind = try storage.lookUp(path) else {
             throw DumpError("\(path) does not exist. Check the path.")
         }
         guard kind == .directory else {
@@ -84,10 +81,7 @@ package struct MemberFiles: Equatable, Sendable {
         _ path: String, wal: String?, _ storage: some FileStorage
     ) throws(DumpError) -> MemberFiles {
         let walPath = wal ?? "\(path)/wal"
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: walPath)
-        }
-        guard kind == .directory else {
+        guard try storage.lookUp(walPath) == .directory else {
             throw DumpError(
                 "\(path) has no log: \(walPath) is not a directory. If --wal-dir put the log "
                     + "elsewhere, give that directory with --wal-dir here too.")

@@ -120,9 +120,7 @@ package struct Restoration {
     private func load(
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> (MemberState, notes: [String]) {
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: source)
-        }
+        let kind = try storage.lookUp(source)
         if kind != .file, restorePoint == .end {
             let saved = try SavedState.load(
                 source, wal: walDirectory, archive: archive, importsEtcdData: !dropsV3, storage,

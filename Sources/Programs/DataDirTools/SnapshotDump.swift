@@ -50,9 +50,7 @@ package enum SnapshotDump {
     private static func files(
         _ path: String, _ storage: some FileStorage
     ) throws(DumpError) -> [String] {
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: path)
-        }
+        let kind = try storage.lookUp(path)
         if kind == .file { return [path] }
         guard kind != nil else { throw DumpError("\(path) does not exist. Check the path.") }
         let own = SnapshotDirectory(path, storage: storage)

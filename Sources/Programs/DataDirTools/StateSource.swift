@@ -33,10 +33,7 @@ struct StateSource {
     ) throws(DumpError) -> StateSource {
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
         guard let archive else { return try load(files, options, storage, progress) }
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: archive)
-        }
-        guard kind == .directory else {
+        guard try storage.lookUp(archive) == .directory else {
             throw DumpError("\(archive) is no directory. Give --archive what --wal-archive was.")
         }
         let archived = ArchivedLog(files.walPath, archive: archive, storage: storage)
@@ -96,10 +93,9 @@ struct StateSource {
                 return source
             }
         }
-        if let source = try follow(files, from: nil, options, &passedOver, storage, progress) {
-            return source
-        }
-        preconditionFailure("every log contains the empty state")
+        guard let source = try follow(files, from: nil, options, &passedOver, storage, progress)
+        else { preconditionFailure("every log contains the empty state") }
+        return source
     }
 
     /// Returns the paths of the snapshots that are not after the target, newest first.

@@ -24,10 +24,7 @@ package struct Verification<IO: FileStorage> {
         _ path: String, wal: String? = nil, _ storage: IO, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         var verification = Verification(storage, output, progress)
-        let kind = try DumpError.catching { () throws(StorageError) in
-            try storage.kind(of: path)
-        }
-        if kind == .file {
+        if try storage.lookUp(path) == .file {
             try verification.file(path)
         } else {
             let files = try MemberFiles.find(path, wal: wal, storage: storage)

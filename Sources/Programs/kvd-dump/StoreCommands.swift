@@ -114,7 +114,7 @@ struct RestoreCommand: ParsableCommand {
     @Option(help: "All members of the new cluster: NAME=PEERURL,NAME=PEERURL,….")
     var initialCluster: String
     @Option(help: "Makes the ids of one new cluster differ from another's.")
-    var initialClusterToken = "etcd-cluster"
+    var initialClusterToken = Restoration().token
     @Option(
         help: """
             Raise the v3 revision by this, beyond what clients have seen since the source was \
