@@ -100,11 +100,12 @@ struct StartingPoint<IO: FileStorage> {
     }
 
     /// A restored snapshot can have the index and term of an entry in the old log. Its own log
-    /// names it.
+    /// names it. The snapshot of an import is no restore's, and a crash can leave it unnamed.
     private func checkRestoreIsWhole(
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
         guard state.hasOnlyUnstartedMembers, name.format == .etcd || !state.v3.view.isEmpty,
+            !state.awaitsAdoption,
             !verified.log.snapshots.contains(where: { $0.index == name.index })
         else { return }
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)

@@ -119,6 +119,29 @@ import V3Store
         Issue.record("the start does not end")
     }
 
+    /// No member has started in a restored dir, so the import's snapshot looks like a restore's.
+    @Test func anImportFromARestoreSurvivesACrashBeforeTheLogNamesItsSnapshot() throws {
+        let members = [Member(id: MemberID(1), peerURLs: ["http://m1:2380"], name: "m1")]
+        func makeRestoredLog(in path: String) throws {
+            let wal = try WAL.create(
+                in: path, storage: storage, metadata: Self.ids,
+                options: Recovery<SimulatedStorage>.Options.forTests.wal)
+            try wal.append(
+                hardState: Bootstrap.hardState(members), entries: Bootstrap.entries(members))
+            try wal.sync()
+            try wal.close()
+        }
+        let walPath = try DataDirectory.open("/data", storage: storage).walPath
+        try makeRestoredLog(in: walPath)
+        try writeDatabase(at: 4)
+        _ = try start()
+        storage.killProcess()
+        try storage.rename(walPath, to: "/data/named")
+        try storage.createDirectory(walPath)
+        try makeRestoredLog(in: walPath)
+        #expect(try lastRevision(start()) == 4)
+    }
+
     /// An older kvd was started alone, and has never had a leader.
     @Test func entriesThatAnOlderKvdHasSkippedAreMadeUpFor() throws {
         try makeLog(commit: 7)
