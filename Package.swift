@@ -249,19 +249,20 @@ let swiftTargets: [Target] = [
             "StorageIO", "TextFormats", "V2API", "V2Store", "V3API", "V3Model", "V3Store", nioCore,
             nioEmbedded,
         ]),
-    module("Tests/Proof/Models", ["Platform", "V3Model"]),
+    module("Tests/Proof/Models", ["Platform", "RaftModel", "V3Model"]),
     module(
         "Tests/Proof/Simulation",
         [
-            "Cluster", "MemberDriver", "MemberEngine", "Models", "Platform", "Raft", "RaftModel",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2Store", "V3Model",
-            "V3Store", log,
+            "ClientPort", "Cluster", "EtcdFiles", "GRPCServer", "HTTPServer", "MemberDriver",
+            "MemberEngine", "Models", "Monitoring", "Platform", "Raft", "RaftModel", "RouteServer",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2API", "V2Store", "V3API",
+            "V3Model", "V3Store", log, nioCore, nioEmbedded,
         ]),
     program("Tests/Proof/kvd-abuse", ["Faults", "ProcessSupport", arguments]),
     program("Tests/Proof/kvd-chaos", ["Faults", "ProcessSupport", arguments]),
     program(
         "Tests/Proof/kvd-fuzz", ["CAllocations", "Fuzzing", "Platform", "StorageIO", arguments]),
-    program("Tests/Proof/kvd-sim", ["Platform", "Simulation", arguments]),
+    program("Tests/Proof/kvd-sim", ["Models", "Platform", "Simulation", arguments, log]),
     program("Tests/Proof/kvd-soak", ["Faults", "ProcessSupport", arguments]),
 
     module(
@@ -333,7 +334,7 @@ let swiftTargets: [Target] = [
     tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TestSupport", "TextFormats"]),
     tests(
         "RaftTests",
-        ["Platform", "ProtoWire", "Raft", "RaftModel", "Simulation", "TestSupport", protobuf]),
+        ["Models", "Platform", "ProtoWire", "Raft", "RaftModel", "TestSupport", protobuf]),
     tests(
         "ServerSettingsTests",
         ["Addresses", "Cluster", "LogOutput", "Platform", "ServerSettings", "TextFormats"]),

@@ -1,5 +1,5 @@
+import Models
 import RaftModel
-import Simulation
 
 @testable import Raft
 

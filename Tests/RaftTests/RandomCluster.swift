@@ -1,6 +1,6 @@
+import Models
 import Platform
 import RaftModel
-import Simulation
 
 @testable import Raft
 

@@ -1,5 +1,5 @@
 import Foundation
-import Simulation
+import Models
 import Testing
 
 @Suite struct RandomClusterTests {

@@ -1,3 +1,4 @@
+import Models
 import ProcessSupport
 import Simulation
 import Testing
@@ -6,16 +7,22 @@ import Testing
 @Suite struct ClusterTests {
     @Test(arguments: Profile.all.map(\.name)) func noRuleIsBroken(_ name: String) throws {
         let profile = try #require(Profile.named(name))
-        for seed in 1...4 as ClosedRange<UInt64> {
-            let run = Run(Scenario(seed: seed, profile: profile, steps: 15_000))
+        // The profiles with features have no rare faults to wait for, and their events cost more.
+        let (seeds, steps): (UInt64, Int) = profile.features.isEmpty ? (4, 15_000) : (2, 6000)
+        var coverage = Coverage()
+        for seed in 1...seeds {
+            let run = Run(Scenario(seed: seed, profile: profile, steps: steps))
+            coverage.add(run.coverage)
             #expect(
                 run.violation == nil,
                 """
                 \(run.violation.map { "\($0)" } ?? "")
-                again: kvd-sim --seed \(seed) --profile \(name) --steps 15000
+                again: kvd-sim --seed \(seed) --profile \(name) --steps \(steps)
                 """)
             #expect(run.coverage[.endedInAgreement] == 1)
         }
+        guard !profile.features.isEmpty else { return }
+        #expect(coverage.missing(of: Array(profile.requiredEvents.prefix(1))) == [])
     }
 
     @Test func aSeedGivesTheSameRun() {
@@ -30,8 +37,11 @@ import Testing
     }
 
     /// Swift seeds its hashes anew in every process.
-    @Test func aSeedGivesTheSameRunInAnotherProcess() throws {
-        let arguments = ["--seed", "7", "--steps", "10000", "--trace", "--coverage"]
+    @Test(arguments: [("everything", 10_000), ("watches", 4000)])
+    func aSeedGivesTheSameRunInAnotherProcess(_ profile: String, steps: Int) throws {
+        let arguments = [
+            "--seed", "7", "--profile", profile, "--steps", "\(steps)", "--trace", "--coverage",
+        ]
         let first = try Program.run("kvd-sim", arguments)
         let second = try Program.run("kvd-sim", arguments)
         #expect(first.status == 0 && first.output == second.output)

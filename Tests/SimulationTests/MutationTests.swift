@@ -1,3 +1,4 @@
+import Models
 import Simulation
 import TestSupport
 import Testing

@@ -9,6 +9,7 @@
 ///     Simulator                takes the next event, carries it out and has it checked
 ///        ├─ EventQueue           what happens next on virtual time
 ///        ├─ Host                 a machine with a clock and a disk, and the member on it
+///        │   └─ SimulatedPort      the member's client port with both APIs, in some profiles
 ///        ├─ Network              delays, loses, repeats and reorders messages
 ///        ├─ Workload             clients that write, read or watch, and check their answers
 ///        └─ Fault                what fails, when, and for how long
@@ -16,7 +17,7 @@
 ///     InvariantChecker         checks Raft's safety properties, durability, stores and watches
 ///        ├─ ReferenceState       applies every committed entry once, in order
 ///        ├─ ExpiryChecker        knows how long keys with a time to live must exist
-///        ├─ V3Checker            applies v3 entries to a plain model, and knows the leases' time
+///        ├─ V3Checker            applies v3 entries to plain models of keys, rights and leases
 ///        └─ KeyHistory           the operations on one key, which must be linearizable
 ///
 /// The same scenario gives the same run, to the last bit; `Run.fingerprint` shows it. Network,

@@ -1,6 +1,7 @@
 import Cluster
 import MemberEngine
 import MemberDriver
+package import Models
 import Platform
 import Raft
 import RaftModel
@@ -63,12 +64,30 @@ package final class Simulator {
 
     private func begin() {
         for slot in 0..<conditions.members { addHost(isFounder: true, slot: slot) }
-        checker.begins(with: Bootstrap.entries(founders))
-        for host in hosts { schedule(.start(host.slot), after: Int64(host.slot) * 1000) }
+        if scenario.profile.has(.etcdImport) {
+            beginAsEtcd()
+        } else {
+            checker.begins(with: Bootstrap.entries(founders))
+        }
+        for host in hosts {
+            let swap = host.slot == 0 ? 0 : conditions.swapMilliseconds
+            let delay = Int64(host.slot) * 1000 + Int64(swap) * Simulation.millisecond
+            schedule(.start(host.slot), after: delay)
+        }
         for (i, fault) in scenario.faults.enumerated() { schedule(.fault(i), at: fault.at) }
         schedule(.operate, after: Simulation.second)
-        workloads = makeV2Workloads() + makeV3Workloads()
+        workloads = makeV2Workloads() + makePortWorkloads()
         for workload in workloads { workload.begin() }
+    }
+
+    private func beginAsEtcd() {
+        var random = SplitMix64(seed: scenario.seed, purpose: 7)
+        let history = EtcdHistory(
+            founders, isRestored: conditions.isRestored, SplitMix64(seed: random.next()))
+        checker.begins(with: history)
+        do { for host in hosts { try host.runEtcd(history, &random) } } catch {
+            preconditionFailure("no disk fails before the run: \(error)")
+        }
     }
 
     func addHost(isFounder: Bool, slot: Int) {
@@ -100,6 +119,7 @@ package final class Simulator {
 
     /// Runs the scenario to its end, ends all faults, and waits for the cluster to come to rest.
     package func run() throws(Violation) {
+        defer { for host in hosts { host.closePort() } }
         while step < scenario.steps { try next() }
         endAllFaults()
         let limit = step + UInt64(Self.restingStepsMax)

@@ -1,3 +1,4 @@
+import Models
 import RaftModel
 import Storage
 import StorageIO

@@ -1,5 +1,7 @@
 import ArgumentParser
 import Glibc
+import Logging
+import Models
 import Platform
 import Simulation
 
@@ -48,6 +50,7 @@ struct KvdSim: ParsableCommand {
     var coverage = false
 
     func run() throws {
+        LoggingSystem.bootstrap { _ in SwiftLogNoOpLogHandler() }
         let profiles = try chosenProfiles()
         if let seed { return try replay(seed, profiles[0]) }
         var campaigns = profiles.map { Campaign($0, stepsPerRun: steps) }

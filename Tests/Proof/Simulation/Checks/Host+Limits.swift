@@ -1,7 +1,9 @@
 import MemberDriver
 import MemberEngine
+import Models
 import Raft
 import RaftModel
+import StateMachine
 
 /// Checks that a member keeps within its `FlowLimits`.
 extension Host {
@@ -51,6 +53,7 @@ extension Host {
             guard count <= Self.entriesMax(in: 2 * flow.turnBytes) else {
                 throw Violation("turns are short", "\(id) applies \(count) entries in one turn")
             }
+            try checkDeletions(from: last.applied + (last.isWithinEntry ? 2 : 1), process)
             if engine.appliedIndex < min(engine.commitIndex, durable.lastIndex) {
                 simulator.coverage.count(.turnLimited)
             }
@@ -62,7 +65,20 @@ extension Host {
         else { throw Violation("memory caches by bytes", "\(id) keeps \(cached) applied entries") }
         let isBacklogged = engine.isLeader && engine.unappliedBytes >= flow.backlogBytes
         if isBacklogged { simulator.coverage.count(.leaderBacklogged) }
-        process.lastTurn = (engine.appliedIndex, engine.term, isBacklogged)
+        process.lastTurn = (
+            engine.appliedIndex, engine.term, isBacklogged, engine.state.isWithinEntry
+        )
+    }
+
+    /// The member has begun and finished the entries from `first` on in this turn.
+    private func checkDeletions(from first: UInt64, _ process: MemberProcess) throws(Violation) {
+        guard !hasDiverged else { return }
+        for index in stride(from: first, through: process.engine.appliedIndex, by: 1) {
+            guard let count = simulator.checker.v3.deletedCounts[index],
+                count > 2 * simulator.conditions.expiryStepCount + 1
+            else { continue }
+            throw Violation("turns are short", "\(id) deletes \(count) keys in one turn")
+        }
     }
 
     /// Called for each message that the member sends.

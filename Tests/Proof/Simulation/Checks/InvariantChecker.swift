@@ -1,5 +1,6 @@
 import Cluster
 import MemberEngine
+import Models
 import V2Store
 import Raft
 import RaftModel
@@ -17,6 +18,9 @@ struct InvariantChecker {
     private(set) var acknowledgedIndex: UInt64 = 0
     private(set) var acknowledgedStoreIndex: UInt64 = 0
 
+    /// The committed entries that the workloads have not seen yet.
+    var newEntries: [Entry] = []
+
     /// Virtual time.
     var now: Int64 = 0
 
@@ -33,6 +37,12 @@ struct InvariantChecker {
     mutating func begins(with entries: [Entry]) {
         raft.begins(with: entries)
         for entry in entries { reference.apply(entry) }
+    }
+
+    mutating func begins(with history: EtcdHistory) {
+        reference.importKeys(of: history)
+        v3.begins(with: history)
+        begins(with: history.entries)
     }
 
     mutating func writes(
@@ -72,6 +82,7 @@ struct InvariantChecker {
             }
             guard let new else { continue }
             reference.apply(new.entry)
+            newEntries.append(new.entry)
             try v3.committed(new.entry, reference, now: now)
             if reference.isRepeatedWrite {
                 throw Violation("writes take effect once", "entry \(index) repeats an earlier one")
@@ -100,7 +111,10 @@ struct InvariantChecker {
         }
         // Keys of v2 expire in place. A deletion of v3 must not show before its end.
         let isExpiring = engine.state.isWithinEntry && !engine.state.v3.isWithinCommand
-        guard isExpiring || engine.state.contentHash == reference.hashes[Int(index)] else {
+        guard
+            isExpiring || index < reference.firstCommonIndex
+                || engine.state.contentHash == reference.hashes[Int(index)]
+        else {
             throw Violation(
                 "equal stores", "\(engine.memberID) has another store after entry \(index)")
         }

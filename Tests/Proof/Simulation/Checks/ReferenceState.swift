@@ -1,4 +1,5 @@
 import Cluster
+import Models
 import V2Store
 import RaftModel
 import StateMachine
@@ -47,6 +48,10 @@ final class ReferenceState {
     private(set) var isRepeatedWrite = false
     /// Set if the last entry was a v3 command.
     private(set) var v3Result: Result<V3Result, V3Error>?
+    /// Whether applying the last entry has listed the keys of a range.
+    private(set) var hasReadRange = false
+    /// Members agree on their stores from this entry on. Before it, each has its import from etcd.
+    private(set) var firstCommonIndex: UInt64 = 0
     private var pipelinedValues: Set<UInt64> = []
 
     init(historyEventsMax: Int) {
@@ -70,8 +75,17 @@ final class ReferenceState {
     /// The time from which a member would continue as the leader.
     var syncedTime: Int64 { state.clock.synced ?? .min }
 
+    /// Takes the keys that etcd had after its last entry, without kvd's replay of its log.
+    func importKeys(of history: EtcdHistory) {
+        let index = history.lastIndex
+        let view = V3View(keys: history.keys(at: index), users: UserTable(), skipsThrough: index)
+        state.importEtcdData(view, missed: [])
+        firstCommonIndex = .max
+    }
+
     func apply(_ entry: Entry) {
         let applied = state.apply(entry, monotonic: 0, wall: 0)
+        if !state.awaitsAdoption { firstCommonIndex = min(firstCommonIndex, entry.index) }
         hashes.append(state.contentHash)
         nodeCounts.append(state.image().nodeCount)
         noteForChecks(applied, entry)
@@ -90,9 +104,13 @@ final class ReferenceState {
     /// Takes writes from the answers, because no watcher is told of a refresh.
     private func noteForChecks(_ applied: Applied, _ entry: Entry) {
         expiryChanges.removeAll(keepingCapacity: true)
-        (sync, isRepeatedWrite, v3Result) = (nil, false, nil)
+        (sync, isRepeatedWrite, v3Result, hasReadRange) = (nil, false, nil, false)
         guard case .command(let outcome) = applied else { return }
         v3Result = outcome.result?.v3Result
+        if case .v3(.success(.txn(let response)))? = outcome.result {
+            for case .range(let range) in ResponseOp.txn(response).flattened
+            where range.kvs.count > 1 { hasReadRange = true }
+        }
         if case .synced? = outcome.note { entry.data.withUnsafeBytes(noteSync) }
         if case .v2Event(let event)? = outcome.result,
             event.withKey({ $0.elementsEqual(PipelinedWrites.path) })

@@ -10,6 +10,9 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case kill, powerLoss, powerLossAtCall, killLeader, powerLossOfAll
         /// All members are down for ten times `duration`, while their wall clocks go on.
         case outage
+        /// All members lose power right after one has acknowledged a write. That one starts at
+        /// once, and the others after five times `duration`.
+        case loneRestart
         /// A member gets SIGTERM, and starts again after `duration`.
         case stop
         // A disk is full or slow for `duration`, or one call fails.

@@ -1,6 +1,7 @@
 import Cluster
 import MemberEngine
 import MemberDriver
+import Models
 import Platform
 import Raft
 import RaftModel

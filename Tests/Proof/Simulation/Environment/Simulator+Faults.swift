@@ -17,7 +17,8 @@ extension Simulator {
         for workload in workloads { workload.faultBegan() }
         switch fault.kind {
         case .split, .oneWay, .bridge, .flapping, .isolateLeader: cut(fault, number, &random)
-        case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .outage, .stop:
+        case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .outage, .stop,
+            .loneRestart:
             end(fault, &random)
         case .diskFull, .diskSlow, .diskError: disturbDisk(fault, number, &random)
         case .diskStall: stallDisks(fault, &random)
@@ -118,6 +119,7 @@ extension Simulator {
             long.duration *= 10
             coverage.count(.outage)
             for host in hosts where host.isRunning { losePower(host, long, &random) }
+        case .loneRestart: host.loneRestart = fault
         case .powerLoss: losePower(host, fault, &random)
         case .stop: host.retire(startingAfter: fault.duration)
         case .powerLossAtCall:
@@ -127,6 +129,18 @@ extension Simulator {
             coverage.count(.processKilled)
             host.kill()
             restart(host, fault)
+        }
+    }
+
+    /// `host` has just acknowledged a write, and its log may not say yet that it is committed.
+    func restartAlone(_ host: Host, _ fault: Fault) {
+        guard !faultsAreOver else { return }
+        coverage.count(.loneRestart)
+        for other in hosts where other.isRunning {
+            var own = fault
+            own.duration *= other === host ? 0 : 5
+            other.losePower(keeping: .nothing)
+            restart(other, own)
         }
     }
 

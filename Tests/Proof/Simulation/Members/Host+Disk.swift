@@ -1,5 +1,6 @@
 import MemberEngine
 import MemberDriver
+import Models
 import RaftModel
 import Storage
 import StorageIO
@@ -194,6 +195,7 @@ extension Host {
     // MARK: A full disk
 
     func setSpacePressure(_ pressure: SpacePressure) {
+        if pressure != .none { simulator.coverage.count(.volumeShort) }
         process?.wal.setSpacePressure(pressure)
         startJobs()
     }

@@ -1,6 +1,7 @@
 import Cluster
 import MemberEngine
 import MemberDriver
+import Models
 import Platform
 import RaftModel
 import StateMachine
@@ -68,6 +69,10 @@ extension Host: MemberIO {
         if kind == .noteAppliedIndex || kind == .upkeep {
             let delay = simulator.diskRandom.around(Simulation.millisecond) * diskSlowFactor
             return simulator.schedule(.indexJob(slot, incarnation, work), after: delay)
+        }
+        if kind == .takeSnapshot, process.engine.state.lacksKeys {
+            process.keyDropsCount += 1
+            simulator.coverage.count(.keysDropped)
         }
         if kind == .readLog { return scheduleLogRead(work) }
         process.jobs.append((kind, work))
@@ -140,8 +145,10 @@ extension Host: MemberIO {
     ) {
         var versions: [MemberID: MemberVersions?] = [:]
         for member in members {
+            let isEtcd = simulator.slot(of: member.id).map { simulator.hosts[$0].runsEtcd } == true
             versions.updateValue(
-                MemberVersions(server: .served, cluster: nil), forKey: member.id)
+                MemberVersions(server: isEtcd ? SemanticVersion(3, 5) : .served, cluster: nil),
+                forKey: member.id)
         }
         simulator.schedule(
             .timer(slot, incarnation) { then(versions) },
@@ -151,9 +158,21 @@ extension Host: MemberIO {
     // MARK: Clients
 
     func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
-        guard isRunning else { return }
+        guard let process else { return }
+        for case (_, .applied(_, let at)) in answers {
+            acknowledgedIndex = max(acknowledgedIndex, at.raftIndex)
+            guard let fault = loneRestart.take() else { continue }
+            let restart = { [self] in simulator.restartAlone(self, fault) }
+            simulator.schedule(.timer(slot, incarnation, restart), after: 0)
+        }
+        func isForPort(_ ticket: Ticket) -> Bool {
+            ticket.connection < SimulatedPort.connectionsEnd
+        }
+        process.port?.deliver(answers: answers.filter { isForPort($0.0) }, changes: changes)
         simulator.checking { () throws(Violation) in
-            for (ticket, outcome) in answers { try simulator.receive(outcome, ticket, from: self) }
+            for (ticket, outcome) in answers where !isForPort(ticket) {
+                try simulator.receive(outcome, ticket, from: self)
+            }
             guard !changes.isEmpty else { return }
             for workload in simulator.workloads { try workload.receive(changes, from: self) }
         }
@@ -162,6 +181,7 @@ extension Host: MemberIO {
     func refuseClients() {
         guard let process else { return }
         process.refusesClients = true
+        process.port?.stop()
         for workload in simulator.workloads { workload.lost(self) }
     }
 
@@ -172,6 +192,8 @@ extension Host: MemberIO {
     func stop(for reason: StopReason) {
         if reason == .removedFromCluster {
             simulator.schedule(.end(slot, incarnation), after: 0)
+        } else if reason == .majorityRunsEtcd3, simulator.conditions.swapMilliseconds > 0 {
+            stopBesideEtcd()
         } else {
             simulator.violation = Violation(
                 "nothing unknown is committed", "\(id) stops: \(reason)")
@@ -190,6 +212,7 @@ extension Host: MemberIO {
             submitted.append(SubmittedBatch(sequence: sequence, snapshot: metadata))
             process.lastTurn = nil
             process.installedSnapshotsCount += 1
+            if exchange(&hasDiverged, with: false) { simulator.coverage.count(.storeReplaced) }
             simulator.coverage.count(.snapshotInstalled)
             if simulator.crashes, simulator.diskRandom.chance(percent: 25) {
                 crashWhileInstalling()
@@ -208,6 +231,12 @@ extension Host: MemberIO {
                 "snapshots read back as they were written", "\(id): \(error)")
         case .snapshotFailed: simulator.coverage.count(.snapshotFailed)
         case .logRead(let error): noteLogRead(error)
+        case .stateIsVoid where hasDiverged: break
+        // A new member has got etcd's entries from the log, and fetches the imported keys.
+        case .stateIsVoid
+        where !isFounder && !process.engine.state.usesV3
+            && simulator.scenario.profile.has(.etcdImport):
+            isVoid = true
         case .stateIsVoid:
             simulator.violation = Violation(
                 "equal stores", "\(id) finds that its store differs from the others'")
@@ -231,7 +260,6 @@ extension Host: MemberIO {
             if process.firstLogIndex > 0 { simulator.coverage.count(.logCompacted) }
             process.firstLogIndex = engine.firstLogIndex
         }
-        try checkLimits(process)
         let commit = engine.commitIndex
         let applied = engine.appliedIndex
         if commit > knownCommit {
@@ -241,13 +269,18 @@ extension Host: MemberIO {
                 simulator.isDurable($0, $1, before: before, after: $2)
             }
             knownCommit = commit
+            for entry in exchange(&simulator.checker.newEntries, with: []) {
+                for workload in simulator.workloads { try workload.committed(entry) }
+            }
         }
+        try checkLimits(process)
+        try checkTakeover(process)
         if engine.state.isWithinEntry {
             let isOfV3 = engine.state.v3.isWithinCommand
             simulator.coverage.count(isOfV3 ? .deletionResumed : .expiryResumed)
         }
         guard applied != knownApplied else { return }
-        try simulator.checker.hasState(engine)
+        if !hasDiverged { try simulator.checker.hasState(engine) }
         knownApplied = applied
         simulator.coverage.count(.storesCompared)
         simulator.addToFingerprint(applied ^ engine.state.contentHash)

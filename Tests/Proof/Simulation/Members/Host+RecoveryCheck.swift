@@ -1,5 +1,6 @@
 import Cluster
 import MemberDriver
+import Models
 import RaftModel
 import StateMachine
 import Storage

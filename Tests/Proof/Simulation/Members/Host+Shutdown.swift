@@ -1,4 +1,5 @@
 import MemberDriver
+import Models
 import Storage
 import StorageIO
 

@@ -1,3 +1,4 @@
+import Models
 import StateMachine
 import Cluster
 import MemberEngine
@@ -17,6 +18,7 @@ extension Host {
     func start() throws(Violation) {
         isStarting = false
         guard process == nil, !isGone else { return }
+        endangerImport()
         do throws(RecoveryError) {
             try start(rejoining: false)
         } catch {
@@ -28,7 +30,7 @@ extension Host {
         simulator.coverage.count(.startFailed)
         simulator.trace.note(simulator.now) { "\(id) does not start: \(failure)" }
         guard !storage.isPoweredOff else {
-            simulator.coverage.count(.powerLostInCall)
+            simulator.coverage.count(isImporting ? .importInterrupted : .powerLostInCall)
             losePower(keeping: .any)
             return restartLater()
         }
@@ -110,11 +112,13 @@ extension Host {
             return "\(id) starts: snapshot \(start.snapshot.index), log up to \(log.lastIndex) of "
                 + "term \(log.lastTerm), term \(log.hardState.term), vote \(log.hardState.vote)"
         }
-        started(MemberProcess(driver, files, group))
+        let process = MemberProcess(driver, files, group)
+        if simulator.scenario.profile.hasPort { process.port = SimulatedPort(self, engine) }
+        started(process)
         startJobs()
     }
 
-    private var walOptions: WALOptions {
+    var walOptions: WALOptions {
         var options = WALOptions()
         options.segmentBytes = simulator.conditions.segmentBytes
         options.writesZerosAhead = false

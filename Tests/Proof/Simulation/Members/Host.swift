@@ -1,6 +1,7 @@
 import Cluster
 import MemberEngine
 import MemberDriver
+import Models
 import Platform
 import RaftModel
 import Storage
@@ -25,6 +26,13 @@ final class Host {
     private(set) var logBeforeRot: ObservedLog?
     /// The member's data dir says that its store is damaged.
     var isVoid = false
+    /// Its v3 keys were changed behind its back, and are not replaced yet.
+    var hasDiverged = false
+    var divergenceCount = 0
+    /// No kvd has been started on it yet.
+    var runsEtcd = false
+    /// Waits for the next write that it acknowledges.
+    var loneRestart: Fault?
     var pausedUntil: Int64 = 0
     /// The share of its memory limit that the member uses until then.
     var memoryShortage: (percent: Int, until: Int64) = (0, 0)
@@ -51,6 +59,8 @@ final class Host {
     /// The oldest applied index at which it may answer a plain read. It has shown this state
     /// before, or some client was told of it before this member started.
     var readIndexMin: UInt64 = 0
+    /// The last write that it has acknowledged itself. No read of it may ever lack that.
+    var acknowledgedIndex: UInt64 = 0
     /// When it last knew a leader, started, or continued after a pause.
     var leaderSeenAt: Int64 = 0
 
@@ -77,7 +87,7 @@ final class Host {
     var engine: Engine? { process?.driver.engine }
     var isDamaged: Bool { hasBitRot || isVoid }
     var isRunning: Bool { process != nil }
-    var takesClients: Bool { process.map { !$0.refusesClients } ?? false }
+    var takesClients: Bool { process?.refusesClients == false && !hasDiverged }
     var isStartable: Bool { !isGone && !isStarting && process == nil }
 
     static func member(inSlot slot: Int) -> Member {
@@ -131,6 +141,7 @@ final class Host {
         shakeHands(process)
         let (engine, leader) = (process.engine, process.engine.leader)
         process.driver.tick()
+        process.port?.tick()
         checkStall(process)
         noteRepairedStore(process)
         ticksWithoutLeader += 1
@@ -162,9 +173,17 @@ final class Host {
         guard process != nil else { return }
         simulator.trace.note(simulator.now) { "\(id) ends: \(reason)" }
         if engine?.isLeader == true { simulator.coverage.count(.leaderLost) }
-        process = nil
+        let port = process.take()?.port
+        port?.close()
         pausedUntil = 0
         for workload in simulator.workloads { workload.lost(self) }
+    }
+
+    /// The run is over.
+    func closePort() {
+        guard let port = process?.port else { return }
+        process = nil
+        port.close()
     }
 
     func kill() {
@@ -287,6 +306,7 @@ final class Host {
             isKvd: !conditions.speaksEtcd, takesSnapshotFiles: takesFiles && !conditions.speaksEtcd,
             ordersProposals: !conditions.speaksEtcd)
         if member == simulator.checker.v3.oldMember { abilities.supportsV3 = false }
+        abilities.keepsByteNames = abilities.supportsV3
         process.driver.learnt(abilities, of: member)
         process.engine.setToleratesExpirySteps(member, conditions.toleratesExpirySteps)
     }

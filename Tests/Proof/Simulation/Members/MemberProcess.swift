@@ -31,12 +31,18 @@ final class MemberProcess {
     var hasMetAll = false
     var isRetiring = false
     var refusesClients = false
+    /// nil unless the profile has one.
+    var port: SimulatedPort?
     var installedSnapshotsCount = 0
+    /// Grows when it has freed its keys for a leader's snapshot.
+    var keyDropsCount = 0
+    /// Set once it takes v3 writes on a data dir that was etcd's.
+    var hasTakenOver = false
     var firstLogIndex: UInt64 = 0
     /// The sizes of the entries that it has sent as the leader.
     var sentBytes: [UInt64: Int] = [:]
     /// nil before the first turn, and after a leader's snapshot.
-    var lastTurn: (applied: UInt64, term: UInt64, isBacklogged: Bool)?
+    var lastTurn: (applied: UInt64, term: UInt64, isBacklogged: Bool, isWithinEntry: Bool)?
     /// The requests of the operator that wait for their answer.
     var memberChanges: [Ticket: MembershipRequest] = [:]
 

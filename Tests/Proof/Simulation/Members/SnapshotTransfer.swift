@@ -1,6 +1,7 @@
 import Cluster
 import MemberEngine
 import MemberDriver
+import Models
 import RaftModel
 import Storage
 import StorageIO

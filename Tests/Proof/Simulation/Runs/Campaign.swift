@@ -1,3 +1,5 @@
+import Models
+
 /// Many runs of one profile.
 package struct Campaign {
     package private(set) var coverage = Coverage()

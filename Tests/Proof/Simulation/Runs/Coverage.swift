@@ -7,12 +7,14 @@ package struct Coverage: Sendable {
         // Ends and starts.
         case processKilled, powerLost, powerLostInCall, killedBeforeReport, leaderLost
         case restarted, startFailed, tornTailCut, memberPaused, memberStopped, outage
+        case loneRestart
         // Disks.
         case diskSlow, diskStalled, diskFull, diskBackAgain, diskError, memberStoppedByDisk
         case rotPlanted, rotRange, rotLostFile, rotRefused, rotSalvaged, rotHarmless, memberReplaced
-        case storeReplaced
+        case storeReplaced, storeDiverged, volumeShort
         // Memory limits.
         case growthRefused, growthRefusedForOther, replacementRefused, deletedWhileFull
+        case keysDropped
         // Clocks.
         case wallClockJumped, clockDrifted, expiryStep, expiryResumed, deletionResumed
         // Members.
@@ -35,12 +37,19 @@ package struct Coverage: Sendable {
         case writeAcknowledged, writeRefusedByStore, writeAmbiguous, writeRefused, writePipelined
         case readLinearizable, readPlain, readGated, readFailed, readWithoutLeader
         case watchEvent, watchPastStreamed, watchContinued, watchRestarted, watchCleared, keyExpired
-        case listingRead, backupRead
+        case listingRead, backupRead, feedEvent, feedEventLate, feedCleared
+        case callHeld, callCanceled, callCanceledWithoutLeader, canceledWriteApplied
         // The v3 API.
         case v3SwitchRefused, v3SwitchedOn, v3WriteAnswered, v3Read
-        case v3Compacted, v3CompactedByMember, noSpaceRaised, noSpaceEnded
-        case v3WatchEvent, v3WatchResumed, v3WatchCompacted
+        case v3Compacted, v3CompactedByMember, noSpaceRaised, noSpaceEnded, refusedAtQuota
+        case v3WatchEvent, v3WatchResumed, v3WatchCompacted, v3WatchBlocked, v3WatchProgress
+        case v3WatchEndedByRepair
         case leaseRenewed, leaseExpired, leaseRevoked, leaseCheckpointed
+        // Auth.
+        case rightsChanged, writePermitted, writeDenied, readPermitted, readDenied
+        case tokenAccepted, tokenRefused, closedKeysRefused
+        // The import from etcd 3.
+        case importInterrupted, etcdDataAdopted, stoppedBesideEtcd
         // Checks.
         case historyChecked, storesCompared, endedInAgreement
     }

@@ -1,5 +1,10 @@
 /// A kind of run: its faults, how frequent they are, and what must happen.
 package struct Profile: Sendable {
+    /// A workload or a condition that only some profiles have.
+    package enum Feature: Sendable {
+        case feeds, auth, cancellations, space, ceiling, etcdImport, divergence
+    }
+
     package var name: String
     package var purpose: String
     /// The sizes of cluster that a run may start with.
@@ -12,14 +17,20 @@ package struct Profile: Sendable {
     package var snapshots: Bool
     /// The clients of v3 keys. With any, there are also v3 watchers and holders of leases.
     package var v3Clients = 0
+    package var features: [Feature] = []
     /// The events that must occur in a campaign of this profile.
     package var requiredEvents: [Coverage.Counter]
+
+    /// Whether the members have a `SimulatedPort`.
+    var hasPort: Bool { v3Clients > 0 || !features.isEmpty }
+
+    func has(_ feature: Feature) -> Bool { features.contains(feature) }
 
     package static func named(_ name: String) -> Profile? { all.first { $0.name == name } }
 
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
-        memory, v3, leases,
+        memory, v3, leases, watches, auth, cancels, space, ceiling, etcdImport, repair,
     ]
 
     static let everything = Profile(
@@ -161,6 +172,69 @@ package struct Profile: Sendable {
             .leaseRenewed, .leaseExpired, .leaseRevoked, .leaseCheckpointed, .memberPaused,
             .leaderChanged,
         ])
+
+    static let watches = Profile(
+        name: "watches", purpose: "slow and fast clients of v2's streams and v3's watches",
+        members: [1, 3, 3],
+        faults: [
+            (.kill, 3000), (.split, 4000), (.stop, 5000), (.addMember, 4000), (.removeMember, 6000),
+            (.loneRestart, 8000),
+        ],
+        network: false, snapshots: true, v3Clients: 4, features: [.feeds],
+        requiredEvents: [
+            .feedEvent, .feedEventLate, .feedCleared, .v3WatchEvent, .v3WatchBlocked,
+            .v3WatchProgress, .v3WatchCompacted, .callHeld, .loneRestart,
+        ])
+
+    static let auth = Profile(
+        name: "auth", purpose: "users, roles and rights change while clients write and read",
+        members: [1, 3, 3, 3],
+        faults: [
+            (.kill, 3000), (.powerLoss, 5000), (.split, 2000), (.isolateLeader, 4000),
+            (.loneRestart, 15_000),
+        ],
+        network: false, snapshots: true, features: [.auth],
+        requiredEvents: [
+            .rightsChanged, .writePermitted, .writeDenied, .readPermitted, .readDenied,
+            .tokenAccepted, .tokenRefused, .closedKeysRefused,
+        ])
+
+    static let cancels = Profile(
+        name: "cancels", purpose: "clients of both APIs give up while leaders change",
+        members: [3, 3, 5],
+        faults: [
+            (.killLeader, 2500), (.isolateLeader, 2500), (.split, 3000), (.transfer, 2000),
+            (.pause, 4000), (.diskStall, 8000), (.addMember, 5000),
+        ],
+        network: true, snapshots: false, features: [.cancellations],
+        requiredEvents: [.callCanceled, .callCanceledWithoutLeader, .canceledWriteApplied])
+
+    static let space = Profile(
+        name: "space", purpose: "v3 keys churn at their quota, on small volumes",
+        members: [1, 3, 3, 3], faults: [(.split, 1500), (.kill, 4000), (.powerLoss, 6000)],
+        network: false, snapshots: true, features: [.space],
+        requiredEvents: [.refusedAtQuota, .noSpaceRaised, .noSpaceEnded, .volumeShort])
+
+    static let ceiling = Profile(
+        name: "ceiling", purpose: "v3 keys fill the members' memory, and are deleted",
+        members: [1, 3, 3, 3], faults: [(.kill, 2000), (.split, 2000), (.snapshot, 2000)],
+        network: false, snapshots: true, features: [.ceiling],
+        requiredEvents: [.growthRefused, .v3Compacted, .keysDropped])
+
+    static let etcdImport = Profile(
+        name: "import", purpose: "members start on etcd 3's data, and the power fails meanwhile",
+        members: [1, 3, 3, 5],
+        faults: [
+            (.kill, 1000), (.powerLoss, 1000), (.powerLossAtCall, 1000), (.split, 3000),
+            (.addMember, 3000),
+        ],
+        network: false, snapshots: true, v3Clients: 2, features: [.etcdImport],
+        requiredEvents: [.importInterrupted, .etcdDataAdopted, .stoppedBesideEtcd, .v3Read])
+
+    static let repair = Profile(
+        name: "repair", purpose: "a follower's v3 keys change behind its back", members: [3],
+        faults: [], network: false, snapshots: false, v3Clients: 2, features: [.divergence],
+        requiredEvents: [.storeDiverged, .storeReplaced, .v3WatchEndedByRepair])
 
     static let rot = Profile(
         name: "rot", purpose: "files of one member are damaged while it is down",

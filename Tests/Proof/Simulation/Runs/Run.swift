@@ -1,3 +1,5 @@
+package import Models
+
 /// The result of running a scenario once.
 package struct Run: Sendable {
     package var scenario: Scenario

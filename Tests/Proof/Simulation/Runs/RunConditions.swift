@@ -23,6 +23,7 @@ package struct RunConditions: Equatable, Sendable {
     package var electionTicks = 10
     package var turnMicroseconds = 50
     package var snapshotEntries: UInt64 = 1000
+    package var snapshotSlackBytes = 256 << 20
     package var snapshotFilesMax = 3
     package var catchUpEntries = 500
     package var trimLogBytes = 1 << 20
@@ -51,6 +52,20 @@ package struct RunConditions: Equatable, Sendable {
     package var v3QuotaBytes: Int?
     package var retentionMilliseconds: Int?
     package var checkpointMilliseconds: Int?
+    package var writesPerCompaction = 20
+    /// Auth is on in v2, and not in v3.
+    package var hasV2Auth = false
+
+    // The client port.
+    /// Whether deferred tasks of the event loop wait for turns of the engine.
+    package var hasBusyLoop = false
+    package var streamBacklogBytes = 64 << 20
+
+    // The import from etcd 3.
+    /// Whether the data dirs come from a snapshot, and not from members that have run.
+    package var isRestored = false
+    /// Until then all members but the first run etcd.
+    package var swapMilliseconds = 0
 
     // Clients.
     package var clients = 6
@@ -63,8 +78,6 @@ package struct RunConditions: Equatable, Sendable {
 
     /// The committed entries that a start leaves to the engine.
     var keptTailEntries: UInt64 { electionTicks == 5 ? 20 : 0 }
-    /// So little that writes wait for snapshots, in some of the runs with frequent ones.
-    var snapshotSlackBytes: Int { snapshotEntries == 50 ? 2000 : 256 << 20 }
 
     var v3Duties: V3DutySettings {
         var duties = V3DutySettings()
@@ -108,7 +121,8 @@ package struct RunConditions: Equatable, Sendable {
         // Steps need more keys that are due together.
         if expiryStepCount < 1000 { ttlPercent = 30 }
         toleratesExpirySteps = random.chance(percent: 70)
-        if profile.v3Clients > 0 { drawV3(&random) }
+        if profile.hasPort { drawV3(&random) }
+        for feature in profile.features { draw(feature, &random) }
     }
 
     private mutating func drawV3(_ random: inout SplitMix64) {
@@ -118,6 +132,29 @@ package struct RunConditions: Equatable, Sendable {
         v3QuotaBytes = random.pick([nil, nil, 6000])
         retentionMilliseconds = random.pick([nil, nil, 700])
         checkpointMilliseconds = random.pick([nil, 500])
+        hasBusyLoop = random.coin()
+    }
+
+    private mutating func draw(_ feature: Profile.Feature, _ random: inout SplitMix64) {
+        (upgradeMilliseconds, v3QuotaBytes) = (0, nil)
+        switch feature {
+        case .feeds:
+            // The streams must be the only watchers, so that the last check can find none.
+            (clients, watchers, thinkMicroseconds, ttlPercent) = (2, 0, 20_000, 30)
+            streamBacklogBytes = random.pick([0, 64 << 20])
+            writesPerCompaction = random.pick([20, 1000])
+        case .auth: (hasV2Auth, hasBusyLoop) = (random.chance(percent: 15), false)
+        case .cancellations: break
+        case .space:
+            (v3QuotaBytes, retentionMilliseconds) = (SpaceLimits.quotaBytes, nil)
+            (snapshotEntries, snapshotSlackBytes, snapshotFilesMax) = (10, 32 << 10, 10)
+            (segmentBytes, historyEventsMax) = (16 << 10, 20)
+        case .ceiling: (etcdSnapshotPercent, snapshotEntries) = (0, 10)
+        case .etcdImport:
+            isRestored = random.chance(percent: 25)
+            swapMilliseconds = members > 1 ? random.pick([0, 0, 4000]) : 0
+        case .divergence: verifyEntries = random.pick([100, 1 << 30])
+        }
     }
 
     /// An entry has about 100 bytes.
@@ -141,6 +178,8 @@ package struct RunConditions: Equatable, Sendable {
 
     private mutating func drawSnapshots(_ random: inout SplitMix64) {
         snapshotEntries = random.pick([10, 50, 300])
+        // So little that writes wait for snapshots.
+        if snapshotEntries == 50 { snapshotSlackBytes = 2000 }
         snapshotFilesMax = random.pick([1, 2, 5])
         catchUpEntries = random.pick([0, 5, 50])
         trimLogBytes = random.pick([500, 5000, 1 << 20])
@@ -173,6 +212,7 @@ package struct RunConditions: Equatable, Sendable {
         add { $0.upgradeMilliseconds = 0 }
         add { ($0.v3QuotaBytes, $0.retentionMilliseconds) = (nil, nil) }
         add { $0.checkpointMilliseconds = nil }
+        add { $0.hasBusyLoop = false }
         return all
     }
 }

@@ -1,3 +1,5 @@
+import Models
+
 /// Shortens a run that failed, as long as it breaks the same rule: fewer faults, simpler conditions
 /// and an earlier end.
 package struct Shrinker {

@@ -1,3 +1,4 @@
+import Models
 import V3Model
 
 /// Knows how long each lease must last, from its grant and from the leaders' answers.

@@ -26,7 +26,7 @@ final class LeaseHolders: Workload {
     private func after(_ delay: Int64, _ step: @escaping (Host) -> Void) {
         simulator.schedule(after: delay) { [self] in
             guard !simulator.faultsAreOver else { return }
-            if let host = calls.pickHost() { step(host) } else { soon(step) }
+            if let host = simulator.pickV3Host() { step(host) } else { soon(step) }
         }
     }
 

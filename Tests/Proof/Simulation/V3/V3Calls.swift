@@ -1,5 +1,6 @@
 import Cluster
 import MemberEngine
+import Models
 import Platform
 import RaftModel
 import StateMachine
@@ -41,22 +42,12 @@ final class V3Calls: Workload {
         }
     }
 
-    /// Returns a host that serves v3. At the end of a run it is a member.
-    func pickHost() -> Host? {
-        let membership = simulator.checker.reference.membership
-        let up = simulator.hosts.filter {
-            $0.takesClients && $0.id != checker.oldMember
-                && (!simulator.faultsAreOver || membership[$0.id] != nil)
-        }
-        return up.isEmpty ? nil : simulator.clientRandom.pick(up)
-    }
-
     // MARK: Requests
 
     func write(
         _ command: V3Command, on host: Host, then: @escaping Then<Result<V3Result, V3Error>>
     ) {
-        guard host.engine?.state.v3.isOn == true else {
+        guard host.engine?.state.v3.view.takesWrites == true else {
             return switchOn(host) { [self] isOn throws(Violation) in
                 if isOn == true { write(command, on: host, then: then) } else { try then(nil) }
             }
@@ -73,7 +64,7 @@ final class V3Calls: Workload {
 
     /// Passes the member's state when it may be read.
     func read(isSerializable: Bool, on host: Host, then: @escaping Then<MemberState>) {
-        let floor = isSerializable ? 0 : simulator.checker.acknowledgedIndex
+        let floor = isSerializable ? host.acknowledgedIndex : simulator.checker.acknowledgedIndex
         send(to: host) {
             if isSerializable {
                 $0.whenReadable(ticket: $1)
@@ -109,7 +100,7 @@ final class V3Calls: Workload {
 
     private func switchOn(_ host: Host, then: @escaping Then<Bool>) {
         read(isSerializable: false, on: host) { [self] state throws(Violation) in
-            guard state?.v3.isOn == false else { return try then(state != nil) }
+            guard state?.v3.view.takesWrites == false else { return try then(state != nil) }
             send(to: host) {
                 $0.propose(Proposal(.v3Switch), ticket: $1)
             } then: { [simulator] outcome throws(Violation) in
@@ -166,7 +157,8 @@ final class V3Calls: Workload {
 
     func receive(_ outcome: Outcome, _ ticket: Ticket, from host: Host) throws(Violation) {
         guard ticket.connection == Self.connection else { return }
-        try waiters.removeValue(forKey: ticket.request)?.then(outcome)
+        try waiters.removeValue(forKey: ticket.request)?
+            .then(host.hasDiverged ? .refused(.timedOut) : outcome)
     }
 
     func lost(_ host: Host) {
@@ -179,15 +171,4 @@ final class V3Calls: Workload {
     var backlog: String? { waiters.isEmpty ? nil : "\(waiters.count) v3 requests wait" }
 
     func checkEnd() { simulator.coverage.add(checker.coverage) }
-}
-
-extension Simulator {
-    /// Returns the clients of the v3 API.
-    func makeV3Workloads() -> [any Workload] {
-        guard scenario.profile.v3Clients > 0 else { return [] }
-        let calls = V3Calls(self)
-        return [
-            calls, V3KeyClients(self, calls), LeaseHolders(self, calls), V3Watchers(self, calls),
-        ]
-    }
 }

@@ -5,13 +5,22 @@ import StateMachine
 import V3Model
 import V3Store
 
-/// Applies the committed v3 entries to `V3Reference`, and judges the members' answers by it.
+/// Applies the committed v3 entries to `V3Reference` and `AccessReference`, and judges the
+/// members' answers by them.
 ///
-/// Each client's write names itself by the user name in its entry. A member's own entries are
+/// A write of `V3Calls` has its number as the user name in its entry. A member's own entries are
 /// root's.
 final class V3Checker {
     private(set) var model = V3Reference()
+    private(set) var access = AccessReference()
     private(set) var isOn = false
+    /// nil while auth is off.
+    private(set) var authEnabledAt: Int64?
+    /// The most keys that one deletion of a range has removed, by the index of its entry.
+    private(set) var deletedCounts: [UInt64: Int] = [:]
+    /// The users after each entry that has changed them, and the size after each v3 entry.
+    private var accesses: [(index: UInt64, access: AccessReference)] = []
+    private var sizes: [(index: UInt64, bytes: Int)] = [(0, 0)]
     var leases: LeaseChecker
     /// A member that cannot apply v3 entries yet.
     var oldMember: MemberID?
@@ -29,16 +38,27 @@ final class V3Checker {
 
     // MARK: The log
 
+    func begins(with history: EtcdHistory) {
+        for (index, command) in history.effects {
+            _ = try? model.apply(command)
+            revisions.append((index, model.revision, model.compactRevision))
+            if case .leaseGrant(let grant) = command { leases.granted(grant, now: 0) }
+        }
+    }
+
     /// - Parameter reference: has just applied the entry.
     func committed(_ entry: Entry, _ reference: ReferenceState, now: Int64) throws(Violation) {
         guard entry.kind == .normal else { return }
         let kind = LogCommand(entry.data)
-        if kind.isV3Switch { return try switchOn(reference.membership) }
-        guard kind == .v3, let request = try? V3Entry.decode(entry.data) else { return }
+        if kind == .adoption, !isOn { coverage.count(.etcdDataAdopted) }
+        if kind.isV3Switch || kind == .adoption { return try switchOn(reference.membership) }
+        guard let request = entry.v3 else { return }
         guard isOn else {
             throw Violation("v3 is switched on before its first write", "entry \(entry.index)")
         }
-        let result = Result { () throws(V3Error) in try model.apply(request.command) }
+        let result =
+            try applyRights(request, reference, at: entry.index, now: now)
+            ?? Result { () throws(V3Error) in try model.apply(request.command) }
         guard reference.v3Result == result else {
             throw Violation(
                 "v3 commands do what etcd's do",
@@ -51,8 +71,47 @@ final class V3Checker {
         if entry.index % 32 == 0, let broken = reference.v3Keys.brokenInvariant {
             throw Violation(broken, "not so in the v3 store after entry \(entry.index)")
         }
-        guard case .success = result else { return }
+        guard !reference.hasReadRange else {
+            throw Violation("only the member that answers reads ranges", "entry \(entry.index)")
+        }
+        guard case .success(let response) = result else { return }
+        sizes.append((entry.index, reference.v3Keys.quotaBytes))
+        noteDeletions(in: response, at: entry.index)
         try noteSuccess(of: request, reference.v3Keys, now: now)
+    }
+
+    /// Returns the store's error if the rights refuse the entry, or nil if it goes on to the keys.
+    private func applyRights(
+        _ request: V3Entry, _ reference: ReferenceState, at index: UInt64, now: Int64
+    ) throws(Violation) -> Result<V3Result, V3Error>? {
+        var isAccepted = access.permits(request.command, by: request.header.caller)
+        if case .auth(let command) = request.command {
+            isAccepted = isAccepted && access.apply(command)
+            accesses.append((index, access))
+            authEnabledAt = access.isEnabled ? authEnabledAt ?? now : nil
+            if isAccepted, access.isEnabled { coverage.count(.rightsChanged) }
+        } else if access.isEnabled {
+            coverage.count(isAccepted ? .writePermitted : .writeDenied)
+        }
+        guard !isAccepted else { return nil }
+        guard case .failure? = reference.v3Result else {
+            throw Violation(
+                "writes follow the rights at their place in the log",
+                "entry \(index) is applied: \(request)")
+        }
+        return reference.v3Result
+    }
+
+    private func noteDeletions(in result: V3Result, at index: UInt64) {
+        let responses: [ResponseOp] =
+            switch result {
+            case .deleteRange(let response): [.deleteRange(response)]
+            case .txn(let response): ResponseOp.txn(response).flattened
+            default: []
+            }
+        for case .deleteRange(let response) in responses where response.deleted > 1 {
+            deletedCounts[index] = max(deletedCounts[index] ?? 0, Int(response.deleted))
+        }
     }
 
     private func switchOn(_ membership: Membership) throws(Violation) {
@@ -66,7 +125,7 @@ final class V3Checker {
     private func note(
         _ name: String, _ result: Result<V3Result, V3Error>, at index: UInt64
     ) throws(Violation) {
-        guard name != "root" else { return }
+        guard Int(name) != nil else { return }
         guard results.updateValue((index, result), forKey: name) == nil else {
             throw Violation("writes take effect once", "entry \(index) repeats the write \(name)")
         }
@@ -128,21 +187,38 @@ final class V3Checker {
             "\(request) after entry \(index) gives \(result) and not \(expected)")
     }
 
-    /// Checks the events of a view from the revision `start` on. Returns their number.
-    func events(from start: Int64, in view: RevisionView) throws(Violation) -> Int {
-        let changes = model.changes.reversed().prefix { $0.main >= start }.reversed()
-        let expected = changes.filter { $0.main <= view.revision }
-            .map { model.event(of: $0, compactRevision: view.compactRevision) }
-        guard view.revision <= model.revision, view.changes(from: start).elementsEqual(expected)
-        else {
-            throw Violation(
-                "v3 watches get each event once, in order",
-                "the events of the revisions \(start) to \(view.revision) differ")
-        }
-        return expected.count
+    // MARK: The past
+
+    func changes(in range: KeyRange, from revision: Int64) -> [V3Reference.Change] {
+        model.changes.reversed().prefix { $0.main >= revision }.reversed()
+            .filter { range.contains($0.key) }
+    }
+
+    func access(at index: UInt64) -> AccessReference {
+        accesses.last { $0.index <= index }?.access ?? AccessReference()
+    }
+
+    /// Returns the largest size of the keys after the entry `index` or a later one.
+    func quotaBytesMax(since index: UInt64) -> Int {
+        let first = sizes.lastIndex { $0.index <= index } ?? 0
+        return sizes[first...].reduce(0) { max($0, $1.bytes) }
     }
 
     func compactionsCount(after index: UInt64) -> Int {
         compactions.reversed().prefix { $0 > index }.count
+    }
+}
+
+extension Entry {
+    /// nil if it is no request of the v3 API.
+    var v3: V3Entry? {
+        kind == .normal && LogCommand(data) == .v3 ? try? V3Entry.decode(data) : nil
+    }
+}
+
+extension ResponseOp {
+    /// The response and all that are nested in it.
+    var flattened: [ResponseOp] {
+        if case .txn(let txn) = self { txn.responses.flatMap(\.flattened) } else { [self] }
     }
 }

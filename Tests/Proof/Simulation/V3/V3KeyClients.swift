@@ -35,13 +35,18 @@ final class V3KeyClients: Workload {
 
     private func sendRequest() {
         guard !simulator.faultsAreOver else { return }
-        guard let host = calls.pickHost() else { return think() }
+        guard let host = simulator.pickV3Host() else { return think() }
         let model = simulator.checker.v3.model
         (requests.revision, requests.compactRevision) = (model.revision, model.compactRevision)
         guard !requests.oneIn(3) else { return read(on: host) }
         var command = requests.write()
-        if requests.oneIn(20) {
-            let revision = requests.oneIn(3) ? model.revision + 1 : requests.someRevision()
+        if requests.oneIn(simulator.conditions.writesPerCompaction) {
+            var revision = requests.oneIn(3) ? model.revision + 1 : requests.someRevision()
+            if requests.oneIn(4) {
+                // Members may apply these puts and their compaction in one turn.
+                for _ in 0..<2 { calls.write(.put(PutRequest(key: [1])), on: host) { _ in } }
+                revision = model.revision + 2
+            }
             command = .compaction(CompactionRequest(revision: revision))
         }
         calls.write(command, on: host) { [self] _ in think() }
@@ -51,7 +56,8 @@ final class V3KeyClients: Workload {
         calls.read(isSerializable: requests.oneIn(2), on: host) { [self] state throws(Violation) in
             think()
             guard let state else { return }
-            let current = (view: state.readView.v3.keys, index: state.appliedIndex)
+            let index = max(state.appliedIndex, state.importedIndex)
+            let current = (view: state.readView.v3.keys, index: index)
             for (view, index) in [current, held].compactMap({ $0 }) {
                 (requests.revision, requests.compactRevision) = (
                     view.revision, view.compactRevision
@@ -68,7 +74,7 @@ final class V3KeyClients: Workload {
         let retry = { [self] in
             simulator.schedule(after: 200 * Simulation.millisecond) { [self] in putAfterFaults() }
         }
-        guard let host = calls.pickHost() else { return retry() }
+        guard let host = simulator.pickV3Host() else { return retry() }
         calls.write(.put(PutRequest(key: [1])), on: host) { [self] result in
             if case .success? = result { return hasWrittenAfterFaults = true }
             guard result == .failure(.noSpace) else { return retry() }

@@ -18,6 +18,8 @@ final class KeyClients: Workload {
         case plainRead(storeIndex: UInt64)
     }
 
+    private static let firstConnection = SimulatedPort.connectionsEnd
+
     private unowned let simulator: Simulator
     private var clients: [Client]
     private var keys: KeySpace
@@ -150,7 +152,7 @@ final class KeyClients: Workload {
             }
         }
         host.advance()
-        let ticket = Ticket(connection: UInt32(i), request: number)
+        let ticket = Ticket(connection: Self.firstConnection + UInt32(i), request: number)
         switch request.input {
         case .read: read(request, ticket, host, process)
         default:
@@ -240,7 +242,7 @@ final class KeyClients: Workload {
         let index = process.engine.appliedIndex
         if index >= host.readIndexMin {
             host.readIndexMin = index
-        } else if host.isAlone(forTimeouts: 1.5) {
+        } else if host.isAlone(forTimeouts: 1.5), index >= host.acknowledgedIndex {
             // Without a leader, a member answers from the state it has.
             simulator.coverage.count(.readWithoutLeader)
         } else {
@@ -336,6 +338,7 @@ final class KeyClients: Workload {
         guard case .plainRead = request, refusal == .timedOut || refusal == .timedOutLeaderLost
         else { return false }
         return host.isAlone(forTimeouts: 3) && process.engine.isMember && !host.hasBitRot
+            && !process.engine.state.lacksKeys
     }
 
     // MARK: Answers
@@ -346,7 +349,7 @@ final class KeyClients: Workload {
         else { return }
         simulator.schedule(after: simulator.clientRandom.around(100_000)) {
             [self] () throws(Violation) in
-            try answer(client: Int(ticket.connection), ticket.request, reply)
+            try answer(client: Int(ticket.connection - Self.firstConnection), ticket.request, reply)
         }
     }
 

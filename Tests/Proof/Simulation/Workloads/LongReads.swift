@@ -1,4 +1,5 @@
 import MemberEngine
+import Models
 import V2Store
 import MemberDriver
 import Platform
@@ -21,7 +22,9 @@ private final class LongRead {
 
     /// Returns nil if the member has no state to show.
     init?(_ host: Host, _ random: inout SplitMix64) {
-        guard let engine = host.engine, engine.isReadable, engine.appliedIndex > 0 else {
+        guard let engine = host.engine, engine.isReadable, engine.appliedIndex > 0,
+            engine.appliedIndex >= host.simulator.checker.reference.firstCommonIndex
+        else {
             return nil
         }
         (slot, incarnation) = (host.slot, host.incarnation)

@@ -11,7 +11,7 @@ final class PipelinedWrites: Workload {
     private unowned let simulator: Simulator
     private let newValue: () -> KeyOperation.Value
     /// Begins above the connections of the other clients.
-    private var connection: UInt32 = 1 << 16
+    private var connection: UInt32 = 1 << 17
     private var target = (slot: 0, incarnation: 0 as UInt32)
     private var sentCount: UInt32 = 0
     private var leftCount = 0

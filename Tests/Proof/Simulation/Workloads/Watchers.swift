@@ -1,3 +1,4 @@
+import Models
 import StateMachine
 import MemberEngine
 import V2Store
@@ -27,7 +28,8 @@ final class Watchers: Workload {
     private var watches: [UInt64: Int] = [:]
     /// One-shot watches that have had their event.
     private var answered: Set<UInt64> = []
-    private var lastWatch: UInt64 = 1
+    /// Lies above the ids of a port's watches.
+    private var lastWatch: UInt64 = 1 << 56
 
     init(_ simulator: Simulator) { self.simulator = simulator }
 

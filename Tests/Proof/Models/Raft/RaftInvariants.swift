@@ -3,8 +3,8 @@ package import RaftModel
 /// The safety properties of Raft (Raft paper, figure 3), checked for all members of a cluster.
 ///
 /// It is told what members write, send and commit, and shares no code with their Raft. The
-/// simulator
-/// and the tests of `Raft` use it. A method throws a `Violation` if a property does not hold.
+/// simulator and the tests of `Raft` use it. A method throws a `Violation` if a property does not
+/// hold.
 package struct RaftInvariants {
     private struct EntryID: Hashable {
         var index: UInt64

@@ -1,14 +1,16 @@
 /// A running hash. Unlike Swift's `Hasher`, it is the same in every process.
-struct Digest: Sendable {
-    private(set) var value: UInt64 = 0x9e37_79b9_7f4a_7c15
+package struct Digest: Sendable {
+    package private(set) var value: UInt64 = 0x9e37_79b9_7f4a_7c15
+
+    package init() {}
 
     @inline(__always)
-    mutating func add(_ word: UInt64) {
+    package mutating func add(_ word: UInt64) {
         let product = (value ^ word).multipliedFullWidth(by: 0xa076_1d64_78bd_642f)
         value = product.high ^ product.low ^ 0xe703_7ed1_a0b4_28db
     }
 
-    mutating func add(_ bytes: UnsafeRawBufferPointer) {
+    package mutating func add(_ bytes: UnsafeRawBufferPointer) {
         var offset = 0
         while offset + 8 <= bytes.count {
             add(bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
@@ -22,7 +24,7 @@ struct Digest: Sendable {
         add(rest)
     }
 
-    static func of(_ bytes: [UInt8]) -> UInt64 {
+    package static func of(_ bytes: [UInt8]) -> UInt64 {
         var digest = Digest()
         bytes.withUnsafeBytes { digest.add($0) }
         return digest.value

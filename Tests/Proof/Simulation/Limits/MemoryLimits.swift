@@ -1,4 +1,5 @@
 import MemberEngine
+import Models
 import Platform
 import RaftModel
 import StateMachine
