@@ -155,7 +155,7 @@ let swiftTargets: [Target] = [
         "Sources/API/Discovery",
         [
             "Addresses", "Cluster", "LogOutput", "MemberEngine", "Platform", "RaftModel", "Sockets",
-            "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore, nioPosix,
+            "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore,
         ]),
     module(
         "Sources/API/Monitoring",
@@ -215,8 +215,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KvctlCommands",
         [
-            "Addresses", "DataDirTools", "EtcdFiles", "KVClient", "RaftModel", "ServerSettings",
-            "Storage", "StorageIO", "TextFormats", "V3Model", arguments,
+            "Addresses", "DataDirTools", "EtcdFiles", "KVClient", "Platform", "RaftModel",
+            "ServerSettings", "Sockets", "Storage", "StorageIO", "TextFormats", "V3Model",
+            arguments, nioCore,
         ]),
     module(
         "Sources/Programs/ServerSettings",
@@ -224,7 +225,7 @@ let swiftTargets: [Target] = [
             "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "V2Store",
             "WebPage", log,
         ]),
-    program("Sources/Programs/kvctl", ["KvctlCommands", "Platform", nioCore]),
+    program("Sources/Programs/kvctl", ["KvctlCommands"]),
     program("Sources/Programs/kvd", ["Daemon"]),
     program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
 
@@ -267,14 +268,14 @@ let swiftTargets: [Target] = [
 
     module(
         "Benchmarks/Suite/BenchSuite",
-        ["CEpoll", "LoadGenerator", "Platform", "TestSupport", histogram]),
+        ["CEpoll", "LoadGenerator", "Platform", "TestSupport", arguments, histogram]),
     module(
         "Benchmarks/Suite/LoadGenerator",
         [
             "CEpoll", "CNghttp2", "Platform", "ProtoWire", "TestSupport", "V3Model", histogram,
             nioCore, nioEmbedded, nioSSL,
         ]),
-    program("Benchmarks/Suite/kvd-bench", ["BenchSuite", "LoadGenerator", arguments]),
+    program("Benchmarks/Suite/kvd-bench", ["BenchSuite"]),
 
     tests(
         "BaseTests",
@@ -314,7 +315,10 @@ let swiftTargets: [Target] = [
     tests("KVClientTests", ["KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
     tests(
         "KvctlTests",
-        ["KVClient", "KvctlCommands", "Platform", "ProcessSupport", "TestSupport", "TextFormats"]),
+        [
+            "KVClient", "KvctlCommands", "Platform", "ProcessSupport", "Sockets", "TestSupport",
+            "TextFormats",
+        ]),
     tests(
         "MemberEngineTests",
         [

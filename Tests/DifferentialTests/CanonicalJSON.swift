@@ -48,7 +48,8 @@ struct CanonicalJSON {
     }
 }
 
-/// A parser for small and shallow JSON.
+/// A parser for small and shallow JSON. It keeps each byte of strings and numbers, which
+/// `GoldenJSON` decodes, and shares no code with the server that it checks.
 private struct ValueReader {
     let text: [UInt8]
     var place = 0

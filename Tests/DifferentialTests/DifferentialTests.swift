@@ -12,6 +12,7 @@
 /// etcd than PATH's. Without an etcd, the test is skipped.
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 
 @Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
@@ -57,7 +58,7 @@ struct DifferentialTests {
     ) throws -> Comparison {
         let program = try #require(ExternalPrograms.etcd)
         // Short timeouts, for a faster start. Ids and TTLs do not depend on them.
-        let timing = ["--heartbeat-interval", "50", "--election-timeout", "500"]
+        let timing = MemberSetup.slowTiming
         let etcd = try ServerUnderTest(
             KvdCluster(size: 1, extra: timing + ["--enable-v2"], executable: program))
         // 3.4 allows all origins and keeps 1000 events by default.

@@ -11,8 +11,7 @@ final class ServerUnderTest {
     init(_ cluster: KvdCluster) throws {
         self.cluster = cluster
         port = cluster.clientPorts[0]
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         // Only the peer port says whether a leader has set it.
         let port = cluster.peerPorts[0]
         try waitUntil("a cluster version") {

@@ -21,7 +21,7 @@ final class PageSession {
         var errors: String
     }
 
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let clientPort: Int
     private let peerPort: Int
     private var script = ""
@@ -31,7 +31,7 @@ final class PageSession {
     /// - Parameter isInstalled: if false, the page has only the programs that its scripts build,
     ///   and not the machine's etcdctl.
     init(isInstalled: Bool = true) throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         (clientPort, peerPort) = try Self.freePorts()
         try makeFolder(isInstalled: isInstalled)
     }
@@ -52,7 +52,7 @@ final class PageSession {
         // SIGTERM from `timeout` lets the script stop its servers, and keeps the results so far.
         let limit = 120 * Patience.factor
         let words = ["timeout", "-k", "10", "\(limit)", "bash", folder.path("script")]
-        _ = try Invocation(words, environment: environment, in: folder.url.path)
+        _ = try Invocation(words, environment: environment, in: folder.path)
             .run(within: .seconds(limit + 60))
         return steps.indices.map(result).prefix { $0 != nil }.compactMap { $0 }
     }
@@ -168,14 +168,8 @@ final class PageSession {
         for _ in 0..<1000 {
             let port = Int.random(in: 1100...5400)
             let all = [port, port + 1].flatMap { [$0, 20_000 + $0, 30_000 + $0] }
-            if all.allSatisfy(isFree) { return (port, port + 1) }
+            if all.allSatisfy(Socket.isFree) { return (port, port + 1) }
         }
         throw HarnessError("no free ports")
-    }
-
-    private static func isFree(_ port: Int) -> Bool {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(socket) }
-        return LoopbackAddress.with(port: port) { bind(socket, $0, $1) == 0 }
     }
 }

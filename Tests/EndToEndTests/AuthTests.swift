@@ -42,9 +42,7 @@ import Testing
     }
 
     @Test func aClustersUsers() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         // Each request goes to another member. Two of the three are followers.
         try change(
             "PUT", "/v2/auth/users/root", #"{"user":"root","password":"r"}"#, on: 0, cluster)
@@ -106,32 +104,26 @@ import Testing
 
     /// Reads hashes of Go's bcrypt and entries of an etcd (`Fixtures/etcd/v3.4.23-auth`).
     @Test func anEtcdsUsersAreTakenOver() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let name = "v3.4.23-auth"
-        try Fixture.unpack(name, into: folder.url.path)
-        let ports = try FreePorts.take(2)
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        let kvd = try KvdProcess(
-            arguments: [
-                "--name", "n1", "--data-dir", folder.path(name), "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-            ], clientPort: ports[0], logPath: folder.path("kvd.log"))
+        try Fixture.unpack(name, into: folder.path)
+        let kvd = try MemberSetup("n1", in: folder, dataDirectory: folder.path(name))
+            .start(.dataDirectory, adding: MemberSetup.fastTiming)
         try waitUntil("kvd answers; its log:\n\(kvd.log)") {
-            guard let client = try? HTTPConnection(port: ports[0]) else { return false }
+            guard let client = try? HTTPConnection(port: kvd.clientPort) else { return false }
             return try client.request("GET", "/v2/auth/enable").text == "{\"enabled\":true}\n"
         }
         for (credentials, key, status) in [
             ("root:root secret", "/app/x", 200), ("bob:b\u{fc}b:\u{ff}", "/app/x", 200),
             ("bob:bub", "/app/x", 401), ("bob:b\u{fc}b:\u{ff}", "/other", 401),
         ] {
-            let answer = try HTTPConnection(port: ports[0]).request(
+            let answer = try HTTPConnection(port: kvd.clientPort).request(
                 "GET", "/v2/keys\(key)", headers: header(credentials))
             #expect(answer.status == status, "\(credentials): \(answer.text)")
         }
-        let guest = try HTTPConnection(port: ports[0]).request("GET", "/v2/keys/app/x")
+        let guest = try HTTPConnection(port: kvd.clientPort).request("GET", "/v2/keys/app/x")
         #expect(guest.status == 401)
-        let users = try HTTPConnection(port: ports[0]).request(
+        let users = try HTTPConnection(port: kvd.clientPort).request(
             "GET", "/v2/auth/users", headers: header("root:root secret"))
         let role = #"{"role":"app","permissions":{"kv":{"read":["/app/*"],"write":["/app/*"]}}}"#
         let root = #"{"role":"root","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}"#

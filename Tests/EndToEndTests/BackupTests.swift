@@ -45,8 +45,7 @@ import Testing
             ])
             try #require(restored.code == 0, "\(restored.output)")
         }
-        try new.startAll()
-        try new.waitReady()
+        try new.started()
         let members = try new.client(0).request("GET", "/v2/members").json
         #expect((members["members"] as? [Any])?.count == 3)
         for number in 0..<200 {
@@ -69,8 +68,7 @@ import Testing
         let before = try old.client(0).request("GET", "/v2/keys/dir")
         let index = try #require(before["x-raft-index"])
         _ = try old.client(0).request("DELETE", "/v2/keys/dir?recursive=true")
-        old.members[0]?.kill(SIGTERM)
-        old.members[0]?.wait()
+        old.members[0]?.stop(SIGTERM)
         let new = try KvdCluster(size: 1)
         let restored = try dump([
             "restore", "--from", old.folder.path("m1.etcd"), "--at-index", index, "--to",
@@ -86,26 +84,20 @@ import Testing
 
     /// Uses a small file system, if the test may mount one.
     @Test func aFullDiskIsWaitedOut() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         guard run("/bin/mount", ["-t", "tmpfs", "-o", "size=190m", "tmpfs", folder.path("")]) else {
             return
         }
         defer { _ = run("/bin/umount", ["-l", folder.path("")]) }
-        let ports = try FreePorts.take(2)
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
         let filler = folder.path("filler")
         try Data(count: 15_000_000).write(to: URL(filePath: filler))
-        let kvd = try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", folder.path("m1.etcd"), "--listen-client-urls",
-                client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-                "--snapshot-count", "1000000", "--snapshot-bytes", "1000000000",
-                // Otherwise an early snapshot would keep the disk from filling.
-                "--max-snapshots", "0",
-            ], clientPort: ports[0], logPath: folder.path("log"))
+        let kvd = try MemberSetup(in: folder).start(adding: [
+            "--snapshot-count", "1000000", "--snapshot-bytes", "1000000000",
+            // Otherwise an early snapshot would keep the disk from filling.
+            "--max-snapshots", "0",
+        ])
         try kvd.waitReady()
-        let connection = try HTTPConnection(port: ports[0])
+        let connection = try HTTPConnection(port: kvd.clientPort)
         let value = String(repeating: "x", count: 500_000)
         var refused: HTTPResponse?
         for number in 0..<400 where refused == nil {

@@ -8,7 +8,7 @@ import TestSupport
 /// It finds no host but the loopback addresses.
 final class Browser {
     private let process: ChildProcess
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let (input, output) = (Pipe(), Pipe())
     private var received: [UInt8] = []
     private var requestsCount = 0
@@ -17,7 +17,7 @@ final class Browser {
     private(set) var complaints: [String] = []
 
     init(_ executable: URL) throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         // The pipe has the descriptors 3 and 4.
         let words = [
             "/bin/sh", "-c", #"exec "$0" "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1"#,

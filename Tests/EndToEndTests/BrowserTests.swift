@@ -88,9 +88,7 @@ struct BrowserTests {
     }
 
     @Test func manyKeysComeInPages() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let client = try cluster.client(0)
         for n in 100..<350 {
             _ = try client.request("PUT", "/v2/keys/many/k\(n)", form: "value=\(n)")
@@ -120,9 +118,7 @@ struct BrowserTests {
     }
 
     @Test func usersSeeWhatTheyMay() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let client = try cluster.client(0)
         _ = try client.request("PUT", "/v2/keys/app/x", form: "value=visible")
         _ = try client.request("PUT", "/v2/keys/other", form: "value=hidden")
@@ -165,8 +161,7 @@ struct BrowserTests {
 
     @Test func v3KeysHaveRevisionsHistoryAndLeases() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0, adding: ["--ui", "write"])
-        try cluster.waitReady()
+        try cluster.startAndWait(0, adding: ["--ui", "write"])
         try call(cluster, "lease/grant", ["ID": 255, "TTL": 600])
         try put(cluster, "/app/config", "first")
         try put(cluster, "/app/config", #"{"size":12345678901234567890}"#, lease: 255)
@@ -209,8 +204,7 @@ struct BrowserTests {
 
     @Test func v3UsersSeeWhatTheyMay() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0, adding: ["--bcrypt-cost", "4"])
-        try cluster.waitReady()
+        try cluster.startAndWait(0, adding: ["--bcrypt-cost", "4"])
         try put(cluster, "mine", "visible")
         try put(cluster, "other", "hidden")
         for name in ["root", "bob"] {

@@ -11,37 +11,22 @@ import Testing
     private static let keyCount = 100
     private static let valueBytes = 60_000
 
-    private let folder: TemporaryFolder
-    private let clientPorts: [Int]
-    private let peerPorts: [Int]
+    private let folder: TemporaryDirectory
+    private var setups: [MemberSetup]
     /// Forwards connections to the third member's peer port.
     private let proxy: PeerProxy
-    private let proxyPort: Int
 
     init() throws {
-        folder = try TemporaryFolder()
-        let ports = try FreePorts.take(6)
-        (clientPorts, peerPorts) = (Array(ports[0..<3]), Array(ports[3..<6]))
-        proxy = try PeerProxy()
-        proxyPort = try proxy.listen(for: 3, at: peerPorts[2])
+        let folder = try TemporaryDirectory()
+        (self.folder, proxy) = (folder, try PeerProxy())
+        setups = try (1...3).map { try MemberSetup("m\($0)", in: folder) }
+        try setups[2].advertise(proxy, as: 3)
     }
 
     private func start(_ n: Int) throws -> KvdProcess {
-        let advertised = [peerPorts[0], peerPorts[1], proxyPort]
-        let cluster = advertised.enumerated().map { "m\($0 + 1)=http://127.0.0.1:\($1)" }
-        let client = "http://127.0.0.1:\(clientPorts[n])"
-        return try KvdProcess(
-            arguments: [
-                "--name", "m\(n + 1)", "--data-dir", folder.path("m\(n + 1).etcd"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", "http://127.0.0.1:\(peerPorts[n])",
-                "--initial-advertise-peer-urls", "http://127.0.0.1:\(advertised[n])",
-                "--initial-cluster", cluster.joined(separator: ","),
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-                // By bytes, as the number of SYNC commands depends on the machine's speed.
-                "--snapshot-bytes", "\((Self.keyCount - 2) * Self.valueBytes)",
-            ],
-            clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"))
+        // By bytes, as the number of SYNC commands depends on the machine's speed.
+        let snapshots = ["--snapshot-bytes", "\((Self.keyCount - 2) * Self.valueBytes)"]
+        return try setups[n].start(.new(setups), adding: MemberSetup.fastTiming + snapshots)
     }
 
     private static func value(_ n: Int) -> String {
@@ -64,9 +49,8 @@ import Testing
         proxy.disturbTransfers(faults)
         var members = try (0..<3).map { try start($0) }
         for member in members { try member.waitReady() }
-        members[2].kill(SIGKILL)
-        members[2].wait()
-        let client = try HTTPConnection(port: clientPorts[0])
+        members[2].stop(SIGKILL)
+        let client = try HTTPConnection(port: setups[0].clientPort)
         for n in 0..<Self.keyCount {
             let put = try client.request("PUT", "/v2/keys/\(n)", form: "value=\(Self.value(n))")
             try #require(put.status == 201, "\(put.text)")
@@ -74,8 +58,7 @@ import Testing
         // After a restart, a member's log in memory begins after its snapshot.
         for n in 0..<2 {
             try waitUntil("a snapshot of \(n)") { members[n].log.contains("saved snapshot") }
-            members[n].kill(SIGKILL)
-            members[n].wait()
+            members[n].stop(SIGKILL)
             members[n] = try start(n)
         }
         for n in 0..<2 { try members[n].waitReady() }
@@ -98,7 +81,9 @@ import Testing
             #expect(!third.log.contains("took a snapshot"))
             let leader = try #require(
                 (0..<2).first { members[$0].log.contains("catches up from the log on disk") })
-            let page = try HTTPConnection(port: clientPorts[leader]).request("GET", "/metrics").text
+            let page = try HTTPConnection(port: setups[leader].clientPort).request(
+                "GET", "/metrics"
+            ).text
             #expect(page.contains("\nkvd_catch_up_entries_total "))
             #expect(!page.contains("\nkvd_catch_up_entries_total 0\n"))
         }
@@ -107,7 +92,7 @@ import Testing
     private func waitForAll(on n: Int) throws {
         for key in [0, Self.keyCount / 2, Self.keyCount - 1] {
             try waitUntil("key \(key) on \(n)", within: .seconds(60)) {
-                guard let client = try? HTTPConnection(port: clientPorts[n]),
+                guard let client = try? HTTPConnection(port: setups[n].clientPort),
                     let get = try? client.request("GET", "/v2/keys/\(key)")
                 else { return false }
                 return get.node["value"] as? String == Self.value(key)
@@ -154,8 +139,7 @@ import Testing
             try waitUntil("the middle of it", within: .seconds(60)) {
                 try partial().map { $0.bytes > 3_500_000 } ?? false
             }
-            third.kill(SIGKILL)
-            third.wait()
+            third.stop(SIGKILL)
             let left = try #require(try partial())
             proxy.releaseTransfers()
             let again = try start(2)
@@ -179,7 +163,7 @@ import Testing
             try waitUntil("the transfer", within: .seconds(60)) {
                 proxy.transferredBytes.first ?? 0 > 500_000
             }
-            let client = try HTTPConnection(port: clientPorts[0], timeout: .seconds(3))
+            let client = try HTTPConnection(port: setups[0].clientPort, timeout: .seconds(3))
             let until = ContinuousClock.now + .seconds(3)
             // Short enough that the sender does not end the transfer.
             let countMin = 300 / Patience.factor
@@ -192,7 +176,7 @@ import Testing
             proxy.releaseTransfers()
             try waitForAll(on: 2)
             try waitUntil("what came meanwhile") {
-                let get = try HTTPConnection(port: clientPorts[2])
+                let get = try HTTPConnection(port: setups[2].clientPort)
                     .request("GET", "/v2/keys/more/\(count - 1)")
                 return get.status == 200
             }

@@ -33,8 +33,7 @@ import Testing
             let both = [
                 "--listen-client-urls", "http://127.0.0.1:\(cluster.clientPorts[0]),\(url)",
             ]
-            try cluster.start(0, adding: port.isProxy ? [] : flags + both)
-            try cluster.waitReady()
+            try cluster.startAndWait(0, adding: port.isProxy ? [] : flags + both)
             for key in ["a", "b"] {
                 let value = String(repeating: "~", count: Self.valueBytes)
                 _ = try cluster.client(0).request(
@@ -54,9 +53,7 @@ import Testing
                     "--proxy", "on", "--data-dir", cluster.folder.path("proxy"),
                     "--initial-cluster", "m1=http://127.0.0.1:\(cluster.peerPorts[0])",
                 ], clientPort: port, logPath: cluster.folder.path("proxy.log"))
-            try waitUntil("the endpoints; its log:\n\(proxy.log)") {
-                proxy.log.contains("proxy: endpoints found")
-            }
+            try proxy.waitForLog("proxy: endpoints found")
             return proxy
         }
 
@@ -131,9 +128,7 @@ import Testing
     }
 
     @Test func thePeerPortAnswersAHalfClosedCaller() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let caller = try NarrowClient(port: cluster.peerPorts[0])
         caller.send(String(repeating: "GET /members HTTP/1.1\r\nHost: h\r\n\r\n", count: 2000))
         caller.endOutput()

@@ -5,10 +5,10 @@ import Testing
 
 /// A member that a configuration file starts, and its log.
 @Suite struct ConfigurationFileTests {
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let ports: [Int]
 
-    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(2)) }
+    init() throws { (folder, ports) = (try TemporaryDirectory(), try FreePorts.take(2)) }
 
     private func start(_ lines: String, _ flags: [String] = []) throws -> KvdProcess {
         try """
@@ -33,8 +33,7 @@ import Testing
         try waitUntil("the member is ready") { log.contains("ready to serve client requests") }
         let members = try HTTPConnection(port: ports[0]).request("GET", "/v2/members")
         #expect(members.text.contains("db1"))
-        member.kill(SIGTERM)
-        #expect(member.wait() == -SIGTERM && member.log.isEmpty)
+        #expect(member.stop(SIGTERM) == -SIGTERM && member.log.isEmpty)
         for line in log.split(separator: "\n") {
             let fields = try JSONDecoder().decode([String: String].self, from: Data(line.utf8))
             #expect(Set(fields.keys).isSuperset(of: ["level", "ts", "caller", "msg"]))
@@ -46,8 +45,7 @@ import Testing
         try member.waitReady()
         #expect(member.log.split(separator: "\n").count == 1)
         #expect(member.log.contains(#"unknown key "client-cert-auth""#))
-        member.kill(SIGKILL)
-        member.wait()
+        member.stop(SIGKILL)
         let refused = try start("log-level: fatal\nlog-outputs: [\(folder.path("no/etcd.log"))]")
         #expect(refused.wait() == 1 && refused.log.contains("Create its directory"))
     }

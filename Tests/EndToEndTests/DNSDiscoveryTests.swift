@@ -93,7 +93,7 @@ struct DNSDiscoveryTests {
 
 /// A DNS server for the zone `kvd.test` and `localhost`.
 final class Dnsmasq {
-    static let program = DiscoveryHost.find("dnsmasq")
+    static let program = ExternalPrograms.dnsmasq
 
     let port: Int
     private let process: ChildProcess

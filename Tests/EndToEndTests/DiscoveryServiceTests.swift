@@ -111,8 +111,7 @@ import Testing
         let put = try services[1].client().request(
             "PUT", "/\(token)/1c5", form: "value=a%3Dhttp://10.0.0.1:1")
         #expect(put.status == 201)
-        services[0].process.kill(SIGKILL)
-        services[0].process.wait()
+        services[0].process.stop(SIGKILL)
         try waitUntil("a registration at the third") {
             try services[2].client().request(
                 "PUT", "/\(token)/1c6", form: "value=b%3Dhttp://10.0.0.2:1"

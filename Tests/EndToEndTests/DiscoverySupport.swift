@@ -6,19 +6,9 @@ import Testing
 /// A server that stores discovery tokens.
 final class DiscoveryHost {
     let process: KvdProcess
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
 
-    /// A real etcd with the v2 API, if one is on PATH.
-    static let etcd: URL? = find("etcd")
-
-    static func find(_ program: String) -> URL? {
-        let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
-        return "\(path):/usr/sbin".split(separator: ":").map { "\($0)/\(program)" }
-            .first { FileManager.default.isExecutableFile(atPath: $0) }
-            .map { URL(fileURLWithPath: $0) }
-    }
-
-    private init(_ process: KvdProcess, _ folder: TemporaryFolder) {
+    private init(_ process: KvdProcess, _ folder: TemporaryDirectory) {
         (self.process, self.folder) = (process, folder)
     }
 
@@ -27,7 +17,7 @@ final class DiscoveryHost {
     static func service(
         _ extra: [String] = [], clientPort: Int? = nil, peerPort: Int? = nil
     ) throws -> DiscoveryHost {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let ports = try FreePorts.take(2)
         let client = clientPort ?? ports[0]
         let process = try KvdProcess(
@@ -49,19 +39,10 @@ final class DiscoveryHost {
     static func member(
         executable: URL = ProcessSupport.executable("kvd")
     ) throws -> DiscoveryHost {
-        let folder = try TemporaryFolder()
-        let ports = try FreePorts.take(2)
-        let urls = ports.map { "http://127.0.0.1:\($0)" }
-        let isEtcd = executable.lastPathComponent == "etcd"
-        let process = try KvdProcess(
-            executable: executable,
-            arguments: [
-                "--name", "host", "--data-dir", folder.path("h.etcd"),
-                "--listen-client-urls", urls[0], "--advertise-client-urls", urls[0],
-                "--listen-peer-urls", urls[1], "--initial-advertise-peer-urls", urls[1],
-                "--initial-cluster", "host=\(urls[1])",
-            ] + (isEtcd ? ["--enable-v2"] : []),
-            clientPort: ports[0], logPath: folder.path("h.log"))
+        let folder = try TemporaryDirectory()
+        let flags = executable.lastPathComponent == "etcd" ? ["--enable-v2"] : []
+        let process = try MemberSetup("host", in: folder).start(
+            adding: flags, executable: executable)
         try process.waitReady()
         return DiscoveryHost(process, folder)
     }
@@ -70,15 +51,10 @@ final class DiscoveryHost {
 
     /// Creates a token by `/new` of the service, and returns its URL.
     func newToken(size: Int) throws -> String {
-        var url = ""
-        try waitUntil("a token; its log:\n\(process.log)") {
-            guard let answer = try? client().request("GET", "/new?size=\(size)") else {
-                return false
-            }
-            url = answer.text
-            return answer.status == 200
+        try waitFor("a token; its log:\n\(process.log)") { () -> String? in
+            let answer = try? client().request("GET", "/new?size=\(size)")
+            return answer?.status == 200 ? answer?.text : nil
         }
-        return url
     }
 
     /// Creates a token by hand on a plain member, and returns its URL.
@@ -96,10 +72,9 @@ final class DiscoveryHost {
 final class DiscoveredCluster {
     let url: String
     private(set) var members: [KvdProcess?]
-    let clientPorts: [Int]
-    let peerPorts: [Int]
+    private let setups: [MemberSetup]
     private let size: Int
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let executable: URL
     private let extra: [String]
     private let source: [String]
@@ -117,32 +92,29 @@ final class DiscoveredCluster {
         self.executable = executable
         self.extra = extra
         dashes = usesSingleDashes ? "-" : "--"
-        folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
+        self.folder = folder
         // Two more than the cluster's size, to test late members.
-        let ports = try FreePorts.take(2 * (size + 2))
-        self.clientPorts = clientPorts + ports[clientPorts.count..<size + 2]
-        peerPorts = Array(ports[(size + 2)...])
+        setups = try (0..<size + 2).map { n in
+            var ports = try FreePorts.take(2)
+            if n < clientPorts.count { ports[0] = clientPorts[n] }
+            return try MemberSetup("m\(n + 1)", in: folder, ports: ports)
+        }
         members = Array(repeating: nil, count: size)
     }
 
+    var peerPorts: [Int] { setups.map(\.peerPort) }
     var token: Substring { url.suffix(32) }
 
-    func dataDirectory(_ n: Int) -> String { folder.path("m\(n + 1).etcd") }
+    func dataDirectory(_ n: Int) -> String { setups[n].dataDirectory }
 
     func process(_ n: Int, adding more: [String] = []) throws -> KvdProcess {
-        let client = "http://127.0.0.1:\(clientPorts[n])"
-        let peer = "http://127.0.0.1:\(peerPorts[n])"
         let flags =
-            [
-                "--name", "m\(n + 1)", "--data-dir", dataDirectory(n),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-            ] + source + extra + more
+            setups[n].arguments(.otherFlags) + MemberSetup.fastTiming + source + extra + more
         return try KvdProcess(
             executable: executable,
             arguments: flags.map { $0.hasPrefix("--") ? dashes + $0.dropFirst(2) : $0 },
-            clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"))
+            clientPort: setups[n].clientPort, logPath: setups[n].logPath)
     }
 
     func start(_ n: Int, adding more: [String] = []) throws {
@@ -150,17 +122,16 @@ final class DiscoveredCluster {
     }
 
     func killNine(_ n: Int) {
-        members[n]?.kill(SIGKILL)
-        members[n]?.wait()
+        members[n]?.stop(SIGKILL)
         members[n] = nil
     }
 
-    func client(_ n: Int) throws -> HTTPConnection { try HTTPConnection(port: clientPorts[n]) }
+    func client(_ n: Int) throws -> HTTPConnection {
+        try HTTPConnection(port: setups[n].clientPort)
+    }
 
     func waitForLog(_ n: Int, _ text: String) throws {
-        try waitUntil("member \(n + 1) writes \(text); its log:\n\(members[n]?.log ?? "")") {
-            members[n]?.log.contains(text) ?? false
-        }
+        try #require(members[n]).waitForLog(text)
     }
 
     /// Checks that all members answer, and read each other's writes.

@@ -22,20 +22,20 @@ import Testing
 
     @Test(
         .enabled(
-            if: DiscoveryHost.etcd != nil, "etcd is not installed: apt-get install etcd-server"))
+            if: ExternalPrograms.etcd != nil, "etcd is not installed: apt-get install etcd-server"))
     func byATokenOnARealEtcd() throws {
         try formsAClusterOfThree(
-            by: DiscoveryHost.member(executable: #require(DiscoveryHost.etcd)))
+            by: DiscoveryHost.member(executable: #require(ExternalPrograms.etcd)))
     }
 
     /// Members of etcd form a cluster by kvd's service.
     @Test(
         .enabled(
-            if: DiscoveryHost.etcd != nil, "etcd is not installed: apt-get install etcd-server"))
+            if: ExternalPrograms.etcd != nil, "etcd is not installed: apt-get install etcd-server"))
     func realEtcdsByATokenOfOurService() throws {
         let service = try DiscoveryHost.service()
         let cluster = try DiscoveredCluster(
-            try service.newToken(size: 3), executable: #require(DiscoveryHost.etcd),
+            try service.newToken(size: 3), executable: #require(ExternalPrograms.etcd),
             extra: ["--enable-v2"])
         for n in 0..<3 { try cluster.start(n) }
         for member in cluster.members { try member?.waitReady() }
@@ -66,8 +66,7 @@ import Testing
         #expect(other.log.contains("N | etcdmain: discovery cluster full, falling back to proxy"))
         #expect(other.log.contains("THIS PROCESS IS A PROXY, NOT A MEMBER"))
         // The next start does not use discovery.
-        other.kill(SIGKILL)
-        other.wait()
+        other.stop(SIGKILL)
         let again = try cluster.process(4)
         try becomesProxy(again)
         #expect(again.log.contains("W | etcdmain: discovery token ignored since the proxy has"))
@@ -127,8 +126,7 @@ import Testing
         try cluster.start(0)
         try cluster.waitForLog(0, "found 1 peer(s), waiting for 2 more")
         let member = try #require(cluster.members[0])
-        member.kill(SIGTERM)
-        #expect(member.wait() == -SIGTERM)
+        #expect(member.stop(SIGTERM) == -SIGTERM)
     }
 
     @Test func aTokenIsIgnoredOnceThereIsALog() throws {
@@ -137,8 +135,7 @@ import Testing
         try cluster.start(0)
         try cluster.members[0]?.waitReady()
         cluster.killNine(0)
-        service.process.kill(SIGKILL)
-        service.process.wait()
+        service.process.stop(SIGKILL)
         try cluster.start(0)
         try cluster.members[0]?.waitReady()
         try cluster.waitForLog(

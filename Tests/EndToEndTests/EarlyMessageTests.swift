@@ -34,9 +34,7 @@ import Testing
         try startWithManyPorts()
         // The terms are above those of the member's own elections.
         try append("early", index: 3, term: 1000, afterTerm: 1)
-        try waitUntil("the end of the start") {
-            cluster.members[0]?.log.contains("starting to talk to peer") == true
-        }
+        try #require(cluster.members[0]).waitForLog("starting to talk to peer")
         try append("late", index: 4, term: 2000, afterTerm: 1000)
         try waitForKey("late")
         try stop()
@@ -93,7 +91,6 @@ import Testing
 
     private func stop() throws {
         let member = try #require(cluster.members[0])
-        member.kill(SIGTERM)
-        try #require(member.wait() == -SIGTERM, "\(member.log)")
+        try #require(member.stop(SIGTERM) == -SIGTERM, "\(member.log)")
     }
 }

@@ -13,26 +13,17 @@ import Testing
 @Suite(.long, .serialized) struct Etcd23PeersTests {
     private static let lastCaptured: UInt64 = 5676
 
-    private func start(_ etcds: ReplayedMembers, _ folder: TemporaryFolder) throws -> KvdProcess {
-        let (client, peer) = (
-            "http://127.0.0.1:\(etcds.clientPort)", "http://127.0.0.1:\(etcds.peerPort)"
-        )
-        let kvd = try KvdProcess(
-            arguments: [
-                "--name", "m2", "--data-dir", folder.path("m2.etcd"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster",
-                "m1=http://127.0.0.1:\(etcds.ports[0]),m2=\(peer),"
-                    + "m3=http://127.0.0.1:\(etcds.ports[1])",
+    private func start(_ etcds: ReplayedMembers, _ folder: TemporaryDirectory) throws -> KvdProcess
+    {
+        let own = try MemberSetup("m2", in: folder, ports: [etcds.clientPort, etcds.peerPort])
+        let others = etcds.ports.map { "http://127.0.0.1:\($0)" }
+        let kvd = try own.start(
+            .otherFlags,
+            adding: MemberSetup.slowTiming + [
+                "--initial-cluster", "m1=\(others[0]),m2=\(own.peerURL),m3=\(others[1])",
                 "--initial-cluster-state", "existing",
-                "--heartbeat-interval", "50", "--election-timeout", "500",
-            ],
-            clientPort: etcds.clientPort, logPath: folder.path("m2.log"))
-        try waitUntil("it listens") {
-            guard kvd.isRunning else { throw HarnessError(kvd.log) }
-            return kvd.log.contains("listening for client requests")
-        }
+            ])
+        try kvd.waitForLog("listening for client requests")
         return kvd
     }
 
@@ -123,7 +114,7 @@ import Testing
     @Test func joinsAndFollowsAsCaptured() throws {
         let etcds = try ReplayedMembers()
         defer { etcds.stop() }
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let kvd = try start(etcds, folder)
         try follow(etcds)
         // kvd proposes its own name and URLs to the leader.
@@ -147,7 +138,7 @@ import Testing
         let etcds = try ReplayedMembers()
         defer { etcds.stop() }
         etcds.ignoreVersionRequests(2)
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         #expect(try start(etcds, folder).log.contains("asking again"))
     }
 
@@ -157,7 +148,7 @@ import Testing
     @Test func followsWhileItTakesInASnapshot() throws {
         let etcds = try ReplayedMembers()
         defer { etcds.stop() }
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let kvd = try start(etcds, folder)
         let request = try etcds.captured("post-msgsnap.req.http")
         let end = try #require(request.firstRange(of: Array("\r\n\r\n".utf8))?.upperBound)
@@ -189,7 +180,7 @@ import Testing
     @Test func leadsWhenTheLeaderFallsSilent() throws {
         let etcds = try ReplayedMembers()
         defer { etcds.stop() }
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let kvd = try start(etcds, folder)
         try follow(etcds)
         etcds.forget()
@@ -249,13 +240,12 @@ import Testing
     @Test func takesNobodyForAKvdThatHasNotSaidSo() throws {
         let etcds = try ReplayedMembers()
         defer { etcds.stop() }
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let others: Set<MemberID> = [ReplayedMembers.m1, ReplayedMembers.m3]
         do {
             let first = try start(etcds, folder)
             try follow(etcds)
-            first.kill(SIGKILL)
-            first.wait()
+            first.stop(SIGKILL)
         }
         let cluster = try #require(UInt64(ReplayedMembers.cluster, radix: 16))
         let owner = WALMetadata(memberID: ReplayedMembers.m2, clusterID: ClusterID(cluster))

@@ -32,15 +32,11 @@ import Testing
                 "--\(port)trusted-ca-file", authority.certificate,
             ]
         }
-        let process = try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", bench.folder.path(name), "--listen-client-urls", url,
-                "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-                "--proxy", isProxy ? "on" : "off",
-            ] + files + flags, clientPort: 0, logPath: bench.folder.path("\(name).log"),
-            environment: variables)
+        var setup = try MemberSetup(in: bench.folder, dataDirectory: bench.folder.path(name))
+        (setup.clientURL, setup.listenPeerURL, setup.peerURL) = (url, peer, peer)
+        setup.logPath = bench.folder.path("\(name).log")
+        let common = MemberSetup.fastTiming + ["--proxy", isProxy ? "on" : "off"]
+        let process = try setup.start(adding: common + files + flags, environment: variables)
         try waitUntil("a write; its log:\n\(process.log)") {
             try #require(process.isRunning, "\(process.log)")
             return try status("\(url)/v2/keys/ready", own, ["-XPUT"] + login) / 100 == 2
@@ -103,8 +99,7 @@ import Testing
         let front = try start(isProxy: true)
         #expect(try status("\(proxy)/version", nil) == 0)
         for process in [member, front] {
-            process.kill(SIGKILL)
-            process.wait()
+            process.stop(SIGKILL)
         }
         // Without its record and without a member, it cannot know.
         try FileManager.default.removeItem(atPath: bench.folder.path("proxy"))
@@ -297,8 +292,7 @@ import Testing
         for user in ["app:a", "root:wrong"] {
             #expect(try status("\(client)/v2/keys/other", root, ["-XPUT", "-u", user]) == 401)
         }
-        member.kill(SIGKILL)
-        member.wait()
+        member.stop(SIGKILL)
         // etcd 2.3 has no such login.
         try running(try start(["--client-cert-auth"], login: ["-u", "root:r"])) {
             let code = try status("\(client)/v2/keys/other", root, ["-XPUT"])

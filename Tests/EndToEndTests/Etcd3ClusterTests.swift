@@ -6,37 +6,27 @@ import Testing
 /// Clusters that Debian's etcd 3.4 has formed, and whose members are then started as kvds.
 @Suite(.serialized, .enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
 struct Etcd3ClusterTests {
-    private let folder: TemporaryFolder
-    private let ports: [Int]
+    private let folder: TemporaryDirectory
+    private let setups: [MemberSetup]
 
-    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(4)) }
-
-    private func peerURL(_ n: Int) -> String { "http://127.0.0.1:\(ports[2 + n])" }
+    init() throws {
+        let folder = try TemporaryDirectory()
+        (self.folder, setups) = (folder, try ["m0", "m1"].map { try MemberSetup($0, in: folder) })
+    }
 
     /// Member 0 founds the cluster, and member 1 joins it.
     private func start(_ n: Int, asEtcd: Bool) throws -> KvdProcess {
-        let client = "http://127.0.0.1:\(ports[n])"
-        let members = (0...n).map { "m\($0)=\(peerURL($0))" }.joined(separator: ",")
-        return try KvdProcess(
-            executable: asEtcd
-                ? try #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"),
-            arguments: [
-                "--name", "m\(n)", "--data-dir", folder.path("m\(n)"), "--enable-v2",
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peerURL(n), "--initial-advertise-peer-urls", peerURL(n),
-                "--initial-cluster", members, "--initial-cluster-state",
-                n == 0 ? "new" : "existing",
-                "--heartbeat-interval", "50", "--election-timeout", "500",
-            ],
-            clientPort: ports[n], logPath: folder.path("m\(n).log"))
+        try setups[n].start(
+            n == 0 ? .alone : .existing(setups), adding: MemberSetup.slowTiming + ["--enable-v2"],
+            executable: asEtcd ? #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"))
     }
 
     private func post(_ path: String, _ json: String) throws -> HTTPResponse {
-        try HTTPConnection(port: ports[0]).json("POST", path, json)
+        try HTTPConnection(port: setups[0].clientPort).json("POST", path, json)
     }
 
     private func get(_ path: String, on n: Int) throws -> HTTPResponse {
-        try HTTPConnection(port: ports[n]).request("GET", path)
+        try HTTPConnection(port: setups[n].clientPort).request("GET", path)
     }
 
     /// Repeats a request that an election made fail.
@@ -59,7 +49,7 @@ struct Etcd3ClusterTests {
         var first = try start(0, asEtcd: true)
         try first.waitReady()
         let added = try post(
-            "/v3/cluster/member/add", #"{"peerURLs":["\#(peerURL(1))"],"isLearner":true}"#)
+            "/v3/cluster/member/add", #"{"peerURLs":["\#(setups[1].peerURL)"],"isLearner":true}"#)
         let id = try #require((added.json["member"] as? [String: Any])?["ID"] as? String)
         let promote = { try post("/v3/cluster/member/promote", #"{"ID":"\#(id)"}"#).status }
         try #require(try promote() != 200, "a learner without the log is not promoted")
@@ -67,7 +57,8 @@ struct Etcd3ClusterTests {
         try second.waitReady()
         if isPromoted { try waitUntil("the promotion") { try promote() == 200 } }
         let put = try successful {
-            try HTTPConnection(port: ports[1]).request("PUT", "/v2/keys/k", form: "value=1")
+            try HTTPConnection(port: setups[1].clientPort).request(
+                "PUT", "/v2/keys/k", form: "value=1")
         }
         killNine(first, second)
 
@@ -76,7 +67,7 @@ struct Etcd3ClusterTests {
         for n in 0..<2 {
             let node = try successful { try get("/v2/keys/k?quorum=true", on: n) }.node
             #expect(node["modifiedIndex"] as? Int == put.node["modifiedIndex"] as? Int)
-            #expect(try get("/v2/members", on: n).text.contains(peerURL(1)))
+            #expect(try get("/v2/members", on: n).text.contains(setups[1].peerURL))
         }
         #expect(
             try get("/v2/status", on: 0).text.contains("waits for its promotion") == !isPromoted)
@@ -95,12 +86,12 @@ struct Etcd3ClusterTests {
         killNine(first)
         first = try start(0, asEtcd: false)
         try first.waitReady()
-        let peerPort = try #require(URL(string: peerURL(0))?.port)
         try waitUntil("kvd's version of the peer protocol") {
-            try HTTPConnection(port: peerPort).request("GET", "/version").text
+            try HTTPConnection(port: setups[0].peerPort).request("GET", "/version").text
                 .contains(#"cluster":"2."#)
         }
-        try #require(try post("/v2/members", #"{"peerURLs":["\#(peerURL(1))"]}"#).status == 201)
+        try #require(
+            try post("/v2/members", #"{"peerURLs":["\#(setups[1].peerURL)"]}"#).status == 201)
         for _ in 0..<2 {
             let second = try start(1, asEtcd: false)
             try second.waitReady()

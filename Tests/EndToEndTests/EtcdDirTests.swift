@@ -8,8 +8,8 @@ import Testing
 @Suite(.long, .serialized) struct EtcdDirTests {
     private static let fixtures = Fixture.root.appending(path: "etcd")
 
-    private func unpack(_ name: String, into folder: TemporaryFolder) throws -> String {
-        try Fixture.unpack(name, into: folder.url.path)
+    private func unpack(_ name: String, into folder: TemporaryDirectory) throws -> String {
+        try Fixture.unpack(name, into: folder.path)
         return folder.path(name)
     }
 
@@ -20,17 +20,10 @@ import Testing
     }
 
     private func start(
-        _ dir: String, _ folder: TemporaryFolder, _ more: [String] = []
+        _ dir: String, _ folder: TemporaryDirectory, _ more: [String] = []
     ) throws -> KvdProcess {
-        let ports = try FreePorts.take(2)
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        return try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", dir, "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-            ] + more,
-            clientPort: ports[0], logPath: folder.path("kvd.log"))
+        try MemberSetup(in: folder, dataDirectory: dir)
+            .start(.dataDirectory, adding: MemberSetup.fastTiming + more)
     }
 
     /// Compares each key with etcd's answer: values and indices.
@@ -62,7 +55,7 @@ import Testing
 
     @Test(arguments: ["v2.0.13-single", "v2.3.8-segments", "v2.3.8-killed", "v2.3.8-torn-tail"])
     func opensAndGoesOn(_ name: String) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let dir = try unpack(name, into: folder)
         let kvd = try start(dir, folder, ["--snapshot-count", "5"])
         try kvd.waitReady()
@@ -89,8 +82,7 @@ import Testing
             let names = try FileManager.default.contentsOfDirectory(atPath: "\(dir)/member/snap")
             return names.contains { $0.hasSuffix(".ksnap") }
         }
-        kvd.kill(SIGKILL)
-        kvd.wait()
+        kvd.stop(SIGKILL)
         let again = try start(dir, folder)
         try again.waitReady()
         let after = try HTTPConnection(port: again.clientPort)
@@ -101,7 +93,7 @@ import Testing
     }
 
     @Test func aFlippedByteIsRefused() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let kvd = try start(try unpack("v2.3.8-flipped-byte", into: folder), folder)
         #expect(kvd.wait() == 1)
         #expect(kvd.log.contains("the log is damaged"), "\(kvd.log)")
@@ -110,7 +102,7 @@ import Testing
     /// Compares the v2 store of an etcd 3, node for node.
     @Test(arguments: ["v3.4.23-v2", "v3.5.16-v2", "v3.5.16-v2-log-only"])
     func etcd3sV2DataIsTakenOver(_ name: String) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let kvd = try start(try unpack(name, into: folder), folder)
         try kvd.waitReady()
         let answer = try HTTPConnection(port: kvd.clientPort)

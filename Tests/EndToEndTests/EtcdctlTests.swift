@@ -32,8 +32,7 @@ struct EtcdctlTests {
     private func play(_ name: String, _ cluster: KvdCluster, records: Bool = false) throws {
         let file = Self.folder.appending(path: "\(name).txt")
         let transcript = EtcdctlTranscript(try String(contentsOf: file, encoding: .utf8))
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         try GoldenWarmUp(port: cluster.clientPorts[0]).reach(index: 20)
         let etcdctl = try #require(ExternalPrograms.etcdctl)
         let session = try EtcdctlSession(cluster, etcdctl: etcdctl)
@@ -51,14 +50,11 @@ struct EtcdctlTests {
 
     /// A backup of a kvd's data dir by etcdctl starts as a new cluster.
     @Test func backup() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         _ = try cluster.client(0).request("PUT", "/v2/keys/kept", form: "value=1")
         // The log holds the last commit index once the member has stopped.
         let member = try #require(cluster.members[0])
-        member.kill(SIGTERM)
-        member.wait()
+        member.stop(SIGTERM)
         let restored = try KvdCluster(size: 1)
         let etcdctl = try #require(ExternalPrograms.etcdctl)
         let words = [

@@ -8,15 +8,12 @@ import Testing
     private let cluster: KvdCluster
 
     init() throws {
-        cluster = try KvdCluster(size: 2)
-        try cluster.startAll()
-        try cluster.waitReady()
+        cluster = try KvdCluster(size: 2).started()
     }
 
     /// Restarts the first member, and returns the number of members that it lists.
     private func restart(isForced: Bool) throws -> Int? {
-        cluster.members[0]?.kill(SIGTERM)
-        cluster.members[0]?.wait()
+        cluster.members[0]?.stop(SIGTERM)
         try cluster.start(0, adding: isForced ? ["--force-new-cluster"] : [])
         try waitUntil("a read") {
             (try? cluster.client(0).request("GET", "/v2/keys/"))?.status == 200

@@ -12,7 +12,7 @@ import Testing
     /// A member joins by entries alone, or by a snapshot first.
     @Test(arguments: [false, true])
     func aFourthMemberJoinsAndCatchesUp(bySnapshot: Bool) throws {
-        let timing = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+        let timing = MemberSetup.fastTiming
         let snapshots = bySnapshot ? ["--snapshot-bytes", "200000"] : []
         let cluster = try GrowingCluster(size: 3, extra: timing + snapshots)
         let client = try cluster.members[0].client()
@@ -70,9 +70,7 @@ import Testing
         cluster.members[0].killNine()
         second.killNine()
         try cluster.start(second)
-        try waitUntil("a start without a peer") {
-            second.process?.log.contains("listening for client requests") == true
-        }
+        try #require(second.process).waitForLog("listening for client requests")
         let early = try? second.client().request("GET", "/v2/members")
         #expect(early.map { $0.status } == 200)
         try cluster.start(cluster.members[0])
@@ -89,9 +87,7 @@ import Testing
         still.process?.kill(SIGSTOP)
         defer { still.process?.kill(SIGCONT) }
         try cluster.start(fourth, waits: false)
-        try waitUntil("the start; its log:\n\(fourth.process?.log ?? "")") {
-            fourth.process?.log.contains("starting member") == true
-        }
+        try #require(fourth.process).waitForLog("starting member")
         let log = try #require(fourth.process).log
         #expect(!log.contains("could not get cluster response from"), "\(log)")
         still.process?.kill(SIGCONT)
@@ -137,9 +133,7 @@ import Testing
         sleeper.process = try KvdProcess(
             arguments: try #require(sleeper.process).arguments, clientPort: sleeper.clientPort,
             logPath: sleeper.logPath)
-        try waitUntil("the way out; its log:\n\(sleeper.process?.log ?? "")") {
-            sleeper.process?.log.contains("with the present members and itself in") == true
-        }
+        try #require(sleeper.process).waitForLog("with the present members and itself in")
         func term(_ member: GrowingCluster.Member) throws -> Int {
             try #require(
                 try member.client().request("GET", "/v2/status").json["term"] as? Int)
@@ -254,17 +248,17 @@ import Testing
         dead.id = try #require(waitForMember(named: "m2", on: cluster.members[0])["id"] as? String)
         let writes = AcknowledgedWrites()
         let survivors = [cluster.members[0], cluster.members[2]]
-        let first = writes.start(round: 0, ports: cluster.members.map(\.clientPort))
+        let first = writes.start(round: 0, ports: cluster.members.map(\.setup.clientPort))
         try waitUntil("load") { writes.count > 100 }
         dead.killNine()
         // Writers on the killed member end. Others may fail because of the election.
-        let second = writes.start(round: 1, ports: survivors.map(\.clientPort))
+        let second = writes.start(round: 1, ports: survivors.map(\.setup.clientPort))
         try cluster.remove(dead)
         let learner = try cluster.add()
         try cluster.start(learner)
         try learner.waitReady()
         let third = writes.start(
-            round: 2, ports: (survivors + [learner]).map(\.clientPort))
+            round: 2, ports: (survivors + [learner]).map(\.setup.clientPort))
         try waitUntil("load on the new cluster") { writes.of(round: 2).count > 100 }
         // Another member is lost. The learner's vote and log count.
         survivors[0].killNine()
@@ -281,53 +275,40 @@ import Testing
     private func waitForMember(
         named name: String, on member: GrowingCluster.Member
     ) throws -> [String: Any] {
-        var found: [String: Any]?
-        try waitUntil("a member named \(name)") {
+        try waitFor("a member named \(name)") {
             let list = try member.client().request("GET", "/v2/members").json["members"]
-            found = (list as? [[String: Any]])?.first { $0["name"] as? String == name }
-            return found != nil
+            return (list as? [[String: Any]])?.first { $0["name"] as? String == name }
         }
-        return try #require(found)
     }
 }
 
 /// A cluster to which members are added, and from which they are removed.
 final class GrowingCluster {
-    final class Member {
-        let name: String
-        let clientPort: Int
-        let peerPort: Int
-        let dataDirectory: String
-        let logPath: String
+    @dynamicMemberLookup final class Member {
+        let setup: MemberSetup
         /// The id of a member that was added through the API.
         var id = ""
         var process: KvdProcess?
 
-        init(name: String, folder: TemporaryFolder) throws {
-            self.name = name
-            let ports = try FreePorts.take(2)
-            (clientPort, peerPort) = (ports[0], ports[1])
-            dataDirectory = folder.path("\(name).etcd")
-            logPath = folder.path("\(name).log")
+        init(_ setup: MemberSetup) { self.setup = setup }
+
+        subscript<Value>(dynamicMember path: KeyPath<MemberSetup, Value>) -> Value {
+            setup[keyPath: path]
         }
 
-        var clientURL: String { "http://127.0.0.1:\(clientPort)" }
-        var peerURL: String { "http://127.0.0.1:\(peerPort)" }
-
-        func client() throws -> HTTPConnection { try HTTPConnection(port: clientPort) }
+        func client() throws -> HTTPConnection { try HTTPConnection(port: setup.clientPort) }
 
         func waitReady() throws {
-            guard let process else { throw HarnessError("\(name) is down") }
+            guard let process else { throw HarnessError("\(setup.name) is down") }
             try process.waitReady()
         }
 
         func killNine() {
-            process?.kill(SIGKILL)
-            process?.wait()
+            process?.stop(SIGKILL)
         }
     }
 
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let extra: [String]
     private var count = 0
     /// The members that this value has added.
@@ -335,9 +316,9 @@ final class GrowingCluster {
 
     /// Starts the first members, and waits until they are ready.
     init(
-        size: Int, extra: [String] = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+        size: Int, extra: [String] = MemberSetup.fastTiming
     ) throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         self.extra = extra
         members = try (0..<size).map { _ in try makeMember() }
         for member in members { try start(member, isExisting: false) }
@@ -347,7 +328,7 @@ final class GrowingCluster {
     /// Prepares a process that is no member yet.
     func makeMember() throws -> Member {
         count += 1
-        return try Member(name: "m\(count)", folder: folder)
+        return Member(try MemberSetup("m\(count)", in: folder))
     }
 
     /// Adds a new member through the API, without starting it.
@@ -358,16 +339,12 @@ final class GrowingCluster {
     }
 
     func add(_ member: Member, peerURL: String) throws {
-        var answer: HTTPResponse?
-        try waitUntil("\(member.name) is added") {
-            answer = try anyRunning().client().json(
+        let added = try waitFor("\(member.name) is added") { () -> HTTPResponse? in
+            let response = try anyRunning().client().json(
                 "POST", "/v2/members", #"{"peerURLs":["\#(peerURL)"]}"#)
-            return answer?.status == 201
+            return response.status == 201 ? response : nil
         }
-        guard let id = answer?.json["id"] as? String else {
-            throw HarnessError("no id in \(answer?.text ?? "")")
-        }
-        member.id = id
+        member.id = try #require(added.json["id"] as? String, "\(added.text)")
         members.append(member)
     }
 
@@ -390,27 +367,10 @@ final class GrowingCluster {
 
     /// - Parameter waits: whether to wait until its ports are open.
     func start(_ member: Member, isExisting: Bool = true, waits: Bool = true) throws {
-        var named = members
-        if !named.contains(where: { $0 === member }) { named.append(member) }
-        let cluster = named.map { "\($0.name)=\($0.peerURL)" }.joined(separator: ",")
-        let process = try KvdProcess(
-            arguments: [
-                "--name", member.name, "--data-dir", member.dataDirectory,
-                "--listen-client-urls", member.clientURL,
-                "--advertise-client-urls", member.clientURL,
-                "--listen-peer-urls", member.peerURL,
-                "--initial-advertise-peer-urls", member.peerURL,
-                "--initial-cluster", cluster,
-                "--initial-cluster-state", isExisting ? "existing" : "new",
-            ] + extra,
-            clientPort: member.clientPort, logPath: member.logPath)
-        member.process = process
-        guard waits else { return }
-        try waitUntil("\(member.name) listens; its log:\n\(process.log)") {
-            guard process.isRunning else {
-                throw HarnessError("kvd has ended; its log:\n\(process.log)")
-            }
-            return process.log.contains("listening for client requests")
-        }
+        var named = members.map(\.setup)
+        if !members.contains(where: { $0 === member }) { named.append(member.setup) }
+        member.process = try member.setup.start(
+            isExisting ? .existing(named) : .new(named), adding: extra)
+        if waits { try member.process?.waitForLog("listening for client requests") }
     }
 }

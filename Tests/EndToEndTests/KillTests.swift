@@ -18,18 +18,15 @@ import Testing
     }
 
     @Test mutating func randomMembersOfThreeTwentyTimes() throws {
-        let cluster = try KvdCluster(size: 3)
+        let cluster = try KvdCluster(size: 3).started()
         let writes = AcknowledgedWrites()
-        try cluster.startAll()
-        try cluster.waitReady()
         for round in 0..<20 {
             let writers = try startLoad(writes, round: round, cluster: cluster)
             pause(milliseconds: 20...200)
             let victim = Int(random.next() % 3)
             cluster.killNine(victim)
             pause(milliseconds: 0...300)
-            try cluster.start(victim)
-            try cluster.waitReady()
+            try cluster.startAndWait(victim)
             stop(writers, writes, cluster)
             try check(writes, round: round, cluster: cluster, on: round % 3)
         }
@@ -47,8 +44,7 @@ import Testing
             pause(milliseconds: 50...300)
             for n in 0..<3 { cluster.killNine(n) }
             writers.wait()
-            try cluster.startAll()
-            try cluster.waitReady()
+            try cluster.started()
             for n in 0..<3 { try check(writes, round: round, cluster: cluster, on: n) }
         }
         #expect(writes.count > 500 / Patience.factor, "the load was real")

@@ -28,9 +28,7 @@ import Testing
     }
 
     private func start() throws -> KvdCluster {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         for n in 0..<3 {
             try waitUntil("\(n) has noted the others") { noted(n, cluster)?.count == 2 }
             try waitUntil("\(n) uses it") { try allAreKvd(n, cluster) }

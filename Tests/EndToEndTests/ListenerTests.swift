@@ -5,9 +5,9 @@ import Testing
 
 /// Unix sockets, and the other ways to listen that etcd 3 added.
 @Suite struct ListenerTests {
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
 
-    init() throws { folder = try TemporaryFolder() }
+    init() throws { folder = try TemporaryDirectory() }
 
     private func socket(_ name: String, _ scheme: String = "unix") -> String {
         "\(scheme)://\(folder.path(name))"
@@ -49,12 +49,10 @@ import Testing
         let proxy = try start("p", of: ["a", "b"], clients: socket("p.sock"), ["--proxy=on"])
         try waitForWrite(first, "http://localhost", through("a.sock"))
         try waitForWrite(proxy, "http://localhost", through("p.sock"))
-        second.kill(SIGKILL)
-        second.wait()
+        second.stop(SIGKILL)
         let again = try start("b", of: ["a", "b"], clients: socket("b.sock"))
         try waitForWrite(again, "http://localhost", through("b.sock"))
-        again.kill(SIGTERM)
-        again.wait()
+        again.stop(SIGTERM)
         #expect(!FileManager.default.fileExists(atPath: folder.path("b.sock")))
     }
 

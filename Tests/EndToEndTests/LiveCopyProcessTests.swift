@@ -12,8 +12,7 @@ import Testing
 
     @Test func verifyRestoreAndForceOpenIt() throws {
         let (source, target) = (try KvdCluster(size: 1), try KvdCluster(size: 1))
-        try source.startAll()
-        try source.waitReady()
+        try source.started()
         let client = try source.client(0)
         _ = try client.request("PUT", "/v2/keys/before", form: "value=kept")
         let (from, copy) = (source.folder.path("m1.etcd/member"), target.folder.path("m1.etcd"))

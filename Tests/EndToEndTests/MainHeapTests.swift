@@ -16,9 +16,7 @@ import Testing
     }
 
     @Test func writesUseTheMemoryOfTheValuesThatAStartHasLoaded() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         try writeAll(to: cluster)
         cluster.killNine(0)
         // Neither history nor a snapshot keeps the replaced values.

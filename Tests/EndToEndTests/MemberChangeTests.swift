@@ -109,8 +109,7 @@ import Testing
             #expect(cluster.members[n]?.log.contains("lost peer") == false)
         }
         for n in 0..<3 {
-            cluster.members[n]?.kill(SIGTERM)
-            cluster.members[n]?.wait()
+            cluster.members[n]?.stop(SIGTERM)
             try write(20 + n, on: [(n + 1) % 3, (n + 2) % 3])
             try cluster.start(n, peerPort: ports[n])
             try cluster.members[n]?.waitReady()
@@ -129,9 +128,7 @@ import Testing
             #expect(try client.request("PUT", "/v2/keys/a", form: "value=1").status < 300)
         }
         #expect(try members(on: 0, cluster).count == 4)
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         #expect(try members(on: 0, cluster).count == 4)
     }
 
@@ -171,8 +168,7 @@ import Testing
     // MARK: Parts
 
     private func started(_ cluster: KvdCluster) throws -> KvdCluster {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         try waitUntilPublished(cluster)
         return cluster
     }
@@ -201,18 +197,13 @@ import Testing
 
     /// The member's answer while it runs.
     private func leader(of cluster: KvdCluster) throws -> Int {
-        var found: Int?
         let asked = try #require(
             cluster.members.indices.first { cluster.members[$0]?.isRunning == true })
-        try waitUntil("a leader") {
+        return try waitFor("a leader") { () -> Int? in
             let answer = try cluster.client(asked).request("GET", "/v2/members/leader")
-            guard let name = answer.json["name"] as? String, let n = Int(name.dropFirst()) else {
-                return false
-            }
-            found = n - 1
-            return cluster.members[n - 1]?.isRunning == true
+            let n = cluster.setups.firstIndex { $0.name == answer.json["name"] as? String }
+            return n.flatMap { cluster.members[$0]?.isRunning == true ? $0 : nil }
         }
-        return try #require(found)
     }
 
     private func id(ofName name: String, in cluster: KvdCluster) throws -> String {

@@ -6,8 +6,7 @@ import Testing
 @Suite struct MemoryLimitTests {
     @Test func refusesGrowthUntilKeysAreDeleted() throws {
         let cluster = try KvdCluster(size: 1, extra: ["--max-memory-bytes", "\(64 << 20)"])
-        try cluster.startAll()
-        try cluster.waitReady()
+            .started()
         var client = try cluster.client(0)
         let value = "value=" + String(repeating: "v", count: 100_000)
         var written = 0

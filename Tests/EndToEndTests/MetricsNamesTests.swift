@@ -8,9 +8,7 @@ import Testing
 @Suite(.long) struct MetricsNamesTests {
     /// `Fixtures/http/metrics-2.3.8.txt` and `metrics-3.txt` hold a family a line.
     @Test func allNamesOfEtcdAreThere() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         for n in 0..<2 { try makeTraffic(cluster.client(n)) }
         // Messages to a stopped member fail.
         cluster.killNine(2)

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import TestSupport
 import TestTraits
 import Testing
 
@@ -21,7 +22,7 @@ import Testing
         let path = try bench.unpack(Self.fixture, to: real).replacing("\r", with: "\\r")
         let before = try bench.contents()
         try bench.expectRefusal(
-            ["--data-dir", "\(bench.folder.url.path)/\(given)"], "\(path)/member/wal",
+            ["--data-dir", "\(bench.folder.path)/\(given)"], "\(path)/member/wal",
             "Set --data-dir")
         #expect(try bench.contents() == before)
     }

@@ -25,8 +25,7 @@ import Testing
             arguments: try #require(cluster.members[0]).arguments, clientPort: 0,
             logPath: cluster.folder.path("second.log"), environment: environment)
         try waitUntil("the second server meets the lock") { second.log.contains("is in use by") }
-        second.kill(SIGKILL)
-        second.wait()
+        second.stop(SIGKILL)
 
         #expect(
             try cluster.client(0).request("PUT", "/v2/keys/b", form: "value=spoilt").status == 201)

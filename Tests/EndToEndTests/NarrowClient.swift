@@ -3,12 +3,12 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 import ProcessSupport
+import TestSupport
 
 /// A client with small segments and a small window. A server can give its kernel only a small part
 /// of a long answer at once, as on a real network.
 final class NarrowClient {
-    private let socket = Glibc.socket(
-        AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    private let socket: Int32
     /// Encrypts and decrypts, if the port speaks TLS.
     private let codec = EmbeddedChannel()
     private let isSecure: Bool
@@ -17,12 +17,13 @@ final class NarrowClient {
 
     init(port: Int, isSecure: Bool = false) throws {
         self.isSecure = isSecure
+        socket = try Socket.open(for: Socket.loopback(port), isBlocking: true)
         var (segment, window): (Int32, Int32) = (1400, 8192)
         var timeout = timeval(tv_sec: 20 * Patience.factor, tv_usec: 0)
         setsockopt(socket, Int32(IPPROTO_TCP), TCP_MAXSEG, &segment, 4)
         setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &window, 4)
         setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
-        guard LoopbackAddress.with(port: port, { connect(socket, $0, $1) }) == 0 else {
+        guard Socket.connect(socket, to: Socket.loopback(port)) == 0 else {
             throw HarnessError("connect to port \(port): errno \(errno)")
         }
         try codec.pipeline.syncOperations.addHandler(SocketWriter(socket))
@@ -100,7 +101,7 @@ private final class SocketWriter: ChannelOutboundHandler {
     init(_ socket: Int32) { self.socket = socket }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        _ = Sockets.send(Array(unwrapOutboundIn(data).readableBytesView), to: socket)
+        _ = Socket.send(Array(unwrapOutboundIn(data).readableBytesView), to: socket)
         promise?.succeed()
     }
 

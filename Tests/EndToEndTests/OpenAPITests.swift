@@ -76,9 +76,7 @@ import Testing
     }
 
     @Test func theServerAnswersAsDescribed() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         try GoldenWarmUp(port: cluster.clientPorts[0]).reach(index: 10)
         let client = try cluster.client(0)
         for operation in document.operations {

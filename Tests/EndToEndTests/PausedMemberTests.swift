@@ -15,15 +15,12 @@ import Testing
     }
 
     private func leader(of cluster: KvdCluster, among members: [Int]) throws -> Int {
-        var found: Int?
-        try waitUntil("a leader") {
-            found = try members.first { n in
+        try waitFor("a leader") {
+            try members.first { n in
                 let status = try status(n, cluster)
                 return status["leader"] as? String == status["member"] as? String
             }
-            return found != nil
         }
-        return try #require(found)
     }
 
     /// Writes for ten election timeouts. Returns the last value.
@@ -38,7 +35,7 @@ import Testing
         return last
     }
 
-    private func waitFor(_ value: Int, on n: Int, _ cluster: KvdCluster) throws {
+    private func waitForValue(_ value: Int, on n: Int, _ cluster: KvdCluster) throws {
         try waitUntil("member \(n) has all") {
             let get = try cluster.client(n).request("GET", "/v2/keys/k")
             return get.node["value"] as? String == "\(value)"
@@ -46,9 +43,7 @@ import Testing
     }
 
     @Test func aFollowerThatStoodStillDeposesNobody() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let leader = try leader(of: cluster, among: [0, 1, 2])
         let follower = (leader + 1) % 3
         let before = try term(leader, cluster)
@@ -56,16 +51,14 @@ import Testing
             cluster.members[follower]?.kill(SIGSTOP)
             let last = try write(cluster, on: leader)
             cluster.members[follower]?.kill(SIGCONT)
-            try waitFor(last, on: follower, cluster)
+            try waitForValue(last, on: follower, cluster)
         }
         for n in 0..<3 { #expect(try term(n, cluster) == before) }
         #expect(try self.leader(of: cluster, among: [0, 1, 2]) == leader)
     }
 
     @Test func aLeaderThatStoodStillFollows() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let old = try leader(of: cluster, among: [0, 1, 2])
         let others = [0, 1, 2].filter { $0 != old }
         let before = try term(old, cluster)
@@ -76,7 +69,7 @@ import Testing
         let new = try leader(of: cluster, among: others)
         cluster.members[old]?.kill(SIGCONT)
         let last = try write(cluster, on: new)
-        try waitFor(last, on: old, cluster)
+        try waitForValue(last, on: old, cluster)
         // One election, or two if both members started one at once.
         let after = try term(new, cluster)
         #expect((before + 1...before + 3).contains(after))
@@ -89,9 +82,8 @@ import Testing
     /// The log has etcd's words, which alerts search for.
     @Test func aLeaderThatStoodStillSaysThatItsHeartbeatIsLate() throws {
         let cluster = try KvdCluster(
-            size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"])
-        try cluster.startAll()
-        try cluster.waitReady()
+            size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"]
+        ).started()
         let leader = try leader(of: cluster, among: [0, 1, 2])
         cluster.members[leader]?.kill(SIGSTOP)
         // Longer than some heartbeats, shorter than an election timeout.

@@ -19,8 +19,7 @@ import Testing
                 "--listen-metrics-urls=http://127.0.0.1:\(metrics)", "--compatibility=etcd3",
                 "--client-threads=\(clientThreads)",
             ])
-        try cluster.start(1)
-        try cluster.waitReady()
+        try cluster.startAndWait(1)
         let ports = [cluster.clientPorts[0], metrics]
         for port in ports {
             try waitUntil("port \(port) is ready") { try get(port, "/readyz") == "200 ok\n" }
@@ -76,8 +75,7 @@ import Testing
 
     @Test func onlyClientsSeeTheVersionOfEtcd3() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0, adding: ["--compatibility=etcd3", "--max-request-bytes=2000"])
-        try cluster.waitReady()
+        try cluster.startAndWait(0, adding: ["--compatibility=etcd3", "--max-request-bytes=2000"])
         try waitUntil("the cluster has a version") {
             try get(cluster.clientPorts[0], "/version")
                 == #"200 {"etcdserver":"3.5.30","etcdcluster":"3.5.0"}"#

@@ -14,10 +14,7 @@ import Testing
         port = try FreePorts.take(1)[0]
     }
 
-    private var peers: String {
-        cluster.peerPorts.enumerated().map { "m\($0 + 1)=http://127.0.0.1:\($1)" }
-            .joined(separator: ",")
-    }
+    private var peers: String { MemberSetup.list(cluster.setups) }
 
     private var dataDirectory: String { cluster.folder.path("proxy.etcd") }
 
@@ -35,12 +32,7 @@ import Testing
     }
 
     private func waitForEndpoints(_ proxy: KvdProcess) throws {
-        try waitUntil("the endpoints; its log:\n\(proxy.log)") {
-            guard proxy.isRunning else {
-                throw HarnessError("the proxy has ended:\n\(proxy.log)")
-            }
-            return proxy.log.contains("proxy: endpoints found [\"http://127.0.0.1:")
-        }
+        try proxy.waitForLog("proxy: endpoints found [\"http://127.0.0.1:")
     }
 
     private func waitForClusterFile() throws {
@@ -61,12 +53,11 @@ import Testing
     /// Twenty endpoints accept connections and never answer. If they were asked one after the
     /// other, the test would time out.
     @Test func addressesThatSwallowConnectionsHoldItUpForMomentsOnly() throws {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         var silent: [Int32] = []
         defer { for socket in silent { close(socket) } }
         let ports = try FreePorts.take(20)
-        for port in ports { silent.append(try Sockets.listen(port)) }
+        for port in ports { silent.append(try Socket.listen(port)) }
         let swallowers = ports.enumerated().map { "a\($0)=http://127.0.0.1:\($1)" }
         let proxy = try startProxy(
             ["--proxy", "on", "--initial-cluster", (swallowers + [peers]).joined(separator: ",")])
@@ -75,8 +66,7 @@ import Testing
     }
 
     @Test func itWritesReadsAndWatchesWhileMembersDie() throws {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
         try waitForAllEndpoints()
         let client = try HTTPConnection(port: port)
@@ -130,13 +120,11 @@ import Testing
             let answer = try? HTTPConnection(port: port).request("GET", "/v2/keys/a?quorum=true")
             return answer?.node["value"] as? String == "1"
         }
-        proxy.kill(SIGTERM)
-        #expect(proxy.wait() == -SIGTERM)
+        #expect(proxy.stop(SIGTERM) == -SIGTERM)
     }
 
     @Test func aRestartNeedsItsDataDirOnly() throws {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         do {
             let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
             try waitForClusterFile()
@@ -144,8 +132,7 @@ import Testing
             #expect(
                 proxy.log.contains(
                     "etcdmain: proxy: listening for client requests on http://127.0.0.1:\(port)"))
-            proxy.kill(SIGKILL)
-            proxy.wait()
+            proxy.stop(SIGKILL)
         }
         // The environment has the settings, as with cloud-config. Only one member is left.
         cluster.killNine(0)
@@ -159,8 +146,7 @@ import Testing
     }
 
     @Test func readonly() throws {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         let proxy = try startProxy(["--proxy", "readonly", "--initial-cluster", peers])
         let client = try HTTPConnection(port: port)
         #expect(try client.request("GET", "/v2/keys/_ready").status == 200)
@@ -174,8 +160,7 @@ import Testing
     /// The proxy refuses invalid and ambiguous requests as a member does. Valid ones have the same
     /// meaning for both.
     @Test func shapesAreTakenAndRefusedAsByAMember() throws {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
         let put = "PUT /v2/keys/shape HTTP/1.1\r\nHost: h\r\n"
         let form = "Content-Type: application/x-www-form-urlencoded\r\n"
@@ -229,8 +214,7 @@ import Testing
     /// An existing data dir overrides the flags, as in etcd.
     @Test func theDataDirSaysWhoIsStarted() throws {
         // A data dir of a member starts the member.
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         cluster.killNine(0)
         try cluster.start(0, adding: ["--proxy", "on"])
         let member = try #require(cluster.members[0])
@@ -241,13 +225,11 @@ import Testing
         let first = try startProxy(["--proxy", "on", "--initial-cluster", peers])
         #expect(!first.log.contains("THIS PROCESS IS A PROXY"))
         try waitForClusterFile()
-        first.kill(SIGKILL)
-        first.wait()
+        first.stop(SIGKILL)
         let proxy = try startProxy(["--advertise-client-urls", "http://127.0.0.1:\(port)"])
         #expect(proxy.log.contains("C | etcdmain: THIS PROCESS IS A PROXY, NOT A MEMBER: it was"))
         #expect(try HTTPConnection(port: port).request("GET", "/v2/keys/_ready").status == 200)
-        proxy.kill(SIGKILL)
-        proxy.wait()
+        proxy.stop(SIGKILL)
     }
 
     @Test func dirsOfNobodyAreRefused() throws {

@@ -8,8 +8,7 @@ import Testing
 @Suite struct QuickStartTests {
     @Test func oneMemberAnswersTheArticlesCurls() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         // A member's own writes at its start use up indices, too.
         try waitUntil("the start's own writes") {
             let log = cluster.members[0]?.log ?? ""
@@ -44,9 +43,7 @@ import Testing
     }
 
     @Test func threeMembersReplicate() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         for writer in 0..<3 {
             let put = try cluster.client(writer).request(
                 "PUT", "/v2/keys/from-\(writer)", form: "value=\(writer)")
@@ -67,8 +64,7 @@ import Testing
 
     @Test func theLogSaysWhatTheArticleShows() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         let member = try #require(cluster.members[0])
         for part in [
             "etcdmain: listening for peers on http://127.0.0.1:\(cluster.peerPorts[0])",
@@ -90,24 +86,19 @@ import Testing
 
     @Test func aRestartKeepsWhatWasWritten() throws {
         let cluster = try KvdCluster(size: 1)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         _ = try cluster.client(0).request("PUT", "/v2/keys/kept", form: "value=1")
         let member = try #require(cluster.members[0])
-        member.kill(SIGTERM)
-        #expect(member.wait() == -SIGTERM, "it dies by the signal it was sent")
+        #expect(member.stop(SIGTERM) == -SIGTERM, "it dies by the signal it was sent")
         #expect(member.log.contains("received terminated signal, shutting down..."))
 
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         let get = try cluster.client(0).request("GET", "/v2/keys/kept")
         #expect(get.node["value"] as? String == "1")
     }
 
     @Test func aWatchOnOneMemberSeesAWriteOnAnother() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let watcher = try cluster.client(1)
         try watcher.send("GET", "/v2/keys/w?wait=true")
         #expect(try watcher.head().status == 200, "headers come before any event")
@@ -118,9 +109,7 @@ import Testing
     }
 
     @Test func aKilledLeaderIsReplaced() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let leader = try cluster.leader()
         cluster.killNine(leader)
         let survivor = (leader + 1) % 3
@@ -129,8 +118,7 @@ import Testing
             let put = try cluster.client(survivor).request("PUT", "/v2/keys/after", form: "value=1")
             return put.status == 200 || put.status == 201
         }
-        try cluster.start(leader)
-        try cluster.waitReady()
+        try cluster.startAndWait(leader)
         let get = try cluster.client(leader).request("GET", "/v2/keys/after?quorum=true")
         #expect(get.node["value"] as? String == "1")
     }

@@ -109,7 +109,7 @@ final class ReplayedMembers: Sendable {
     func write(_ bytes: [UInt8], to kind: String, of port: Int) -> Bool {
         guard let socket = state.withLock({ $0.streams["\(kind) \(port)"] }) else { return false }
         let chunk = Array((String(bytes.count, radix: 16) + "\r\n").utf8) + bytes + [13, 10]
-        return Sockets.send(chunk, to: socket)
+        return Socket.send(chunk, to: socket)
     }
 
     func hasStream(_ kind: String, of port: Int) -> Bool {
@@ -145,7 +145,7 @@ final class ReplayedMembers: Sendable {
     // MARK: The ports
 
     private func listen(_ port: Int) throws {
-        let socket = try Sockets.listen(port)
+        let socket = try Socket.listen(port)
         state.withLock { $0.sockets.append(socket) }
         Thread.detachNewThread { [weak self] in
             while true {
@@ -203,13 +203,13 @@ final class ReplayedMembers: Sendable {
                     state.bodies.append(body)
                 }
                 let line = "HTTP/1.1 204 No Content\r\nX-Etcd-Cluster-Id: \(Self.cluster)\r\n\r\n"
-                guard Sockets.send(Array(line.utf8), to: socket) else { return }
+                guard Socket.send(Array(line.utf8), to: socket) else { return }
             case ("GET", _) where words[1].hasPrefix("/raft/stream/"):
                 let kind = words[1].split(separator: "/")[2]
                 let line =
                     "HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id: \(Self.cluster)\r\n"
                     + "X-Server-Version: 2.3.8\r\nTransfer-Encoding: chunked\r\n\r\n"
-                guard Sockets.send(Array(line.utf8), to: socket) else { return }
+                guard Socket.send(Array(line.utf8), to: socket) else { return }
                 state.withLock { $0.streams["\(kind) \(port)"] = socket }
                 _ = input.head()  // until kvd leaves
                 state.withLock { state in
@@ -219,7 +219,7 @@ final class ReplayedMembers: Sendable {
                 }
                 return
             default:
-                _ = Sockets.send(
+                _ = Socket.send(
                     Array("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n".utf8), to: socket)
             }
         }
@@ -229,7 +229,7 @@ final class ReplayedMembers: Sendable {
         let text =
             "HTTP/1.1 200 OK\r\nContent-Type: \(type)\r\nX-Etcd-Cluster-Id: \(Self.cluster)\r\n"
             + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
-        _ = Sockets.send(Array(text.utf8), to: socket)
+        _ = Socket.send(Array(text.utf8), to: socket)
     }
 }
 

@@ -12,9 +12,7 @@ import Testing
 /// sets the number of rounds.
 @Suite(.long, .serialized) struct RollingRestartTests {
     @Test func nobodyWaitsForAnElection() throws {
-        let cluster = try KvdCluster(size: 3, extra: [])
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3, extra: []).started()
         let rounds = Int(ProcessInfo.processInfo.environment["KVD_ROLLING_ROUNDS"] ?? "") ?? 2
         for round in 0..<rounds {
             // The leader and two followers.
@@ -24,8 +22,7 @@ import Testing
                 let writers = FailoverWriters(ports: cluster.clientPorts, round: round * 3 + n)
                 try waitUntil("load") { writers.count > 200 }
                 let process = try #require(cluster.members[n])
-                process.kill(SIGTERM)
-                #expect(process.wait() == -SIGTERM)
+                #expect(process.stop(SIGTERM) == -SIGTERM)
                 let stoppedLog = process.log
                 let whenStopped = writers.count
                 try waitUntil("load on two") { writers.count > whenStopped + 200 }

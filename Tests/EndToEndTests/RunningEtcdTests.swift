@@ -10,9 +10,8 @@ import Testing
 struct RunningEtcdTests {
     private func startEtcd() throws -> KvdCluster {
         let cluster = try KvdCluster(
-            size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd))
-        try cluster.startAll()
-        try cluster.waitReady()
+            size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd)
+        ).started()
         return cluster
     }
 
@@ -20,15 +19,9 @@ struct RunningEtcdTests {
     private func startKvd(
         _ etcd: KvdCluster, ports: [Int], _ more: [String] = []
     ) throws -> KvdProcess {
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        return try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", etcd.folder.path("m1.etcd"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--heartbeat-interval", "20", "--election-timeout",
-                "200",
-            ] + more,
-            clientPort: ports[0], logPath: etcd.folder.path("kvd.log"))
+        var setup = try MemberSetup(in: etcd.folder, ports: ports)
+        setup.logPath = etcd.folder.path("kvd.log")
+        return try setup.start(.dataDirectory, adding: MemberSetup.fastTiming + more)
     }
 
     /// Every file below `folder` with its bytes.

@@ -4,60 +4,53 @@ import TestSupport
 
 /// Members that require TLS with client certificates on both ports.
 final class SecureCluster {
-    let folder: TemporaryFolder
     let authority: TestAuthority
     let client: TestAuthority.Issued
-    private(set) var members: [Member] = []
+    private let cluster: KvdCluster
+    private var certificates: [TestAuthority.Issued] = []
 
-    struct Member {
-        let name: String
-        let clientPort: Int
-        let peerPort: Int
+    @dynamicMemberLookup struct Member {
+        let setup: MemberSetup
         let issued: TestAuthority.Issued
-        var process: KvdProcess?
+        let process: KvdProcess?
 
-        var clientURL: String { "https://127.0.0.1:\(clientPort)" }
-        var peerURL: String { "https://127.0.0.1:\(peerPort)" }
         var log: String { process?.log ?? "" }
+
+        subscript<Value>(dynamicMember path: KeyPath<MemberSetup, Value>) -> Value {
+            setup[keyPath: path]
+        }
     }
 
+    var members: [Member] {
+        certificates.enumerated().map { n, issued in
+            Member(setup: cluster.setups[n], issued: issued, process: cluster.members[n])
+        }
+    }
+
+    var folder: TemporaryDirectory { cluster.folder }
+
     init(size: Int) throws {
-        folder = try TemporaryFolder()
-        authority = try TestAuthority("one", in: folder.path("one"))
+        cluster = try KvdCluster(size: 0, scheme: "https", extra: MemberSetup.slowTiming)
+        authority = try TestAuthority("one", in: cluster.folder.path("one"))
         client = try authority.issue("client", names: "", usages: "clientAuth")
         for _ in 0..<size { try add() }
     }
 
     /// Prepares another member, which is not started.
     func add() throws {
-        let ports = try FreePorts.take(2)
-        let name = "m\(members.count + 1)"
-        members.append(
-            Member(
-                name: name, clientPort: ports[0], peerPort: ports[1],
-                issued: try authority.issue(name)))
+        try cluster.prepareMember()
+        certificates.append(try authority.issue(cluster.setups[certificates.count].name))
     }
 
     func start(_ n: Int, isExisting: Bool = false, adding more: [String] = []) throws {
-        let member = members[n]
-        let (issued, ca) = (member.issued, authority.certificate)
-        members[n].process = try KvdProcess(
-            arguments: [
-                "--name", member.name, "--data-dir", folder.path("\(member.name).etcd"),
-                "--listen-client-urls", member.clientURL,
-                "--advertise-client-urls", member.clientURL,
-                "--listen-peer-urls", member.peerURL,
-                "--initial-advertise-peer-urls", member.peerURL,
-                "--initial-cluster",
-                members.map { "\($0.name)=\($0.peerURL)" }.joined(separator: ","),
-                "--initial-cluster-state", isExisting ? "existing" : "new",
-                "--heartbeat-interval", "50", "--election-timeout", "500",
-                "--cert-file", issued.certificate, "--key-file", issued.key,
-                "--trusted-ca-file", ca, "--client-cert-auth",
-                "--peer-cert-file", issued.certificate, "--peer-key-file", issued.key,
-                "--peer-trusted-ca-file", ca, "--peer-client-cert-auth",
-            ] + more,
-            clientPort: member.clientPort, logPath: folder.path("\(member.name).log"))
+        let (issued, ca) = (members[n].issued, authority.certificate)
+        let files = ["", "peer-"].flatMap { port in
+            [
+                "--\(port)cert-file", issued.certificate, "--\(port)key-file", issued.key,
+                "--\(port)trusted-ca-file", ca, "--\(port)client-cert-auth",
+            ]
+        }
+        try cluster.start(n, isExisting ? .existing(cluster.setups) : nil, adding: files + more)
     }
 
     func startAll() throws {
@@ -71,11 +64,7 @@ final class SecureCluster {
         }
     }
 
-    func killNine(_ n: Int) {
-        members[n].process?.kill(SIGKILL)
-        members[n].process?.wait()
-        members[n].process = nil
-    }
+    func killNine(_ n: Int) { cluster.killNine(n) }
 
     func put(_ n: Int, _ key: String, _ value: String) throws -> Bool {
         try curl(n, "/v2/keys/\(key)", ["-XPUT", "-d", "value=\(value)"]).output

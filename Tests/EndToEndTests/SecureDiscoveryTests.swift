@@ -6,12 +6,12 @@ import Testing
 
 /// A discovery URL that begins with `https://`.
 @Suite(.long, .timeLimit(.minutes(5 * Patience.factor))) struct SecureDiscoveryTests {
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let authority: TestAuthority
     private let ports: [Int]
 
     init() throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         authority = try TestAuthority("one", in: folder.path("one"))
         ports = try FreePorts.take(4)
     }
@@ -41,16 +41,8 @@ import Testing
     private func startMember(
         _ url: String, trusting file: String?, adding more: [String] = []
     ) throws -> KvdProcess {
-        let client = "http://127.0.0.1:\(ports[2])"
-        let peer = "http://127.0.0.1:\(ports[3])"
-        return try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", folder.path("m1.etcd"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--discovery", url,
-            ] + more,
-            clientPort: ports[2], logPath: folder.path("m1.log"),
+        try MemberSetup(in: folder, ports: Array(ports[2...])).start(
+            .otherFlags, adding: ["--discovery", url] + more,
             environment: file.map { ["SSL_CERT_FILE": $0] } ?? [:])
     }
 

@@ -17,7 +17,7 @@ import Testing
     }
 
     private func start(_ name: String, _ files: [String]) throws -> KvdProcess {
-        let members = cluster.members.map { "\($0.name)=\($0.peerURL)" }.joined(separator: ",")
+        let members = MemberSetup.list(cluster.members.map(\.setup))
         return try KvdProcess(
             arguments: [
                 "--proxy", "on", "--data-dir", cluster.folder.path("\(name).etcd"),

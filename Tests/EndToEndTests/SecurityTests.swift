@@ -100,8 +100,7 @@ import Testing
         }
         #expect(try cluster.subject(port: member.clientPort).contains("CN = fresh0"))
         #expect(try cluster.put(0, "after", "1"))
-        member.process?.kill(SIGTERM)
-        #expect(member.process?.wait() == -SIGTERM)
+        #expect(member.process?.stop(SIGTERM) == -SIGTERM)
     }
 
     /// A client that does not verify the certificate is served, as by etcd.
@@ -130,7 +129,7 @@ import Testing
     }
 
     @Test func faultsOfFilesAreFoundBeforeTheStart() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let authority = try TestAuthority("one", in: folder.path("one"))
         let old = try authority.issue("old", until: "20210203040506Z")
         let elsewhere = try authority.issue("m1", names: "DNS:m1.example")
@@ -172,38 +171,28 @@ import Testing
     }
 
     @Test func certificatesThatKvdMakes() throws {
-        let folder = try TemporaryFolder()
-        let ports = try FreePorts.take(2)
-        let (client, peer) = ("https://127.0.0.1:\(ports[0])", "https://127.0.0.1:\(ports[1])")
+        let folder = try TemporaryDirectory()
+        let setup = try MemberSetup(in: folder, dataDirectory: folder.path("data"), scheme: "https")
         let certificate = folder.path("data/fixtures/client/cert.pem")
         var shown: [Data] = []
         for _ in 0..<2 {
-            let process = try KvdProcess(
-                arguments: [
-                    "--name", "m1", "--data-dir", folder.path("data"), "--auto-tls",
-                    "--peer-auto-tls", "--listen-client-urls", client, "--advertise-client-urls",
-                    client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                    "--initial-cluster", "m1=\(peer)",
-                ], clientPort: ports[0], logPath: folder.path("log"))
+            let process = try setup.start(adding: ["--auto-tls", "--peer-auto-tls"])
             try waitUntil("a write; the log:\n\(process.log)") {
                 try Invocation([
                     "/usr/bin/curl", "-sS", "--cacert", certificate, "-XPUT", "-d", "value=1",
-                    "\(client)/v2/keys/a",
+                    "\(setup.clientURL)/v2/keys/a",
                 ]
                 ).run(separatingErrors: true).output.contains(#""action":"set""#)
             }
             #expect(!process.log.contains("found invalid file/dir"))
             shown.append(try Data(contentsOf: URL(fileURLWithPath: certificate)))
-            process.kill(SIGTERM)
-            process.wait()
+            process.stop(SIGTERM)
         }
         #expect(shown[0] == shown[1])
     }
 
     @Test func tlsOnPortsWithoutItIsLogged() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let process = try #require(cluster.members[0])
         for port in [cluster.clientPorts[0], cluster.peerPorts[0]] {
             for _ in 0..<3 {

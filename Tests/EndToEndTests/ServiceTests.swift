@@ -8,43 +8,44 @@ import Testing
 @Suite(.long, .serialized) struct ServiceTests {
     @Test(arguments: [false, true])
     func readyThenStatusAndStopping(isAbstract: Bool) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let path = isAbstract ? "@kvd-test-\(UUID().uuidString)" : folder.path("notify")
         let socket = try NotifySocket(path)
-        let member = try Member(folder, environment: ["NOTIFY_SOCKET": path])
+        let setup = try MemberSetup(in: folder)
+        let member = try start(setup, environment: ["NOTIFY_SOCKET": path])
         let ready = try socket.wait(for: "READY=1")
         #expect(ready.contains("STATUS=Member "), "\(ready)")
         // A member is ready when it listens on both ports.
-        for port in member.ports {
+        for port in [setup.clientPort, setup.peerPort] {
             #expect(try HTTPConnection(port: port).request("GET", "/version").status == 200)
         }
         if !ready.contains("leads at term") { _ = try socket.wait(for: "leads at term") }
         #expect(!socket.seen.contains { $0.contains("WATCHDOG") }, "nobody asked for it")
-        member.process.kill(SIGTERM)
+        member.kill(SIGTERM)
         #expect(try socket.wait(for: "STOPPING=1").contains("STATUS=Stopping"))
-        #expect(member.process.wait() == -SIGTERM)
+        #expect(member.wait() == -SIGTERM)
     }
 
     /// A paused process sends nothing, and continues afterwards.
     @Test func theWatchdogIsFedByTheLoop() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let socket = try NotifySocket(folder.path("notify"))
-        let member = try Member(
-            folder,
+        let member = try start(
+            MemberSetup(in: folder),
             environment: ["NOTIFY_SOCKET": folder.path("notify"), "WATCHDOG_USEC": "100000"])
         for _ in 0..<5 { _ = try socket.wait(for: "WATCHDOG=1") }
-        member.process.kill(SIGSTOP)
+        member.kill(SIGSTOP)
         socket.drain()
         #expect(!socket.receives(withinMilliseconds: 500))
-        member.process.kill(SIGCONT)
+        member.kill(SIGCONT)
         _ = try socket.wait(for: "WATCHDOG=1")
     }
 
     @Test func aWatchdogOfAnotherProcessIsNotFed() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let socket = try NotifySocket(folder.path("notify"))
-        let member = try Member(
-            folder,
+        let member = try start(
+            MemberSetup(in: folder),
             environment: [
                 "NOTIFY_SOCKET": folder.path("notify"), "WATCHDOG_USEC": "1000",
                 "WATCHDOG_PID": "1",
@@ -57,12 +58,13 @@ import Testing
     /// A member is ready before it has a quorum. Otherwise systemd would kill the first of three
     /// after 90 s, and a start in sequence would never end.
     @Test func readyWithoutAQuorum() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let socket = try NotifySocket(folder.path("notify"))
         let ports = try FreePorts.take(2)
         let others = ports.enumerated().map { "o\($0)=http://127.0.0.1:\($1)" }
-        let member = try Member(
-            folder, environment: ["NOTIFY_SOCKET": folder.path("notify")], others: others)
+        let member = try start(
+            MemberSetup(in: folder), environment: ["NOTIFY_SOCKET": folder.path("notify")],
+            others: others)
         #expect(try socket.wait(for: "READY=1").contains("waiting for a leader"))
         withExtendedLifetime(member) {}
     }
@@ -84,7 +86,7 @@ import Testing
         #expect(environment.count >= 8)
         environment["COREOS_PRIVATE_IPV4"] = "10.0.0.5"
         environment["COREOS_PUBLIC_IPV4"] = "203.0.113.5"
-        let temporary = try TemporaryFolder()
+        let temporary = try TemporaryDirectory()
         let process = try KvdProcess(
             arguments: ["--check"], clientPort: 0, logPath: temporary.path("log"),
             environment: environment)
@@ -93,25 +95,14 @@ import Testing
         #expect(process.log.contains("nothing is wrong with them"), "\(process.log)")
     }
 
-    private final class Member {
-        let ports: [Int]
-        let process: KvdProcess
-
-        init(_ folder: TemporaryFolder, environment: [String: String], others: [String] = []) throws
-        {
-            ports = try FreePorts.take(2)
-            let (client, peer) = (
-                "http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])"
-            )
-            process = try KvdProcess(
-                arguments: [
-                    "--name", "m1", "--data-dir", folder.path("m1.etcd"),
-                    "--listen-client-urls", client, "--advertise-client-urls", client,
-                    "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                    "--initial-cluster", (["m1=\(peer)"] + others).joined(separator: ","),
-                    "--heartbeat-interval", "20", "--election-timeout", "200",
-                ], clientPort: ports[0], logPath: folder.path("m1.log"), environment: environment)
-        }
+    /// - Parameter others: the entries of further members in `--initial-cluster`.
+    private func start(
+        _ setup: MemberSetup, environment: [String: String], others: [String] = []
+    ) throws -> KvdProcess {
+        let list = ([MemberSetup.list([setup])] + others).joined(separator: ",")
+        return try setup.start(
+            .otherFlags, adding: MemberSetup.fastTiming + ["--initial-cluster", list],
+            environment: environment)
     }
 }
 
@@ -138,18 +129,13 @@ private final class NotifySocket {
 
     /// Waits for the next datagram that contains `text`.
     func wait(for text: String) throws -> String {
-        var found: String?
-        try waitUntil("a note with \(text); there were \(seen)") {
+        try waitFor("a note with \(text); there were \(seen)") { () -> String? in
             while let note = receive() {
                 seen.append(note)
-                if note.contains(text) {
-                    found = note
-                    return true
-                }
+                if note.contains(text) { return note }
             }
-            return false
+            return nil
         }
-        return try #require(found)
     }
 
     func drain() { while receives(withinMilliseconds: 50) { _ = receive() } }

@@ -8,16 +8,10 @@ import Testing
 /// kvd on a volume that is smaller than two full segments, and on one that becomes full.
 @Suite(.long, .serialized) struct SmallVolumeTests {
     private func start(
-        on disk: SmallDisk, _ folder: TemporaryFolder, ports: [Int], flags: [String] = []
+        on disk: SmallDisk, _ folder: TemporaryDirectory, ports: [Int], flags: [String] = []
     ) throws -> KvdProcess {
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        return try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", "\(disk.path)/m1.etcd", "--listen-client-urls",
-                client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-                "--heartbeat-interval", "20", "--election-timeout", "200",
-            ] + flags, clientPort: ports[0], logPath: folder.path("kvd.log"))
+        try MemberSetup(in: folder, dataDirectory: "\(disk.path)/m1.etcd", ports: ports)
+            .start(adding: MemberSetup.fastTiming + flags)
     }
 
     /// Returns a form with 200 KB that do not compress.
@@ -29,7 +23,7 @@ import Testing
 
     /// The volume becomes full. kvd is restarted on it, and then some space is freed.
     @Test func refusesWritesOnlyWhileTheVolumeIsFull() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         guard let disk = SmallDisk.mount(in: folder, megabytes: 100) else { return }
         let ports = try FreePorts.take(2)
         var kvd = try start(on: disk, folder, ports: ports)
@@ -50,8 +44,7 @@ import Testing
         #expect(try client.request("GET", "/v2/status").text.contains("\"disk-full\""))
         #expect(try client.request("GET", "/v2/keys/k/0").status == 200)
 
-        kvd.kill(SIGKILL)
-        kvd.wait()
+        kvd.stop(SIGKILL)
         kvd = try start(on: disk, folder, ports: ports)
         try waitUntil("it serves: \(kvd.log)") {
             let reader = try? HTTPConnection(port: ports[0])
@@ -64,7 +57,7 @@ import Testing
 
     /// The log alone would fill the volume many times. Snapshots release its segments in time.
     @Test func writesMoreThanTheVolumeHolds() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         guard let disk = SmallDisk.mount(in: folder, megabytes: 40) else { return }
         let ports = try FreePorts.take(2)
         let kvd = try start(on: disk, folder, ports: ports)
@@ -86,7 +79,7 @@ import Testing
 
     /// Five snapshots and their log do not fit, nor does the log that the flags allow for one.
     @Test(arguments: ["10", "1000000"]) func churnIsNeverRefused(snapshotCount: String) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
         let ports = try FreePorts.take(2)
         let flags = ["--history-bytes", "1000000", "--snapshot-count", snapshotCount]
@@ -100,7 +93,7 @@ import Testing
     }
 
     @Test func aStartFreesAVolumeThatOldSnapshotsHaveFilled() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
         let ports = try FreePorts.take(2)
         let flags = ["--history-bytes", "1000000", "--snapshot-count", "10"]
@@ -112,8 +105,7 @@ import Testing
             written += 1
             return try churn(written, client).status >= 500
         }
-        kvd.kill(SIGKILL)
-        kvd.wait()
+        kvd.stop(SIGKILL)
         try disk.fill()
         kvd = try start(on: disk, folder, ports: ports, flags: flags)
         try kvd.waitReady()

@@ -47,23 +47,19 @@ import Testing
 
     @Test func aMemberStartsFromItsSnapshot() throws {
         let cluster = try KvdCluster(size: 1, extra: Self.extra)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         try put(cluster, on: 0, 0..<650)
         try waitUntil("two snapshots are kept", within: .seconds(30)) {
             snapshots(cluster, of: 0).count == 2
         }
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         try check(cluster, on: 0, 0..<650)
         #expect(cluster.members[0]?.log.contains("loaded snapshot") == true)
         // The newest snapshot is damaged. It is set aside, and an older one is used.
         cluster.killNine(0)
         let newest = try #require(snapshots(cluster, of: 0).last)
         try damage(cluster, "m1.etcd/member/snap/\(newest)")
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         try check(cluster, on: 0, 0..<650)
         #expect(cluster.members[0]?.log.contains("set aside as \(newest).broken") == true)
     }
@@ -73,8 +69,7 @@ import Testing
         // Without a history, as large values would fill the snapshots.
         let extra = Self.extra + ["--max-wals", "1", "--history-events", "10"]
         let cluster = try KvdCluster(size: 1, extra: extra)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         let (watcher, stream) = (try cluster.client(0), try cluster.client(0))
         try watcher.send("GET", "/v2/keys/never?wait=true")
         try stream.send("GET", "/v2/keys/never?wait=true&stream=true&recursive=true")
@@ -124,8 +119,7 @@ import Testing
     /// Damage in a snapshot of a running member is found and repaired.
     @Test func aDamagedSnapshotIsReplaced() throws {
         let cluster = try KvdCluster(size: 1, extra: Self.extra + ["--scrub-interval", "1"])
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         try put(cluster, on: 0, 0..<150)
         try waitUntil("a snapshot") { !snapshots(cluster, of: 0).isEmpty }
         let newest = try #require(snapshots(cluster, of: 0).last)
@@ -135,17 +129,13 @@ import Testing
             return log.contains("set aside as \(newest).broken")
                 && snapshots(cluster, of: 0).contains { $0 >= newest }
         }
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         try check(cluster, on: 0, 0..<150)
         #expect(cluster.members[0]?.log.contains("set aside") == false)
     }
 
     @Test func aLaggingMemberGetsASnapshot() throws {
-        let cluster = try KvdCluster(size: 3, extra: Self.extra)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3, extra: Self.extra).started()
         try put(cluster, on: 0, 0..<20)
         cluster.killNine(2)
         // Refused writes make the log larger than its part in memory, and than a snapshot.
@@ -185,13 +175,11 @@ import Testing
     @Test func aMemberWithADamagedLogRejoins() throws {
         let cluster = try KvdCluster(
             size: 3,
-            extra: ["--heartbeat-interval", "20", "--election-timeout", "200"])
-        try cluster.startAll()
-        try cluster.waitReady()
+            extra: MemberSetup.fastTiming
+        ).started()
         try put(cluster, on: 0, 0..<300)
         try waitLevel(cluster, 2, with: 0)
-        cluster.members[2]?.kill(SIGTERM)
-        cluster.members[2]?.wait()
+        cluster.members[2]?.stop(SIGTERM)
         let segment = "m3.etcd/member/wal/0000000000000000-0000000000000000.wal"
         let file = try #require(FileHandle(forUpdatingAtPath: cluster.folder.path(segment)))
         try file.seek(toOffset: 9000)
@@ -224,8 +212,7 @@ import Testing
 
     @Test func aMemberWithoutItsLogIsNoNewOne() throws {
         let cluster = try KvdCluster(size: 1, extra: Self.extra)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         try put(cluster, on: 0, 0..<10)
         cluster.killNine(0)
         try FileManager.default.removeItem(atPath: cluster.folder.path("m1.etcd/member/wal"))
@@ -237,9 +224,7 @@ import Testing
 
     /// One of three members continues alone, with all committed writes.
     @Test func aNewClusterIsForced() throws {
-        let cluster = try KvdCluster(size: 3, extra: Self.extra)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3, extra: Self.extra).started()
         try put(cluster, on: 1, 0..<250)
         try waitLevel(cluster, 0, with: 1)
         for member in 0..<3 { cluster.killNine(member) }

@@ -5,10 +5,14 @@ import Testing
 
 /// A folder and ports, on which one member after the other is started.
 struct StartBench {
-    let folder: TemporaryFolder
-    private let ports: [Int]
+    let folder: TemporaryDirectory
+    private var setup: MemberSetup
 
-    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(2)) }
+    init() throws {
+        folder = try TemporaryDirectory()
+        setup = try MemberSetup(in: folder)
+        setup.logPath = folder.path("log")
+    }
 
     /// Unpacks a data dir of `Fixtures/etcd` to `path` in the folder, and returns its whole path.
     @discardableResult
@@ -22,14 +26,7 @@ struct StartBench {
     }
 
     private func start(_ flags: [String]) throws -> KvdProcess {
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        return try KvdProcess(
-            arguments: [
-                "--name", "m1", "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", "m1=\(peer)", "--heartbeat-interval", "20",
-                "--election-timeout", "200",
-            ] + flags, clientPort: ports[0], logPath: folder.path("log"))
+        try setup.start(adding: MemberSetup.fastTiming + flags)
     }
 
     /// Expects that `--check` passes, and that a start takes a write. Returns the output of both.
@@ -42,9 +39,8 @@ struct StartBench {
         let checked = check.log
         let member = try start(flags)
         try member.waitReady()
-        try use(HTTPConnection(port: ports[0]))
-        member.kill(SIGTERM)
-        member.wait()
+        try use(HTTPConnection(port: setup.clientPort))
+        member.stop(SIGTERM)
         return [checked, member.log]
     }
 
@@ -55,8 +51,7 @@ struct StartBench {
             try waitUntil("an end; its log:\n\(process.log)") {
                 !process.isRunning || process.log.contains("listening for client requests")
             }
-            process.kill(SIGKILL)
-            try #require(process.wait() == 1, "\(process.log)")
+            try #require(process.stop(SIGKILL) == 1, "\(process.log)")
             let end = process.log.split(separator: "\n").suffix(2).joined(separator: "\n")
             for word in words { #expect(end.contains(word), "\(more): \(process.log)") }
         }
@@ -64,7 +59,7 @@ struct StartBench {
 
     /// The paths of everything in the folder but the servers' output.
     func contents() throws -> Set<String> {
-        Set(try FileManager.default.subpathsOfDirectory(atPath: folder.url.path))
+        Set(try FileManager.default.subpathsOfDirectory(atPath: folder.path))
             .subtracting(["log"])
     }
 }

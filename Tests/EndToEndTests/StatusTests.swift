@@ -23,9 +23,7 @@ import Testing
     }
 
     @Test func aMemberThatIsDownIsMissed() throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         for n in 0..<3 {
             try waitUntil("member \(n) is well") { try problems(n, cluster).isEmpty }
         }
@@ -42,8 +40,7 @@ import Testing
                     == "there is no connection to member m3"
             }
         }
-        try cluster.start(2)
-        try cluster.waitReady()
+        try cluster.startAndWait(2)
         for n in 0..<3 {
             try waitUntil("member \(n) is well again") { try problems(n, cluster).isEmpty }
         }

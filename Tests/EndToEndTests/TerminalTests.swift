@@ -9,23 +9,17 @@ import Testing
     /// With TLS, too. Without a terminal, SIGHUP reloads certificates.
     @Test(arguments: [false, true])
     func aClosedTerminalEndsTheMember(hasTLS: Bool) throws {
-        let folder = try TemporaryFolder()
-        let ports = try FreePorts.take(2)
+        let folder = try TemporaryDirectory()
+        var setup = try MemberSetup(in: folder)
         let (terminal, name) = try openTerminal()
         let line = open(name, O_RDWR | O_NOCTTY | O_CLOEXEC)
         let input = FileHandle(fileDescriptor: line, closeOnDealloc: true)
-        let scheme = hasTLS ? "https" : "http"
-        let client = "\(scheme)://127.0.0.1:\(ports[0])"
-        let peer = "http://127.0.0.1:\(ports[1])"
+        if hasTLS { setup.clientURL = "https://127.0.0.1:\(setup.clientPort)" }
         let log = folder.path("log")
         // A child leads its process group, so `setsid` starts another process.
         let words =
             ["setsid", "--ctty", "--wait", ProcessSupport.executable("kvd").path]
-            + [
-                "--name", "m1", "--data-dir", folder.path("data"), "--listen-client-urls", client,
-                "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-            ] + (hasTLS ? ["--auto-tls"] : [])
+            + setup.arguments() + (hasTLS ? ["--auto-tls"] : [])
         // `nohup` around the tests would make the member ignore SIGHUP.
         let session = try Invocation(["env", "--default-signal=HUP"] + words)
             .start(input: .descriptor(line), output: .file(log))

@@ -27,15 +27,12 @@ import Testing
     }
 
     @Test func afterAnOutage() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let lock = try cluster.client(0).request("PUT", "/v2/keys/lock", form: "value=1&ttl=2")
         cluster.killNine(0)
         let end = try Self.expiration(lock.node).addingTimeInterval(2)
         try waitUntil("the lock's time is over") { Date() > end }
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         try expectTrueExpiration(on: try #require(cluster.members[0]))
         #expect(try cluster.client(0).request("GET", "/v2/keys/lock").status == 404)
     }
@@ -48,8 +45,7 @@ import Testing
         let dir = cluster.folder.path("m1.etcd")
         try FileManager.default.createDirectory(atPath: dir, withIntermediateDirectories: true)
         try Invocation(["tar", "xzmf", archive.path, "-C", dir, "--strip-components", "2"]).output()
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         try expectTrueExpiration(on: try #require(cluster.members[0]))
     }
 }

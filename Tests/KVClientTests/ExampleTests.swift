@@ -25,9 +25,7 @@ import Testing
     }
 
     @Test func theFirstExampleRuns() async throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let client = try KVClient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
         try await client.set("/app/count", to: "41")
         try await Examples.compare(client)

@@ -11,9 +11,7 @@ import Testing
     }
 
     @Test func failsOverToTheNextMember() async throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         // The client is configured with one member, and discovers the others.
         let client = try client(cluster, 0)
         try await client.set("/a", to: "1")
@@ -32,9 +30,7 @@ import Testing
     }
 
     @Test func aWatchResumesOnAnotherMember() async throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let watcher = try client(cluster, 0, 1, 2)
         let writer = try client(cluster, 1, 2, 0)
         let start = try await writer.set("/w/start", to: "").storeIndex
@@ -76,9 +72,7 @@ import Testing
     }
 
     @Test func aWatchResumesAfterARestart() async throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let client = try client(cluster, 0)
         let reading = Task(executorPreference: OwnThreads.executor) { () -> [String] in
             var values: [String] = []
@@ -94,17 +88,13 @@ import Testing
             return stats["watchers"] as? Int ?? 0 > 0
         }
         try await client.set("/key", to: "before")
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         try await client.set("/key", to: "after")
         #expect(try await reading.value == ["before", "after"])
     }
 
     @Test func aWatchLearnsOfOtherMembers() async throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let watcher = try client(cluster, 0)
         let writer = try client(cluster, 1, 2)
         let start = try await writer.set("/w/start", to: "").storeIndex
@@ -128,9 +118,7 @@ import Testing
     /// etcd's proxy passes a stream on only when it has ended.
     @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
     func aWatchWorksBehindABufferingProxy() async throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         let port = try FreePorts.take(1)[0]
         let url = "http://127.0.0.1:\(port)"
         let proxy = try KvdProcess(
@@ -166,9 +154,8 @@ import Testing
             extra: [
                 "--heartbeat-interval", "20", "--election-timeout", "200", "--history-events",
                 "100",
-            ])
-        try cluster.startAll()
-        try cluster.waitReady()
+            ]
+        ).started()
         let client = try client(cluster, 0)
         let start = try await client.set("/key", to: "0").storeIndex
         for number in 1...150 { try await client.set("/key", to: "\(number)") }
@@ -189,25 +176,21 @@ import Testing
     /// The member has no quorum, so it holds the write until it is killed.
     @Test(arguments: ["http", "https"])
     func aWriteThatMayHaveArrivedIsNotRepeated(scheme: String) async throws {
-        let other = try KvdCluster(size: 1)
-        try other.startAll()
-        try other.waitReady()
+        let other = try KvdCluster(size: 1).started()
         let authority = try TestAuthority("ca", in: other.folder.path("ca"))
         let server = try authority.issue("m1")
-        let ports = try FreePorts.take(4)
-        let url = "\(scheme)://127.0.0.1:\(ports[0])"
-        let plain = ports.map { "http://127.0.0.1:\($0)" }
-        let member = try KvdProcess(
-            arguments: [
-                "--name", "a", "--data-dir", other.folder.path("a.etcd"), "--listen-client-urls",
-                "\(url),\(plain[1])", "--advertise-client-urls", url, "--listen-peer-urls",
-                plain[2],
-                "--initial-advertise-peer-urls", plain[2], "--initial-cluster",
-                "a=\(plain[2]),b=\(plain[3])", "--election-timeout", "30000", "--cert-file",
+        var own = try MemberSetup("a", in: other.folder)
+        let url = "\(scheme)://127.0.0.1:\(try FreePorts.take(1)[0])"
+        let listened = "\(url),\(own.clientURL)"
+        own.clientURL = url
+        let member = try own.start(
+            .new([own, MemberSetup("b", in: other.folder)]),
+            adding: [
+                "--listen-client-urls", listened, "--election-timeout", "30000", "--cert-file",
                 server.certificate, "--key-file", server.key,
-            ], clientPort: ports[1], logPath: other.folder.path("a.log"))
+            ])
         func metrics() -> String {
-            (try? HTTPConnection(port: ports[1]).request("GET", "/metrics").text) ?? ""
+            (try? HTTPConnection(port: member.clientPort).request("GET", "/metrics").text) ?? ""
         }
         try await Poll.until("the member") { !metrics().isEmpty }
         var configuration = KVClient.Configuration(
@@ -228,19 +211,16 @@ import Testing
     }
 
     @Test func authenticatesWithCertificatesAndUsers() async throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let authority = try TestAuthority("ca", in: folder.path("ca"))
         let (server, own) = (try authority.issue("m1"), try authority.issue("client"))
-        let ports = try FreePorts.take(2)
-        let (url, peer) = ("https://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        let member = try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", folder.path("m1.etcd"), "--listen-client-urls", url,
-                "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-                "--cert-file", server.certificate, "--key-file", server.key,
-                "--trusted-ca-file", authority.certificate, "--client-cert-auth",
-            ], clientPort: ports[0], logPath: folder.path("log"))
+        var setup = try MemberSetup(in: folder)
+        let url = "https://127.0.0.1:\(setup.clientPort)"
+        setup.clientURL = url
+        let member = try setup.start(adding: [
+            "--cert-file", server.certificate, "--key-file", server.key,
+            "--trusted-ca-file", authority.certificate, "--client-cert-auth",
+        ])
         let files = TLSFiles(
             trustedAuthorities: authority.certificate, certificate: own.certificate, key: own.key)
         let guest = try KVClient(KVClient.Configuration(endpoints: [url], tls: files))

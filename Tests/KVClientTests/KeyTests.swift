@@ -10,9 +10,7 @@ import Testing
     private let client: KVClient
 
     init() throws {
-        cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        cluster = try KvdCluster(size: 1).started()
         client = try KVClient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
     }
 

@@ -1,5 +1,6 @@
 import KVClient
 import ProcessSupport
+import TestSupport
 import Testing
 
 @Suite(.ownThreads) struct SocketTests {

@@ -1,26 +1,27 @@
 import Foundation
 import KVClient
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// The client leaves a member that stands still.
 @Suite(.serialized, .ownThreads) struct StallTests {
     @Test func anAnswerThatStallsEnds() async throws {
-        let listener = try Sockets.listen()
+        let listener = try Socket.listen()
         defer { close(listener) }
         Thread.detachNewThread {
             for _ in 0..<2 {
                 let socket = accept(listener, nil, nil)
                 var buffer = [UInt8](repeating: 0, count: 4096)
                 _ = Foundation.read(socket, &buffer, buffer.count)
-                _ = Sockets.send(
+                _ = Socket.send(
                     Array("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{".utf8), to: socket)
                 while Foundation.read(socket, &buffer, buffer.count) > 0 {}
                 close(socket)
             }
         }
         var configuration = KVClient.Configuration(endpoints: [
-            "http://127.0.0.1:\(Sockets.port(of: listener))"
+            "http://127.0.0.1:\(Socket.port(of: listener))"
         ])
         (configuration.answerTimeout, configuration.learnsMembers) = (.milliseconds(500), false)
         let client = try KVClient(configuration)
@@ -31,9 +32,7 @@ import Testing
     }
 
     @Test func aWatchLeavesAFrozenMember() async throws {
-        let cluster = try KvdCluster(size: 3)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 3).started()
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }
         var configuration = KVClient.Configuration(endpoints: urls)
         configuration.answerTimeout = .seconds(1)

@@ -16,8 +16,7 @@ import Testing
             "--heartbeat-interval", "20", "--election-timeout", "200", "--bcrypt-cost", "4",
         ]
         let cluster = try KvdCluster(size: size, extra: flags + ["--enable-v2"], executable: server)
-        try cluster.startAll()
-        try cluster.waitReady()
+            .started()
         return cluster
     }
 

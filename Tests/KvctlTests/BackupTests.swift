@@ -17,8 +17,7 @@ import Testing
             size: 1, executable: isFromEtcd ? try #require(Self.etcd23) : kvd)
         let target = try KvdCluster(
             size: 1, executable: isToEtcd ? try #require(Self.etcd23) : kvd)
-        try source.startAll()
-        try source.waitReady()
+        try source.started()
         _ = try source.client(0).request("PUT", "/v2/keys/kept", form: "value=1&ttl=900")
         // The next entry writes the commit index to the log.
         _ = try source.client(0).request("PUT", "/v2/keys/_next", form: "value=1")

@@ -10,9 +10,7 @@ import Testing
     private let kvctl: KvctlSession
 
     init() throws {
-        cluster = try KvdCluster(size: 1, extra: KvctlSession.calm)
-        try cluster.startAll()
-        try cluster.waitReady()
+        cluster = try KvdCluster(size: 1, extra: KvctlSession.calm).started()
         kvctl = try KvctlSession(cluster)
         _ = try kvctl.run("kvctl set /app/color green; ln -s kvctl etcdctl")
     }

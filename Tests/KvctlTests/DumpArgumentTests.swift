@@ -5,9 +5,7 @@ import Testing
 /// All commands of `kvd-dump` take their source and their target in one way.
 @Suite struct DumpArgumentTests {
     @Test func everySpellingNamesTheSameFiles() throws {
-        let cluster = try KvdCluster(size: 1)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: 1).started()
         for key in ["app/a", "other", "next"] {
             _ = try cluster.client(0).request("PUT", "/v2/keys/\(key)", form: "value=1")
         }

@@ -92,9 +92,7 @@ import Testing
         try session.expect(
             "for v in 2 3; do kvctl set k v --api $v; kvctl user add root:pw --api $v; done", "")
         if !flags.isEmpty {
-            cluster.killNine(0)
-            try cluster.start(0, adding: flags)
-            try cluster.waitReady()
+            try cluster.restart(0, adding: flags)
         }
         try withExtendedLifetime(cluster) {
             try session.expect(command, "", status: 1, errors: "need no password")

@@ -9,11 +9,11 @@ struct KvctlSession {
     static let calm = ["--heartbeat-interval", "1000", "--election-timeout", "5000"]
 
     let endpoints: String
-    let folder: TemporaryFolder
+    let folder: TemporaryDirectory
 
     init(_ cluster: KvdCluster) throws {
         endpoints = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }.joined(separator: ",")
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         for name in ["kvctl", "etcdctl"] {
             try FileManager.default.createSymbolicLink(
                 atPath: folder.path(name),
@@ -25,9 +25,7 @@ struct KvctlSession {
     static func started(
         size: Int = 1, extra: [String] = calm, server: URL = ProcessSupport.executable("kvd")
     ) throws -> (KvdCluster, KvctlSession) {
-        let cluster = try KvdCluster(size: size, extra: extra, executable: server)
-        try cluster.startAll()
-        try cluster.waitReady()
+        let cluster = try KvdCluster(size: size, extra: extra, executable: server).started()
         return (cluster, try KvctlSession(cluster))
     }
 
@@ -71,9 +69,9 @@ struct KvctlSession {
 
     private func bash(_ line: String) -> Invocation {
         let environment = [
-            "PATH": "\(folder.url.path):/usr/bin:/bin", "ETCDCTL_ENDPOINTS": endpoints,
-            "HOME": folder.url.path, "LC_ALL": "C.UTF-8",
+            "PATH": "\(folder.path):/usr/bin:/bin", "ETCDCTL_ENDPOINTS": endpoints,
+            "HOME": folder.path, "LC_ALL": "C.UTF-8",
         ]
-        return Invocation(["/bin/bash", "-c", line], environment: environment, in: folder.url.path)
+        return Invocation(["/bin/bash", "-c", line], environment: environment, in: folder.path)
     }
 }

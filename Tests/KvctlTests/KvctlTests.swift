@@ -9,9 +9,7 @@ import Testing
     private let kvctl: KvctlSession
 
     init() throws {
-        cluster = try KvdCluster(size: 1, extra: KvctlSession.calm)
-        try cluster.startAll()
-        try cluster.waitReady()
+        cluster = try KvdCluster(size: 1, extra: KvctlSession.calm).started()
         kvctl = try KvctlSession(cluster)
     }
 
@@ -140,9 +138,7 @@ import Testing
         try expect("kvctl set /w/a 1; kvctl set /w/b 2", "")
         try waitUntil("two changes") { kvctl.read("watch.out") == "set /w/a 1\nset /w/b 2\n" }
         // The watch survives a restart of the member.
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         try expect("kvctl rm /w/a", "")
         try waitUntil("the third") { kvctl.read("watch.out").hasSuffix("delete /w/a\n") }
     }

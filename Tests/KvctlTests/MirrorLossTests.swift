@@ -9,20 +9,13 @@ import Testing
     private let kvctl: KvctlSession
 
     init() throws {
-        source = try Self.started(KvdCluster(size: 1))
+        source = try KvdCluster(size: 1).started()
         kvctl = try KvctlSession(source)
     }
 
-    private static func started(_ cluster: KvdCluster) throws -> KvdCluster {
-        try cluster.startAll()
-        try cluster.waitReady()
-        return cluster
-    }
-
     private static func etcd3() throws -> KvdCluster {
-        try started(
-            KvdCluster(
-                size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd)))
+        try KvdCluster(size: 1, extra: ["--enable-v2"], executable: #require(ExternalPrograms.etcd))
+            .started()
     }
 
     private static func url(_ cluster: KvdCluster) -> String {
@@ -47,19 +40,11 @@ import Testing
     }
 
     @Test func twoClustersWithOneIDAreMirrored() throws {
-        let ports = try FreePorts.take(2)
-        let (own, peer) = (
-            "http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(source.peerPorts[0])"
-        )
-        let twin = try KvdProcess(
-            arguments: [
-                "--name", "m1", "--data-dir", source.folder.path("twin"),
-                "--listen-client-urls", own, "--advertise-client-urls", own,
-                "--listen-peer-urls", "http://127.0.0.1:\(ports[1])",
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", "m1=\(peer)",
-            ], clientPort: ports[0], logPath: source.folder.path("twin.log"))
+        var setup = try MemberSetup("twin", in: source.folder)
+        (setup.name, setup.peerURL) = ("m1", source.setups[0].peerURL)
+        let (twin, own) = (try setup.start(), setup.clientURL)
         try twin.waitReady()
-        let ids = try [ports[0], source.clientPorts[0]].map {
+        let ids = try [twin.clientPort, source.clientPorts[0]].map {
             try HTTPConnection(port: $0).request("GET", "/v2/members")["x-etcd-cluster-id"]
         }
         try #require(ids[0] != nil && ids[0] == ids[1])
@@ -70,7 +55,7 @@ import Testing
     }
 
     @Test func aRemovalAboveTheDirectoryLeavesTheRestOfTheTarget() throws {
-        let target = try Self.started(KvdCluster(size: 1))
+        let target = try KvdCluster(size: 1).started()
         let there = "-e \(Self.url(target))"
         _ = try kvctl.run("kvctl set /a/mirrored/key 1; kvctl set /a/own 2 \(there)")
         let mirror = try follow("--from \(kvctl.endpoints) \(there) --directory /a/mirrored")
@@ -106,7 +91,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool) throws {
-        let target = try Self.started(KvdCluster(size: 1))
+        let target = try KvdCluster(size: 1).started()
         let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target))")
         defer { mirror.stop() }
         _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")

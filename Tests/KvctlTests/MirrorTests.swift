@@ -35,8 +35,7 @@ struct MirrorTests {
             size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd))
         let target = try KvdCluster(size: 1)
         for cluster in [source, target] {
-            try cluster.startAll()
-            try cluster.waitReady()
+            try cluster.started()
         }
         let kvctl = try KvctlSession(target)
         let from = "--from http://127.0.0.1:\(source.clientPorts[0])"
@@ -58,8 +57,7 @@ struct MirrorTests {
     @Test func aRefreshedDirectoryStays() throws {
         let (source, target) = (try KvdCluster(size: 1), try KvdCluster(size: 1))
         for cluster in [source, target] {
-            try cluster.startAll()
-            try cluster.waitReady()
+            try cluster.started()
         }
         let kvctl = try KvctlSession(target)
         let mirror = try kvctl.start(
@@ -89,8 +87,7 @@ struct MirrorTests {
         let source = try KvdCluster(size: 1)
         let target = try KvdCluster(
             size: 1, extra: [], executable: try #require(ExternalPrograms.etcd))
-        try source.startAll()
-        try source.waitReady()
+        try source.started()
         try target.startAll()
         try waitUntil("etcd 3") {
             (try? target.client(0).request("GET", "/health").text.contains("true")) == true

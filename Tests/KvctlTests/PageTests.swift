@@ -45,8 +45,7 @@ import Testing
             try KvdCluster(size: 1)
         )
         for cluster in [own, other] {
-            try cluster.startAll()
-            try cluster.waitReady()
+            try cluster.started()
         }
         let kvctl = try KvctlSession(own)
         _ = try other.client(0).request("PUT", "/v2/keys/shop/cart", form: "value=1")

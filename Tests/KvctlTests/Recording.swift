@@ -42,7 +42,7 @@ struct Recording {
 /// A single-member cluster, and a folder in which `etcdctl` runs the program under test.
 final class RecordingSession {
     private let cluster: KvdCluster
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let environment: [String: String]
     private let names: [(own: String, common: String)]
 
@@ -52,17 +52,17 @@ final class RecordingSession {
             try isVersion3
             ? KvdCluster(size: 1, extra: flags + ["--election-timeout", "500"], executable: server)
             : KvdCluster(size: 1, executable: server)
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         let client = "127.0.0.1:\(cluster.clientPorts[0])"
         let unused = try FreePorts.take(2).sorted().map { "127.0.0.1:\($0)" }
         names = [
             (client, "CLIENT"), ("127.0.0.1:\(cluster.peerPorts[0])", "PEER"),
-            (unused[0], "UNUSED"), (unused[1], "OTHER"), (folder.url.path, "FOLDER"),
-            (cluster.folder.url.path, "DATA"),
+            (unused[0], "UNUSED"), (unused[1], "OTHER"), (folder.path, "FOLDER"),
+            (cluster.folder.path, "DATA"),
         ]
         environment = [
-            "PATH": "\(folder.url.path):/usr/bin:/bin", "LC_ALL": "C.UTF-8", "TZ": "UTC",
-            "HOME": folder.url.path, "ETCDCTL_ENDPOINTS": "http://\(client)",
+            "PATH": "\(folder.path):/usr/bin:/bin", "LC_ALL": "C.UTF-8", "TZ": "UTC",
+            "HOME": folder.path, "ETCDCTL_ENDPOINTS": "http://\(client)",
             "CLIENT": "http://\(client)", "UNUSED": "http://\(unused[0])",
             "OTHER": "http://\(unused[1])", "DATA": cluster.folder.path("m1.etcd"),
             "SERVER": server.path, "BASH_ENV": folder.path("functions"),
@@ -77,8 +77,7 @@ final class RecordingSession {
             attributes: [.posixPermissions: 0o755])
         try Self.functions.write(
             toFile: folder.path("functions"), atomically: true, encoding: .utf8)
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         try GoldenWarmUp(port: cluster.clientPorts[0]).reach(index: 20)
     }
 
@@ -98,7 +97,7 @@ final class RecordingSession {
         let (output, errors) = (folder.path("output"), folder.path("errors"))
         for path in [output, errors] { unlink(path) }
         let process = try Invocation(
-            ["/bin/bash", "-c", command], environment: environment, in: folder.url.path
+            ["/bin/bash", "-c", command], environment: environment, in: folder.path
         ).start(output: .file(output), errors: .file(errors))
         try waitUntil("the end of \(command)") { !process.isRunning }
         var lines = try self.lines("output", "1") + self.lines("errors", "2")

@@ -21,7 +21,7 @@ import Testing
 
     @Test func goesOnAfterAFrozenEndpointALargeValueAndAChangedRole() throws {
         // It takes connections, and never answers.
-        let frozen = try Sockets.listen()
+        let frozen = try Socket.listen()
         defer { close(frozen) }
         try there.expect(
             """
@@ -29,7 +29,7 @@ import Testing
             kvctl role grant m --read '*' --write '*'; kvctl user grant m m; kvctl auth enable
             """, "")
         let to =
-            "--to 127.0.0.1:\(Sockets.port(of: frozen)),\(there.endpoints) "
+            "--to 127.0.0.1:\(Socket.port(of: frozen)),\(there.endpoints) "
             + "--other-user m:pw --timeout 2"
         try kvctl.expect(
             "head -c 1700000 /dev/zero | tr '\\0' x | kvctl set /big; kvctl set /a 1", "")

@@ -52,9 +52,7 @@ import Testing
             _ = try session.run("head -c 10000 /dev/zero | etcdctl put a")
             return try isLogged("saved snapshot")
         }
-        cluster.killNine(0)
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.restart(0)
         #expect(try isLogged("loaded snapshot"))
     }
 }

@@ -197,16 +197,9 @@ import Testing
     @Test(.enabled(if: hasEtcd))
     func etcdsFilesOverKvdsAreImportedAgain() throws {
         try restore(byEtcd: true)
-        let (client, peer) = (cluster.clientPorts[0], cluster.peerPorts[0])
         try shell("rm -r m1.etcd; mv restored m1.etcd")
-        let etcd = try KvdProcess(
-            executable: try #require(ExternalPrograms.etcd),
-            arguments: [
-                "--name=m1", "--data-dir=\(cluster.folder.path("m1.etcd"))", "--enable-v2",
-                "--listen-client-urls=http://127.0.0.1:\(client)",
-                "--advertise-client-urls=http://127.0.0.1:\(client)",
-                "--listen-peer-urls=http://127.0.0.1:\(peer)",
-            ], clientPort: client, logPath: cluster.folder.path("etcd.log"))
+        let etcd = try cluster.setups[0].start(
+            .dataDirectory, adding: ["--enable-v2"], executable: #require(ExternalPrograms.etcd))
         try etcd.waitReady()
         etcd.kill(SIGTERM)
         etcd.wait()

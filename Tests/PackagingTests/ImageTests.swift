@@ -11,7 +11,7 @@ import Testing
         let text = try String(contentsOf: file, encoding: .utf8).replacing("\\\n", with: "")
         let list = try #require(text.firstMatch(of: /ENTRYPOINT (.*)/)).1
         let entry = try JSONDecoder().decode([String].self, from: Data(list.utf8))
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         for name in ["kvd", "etcd"] {
             try FileManager.default.createSymbolicLink(
                 atPath: folder.path(name),

@@ -7,14 +7,14 @@ import TextFormats
 /// The data dirs of a cluster that a released version wrote, and what that version
 /// answered. `Fixtures/kvd/make-data-dirs` explains both.
 final class ReleasedDataDirs {
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let expected: [String: Any]
     private let fixture: URL
     private var members: [KvdProcess] = []
 
     /// Unpacks `Fixtures/kvd/NAME.tar.gz`.
     init(_ name: String) throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         fixture = ProcessSupport.packageFolder.appending(path: "Fixtures/kvd/\(name)")
         let json = try Data(contentsOf: fixture.appendingPathExtension("expected.json"))
         expected = try #require(try JSONSerialization.jsonObject(with: json) as? [String: Any])
@@ -42,17 +42,12 @@ final class ReleasedDataDirs {
     func start() throws {
         let page = answers["/v2/members"] as? [String: Any]
         let known = try #require(page?["members"] as? [[String: Any]])
-        let ports = try FreePorts.take(known.count)
-        members = try zip(known, ports).map { member, port in
+        members = try known.map { member in
             let name = try #require(member["name"] as? String)
             let peer = try #require((member["peerURLs"] as? [String])?.first)
-            let client = "http://127.0.0.1:\(port)"
-            return try KvdProcess(
-                arguments: [
-                    "--name", name, "--data-dir", folder.path(name), "--snapshot-count", "20",
-                    "--listen-client-urls", client, "--advertise-client-urls", client,
-                    "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                ], clientPort: port, logPath: folder.path("\(name).log"))
+            var setup = try MemberSetup(name, in: folder, dataDirectory: folder.path(name))
+            (setup.listenPeerURL, setup.peerURL) = (peer, peer)
+            return try setup.start(.otherFlags, adding: ["--snapshot-count", "20"])
         }
         for member in members { try member.waitReady() }
     }

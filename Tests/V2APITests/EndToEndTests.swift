@@ -335,6 +335,6 @@ enum Readiness {
             let health = try client.request("GET", "/health")
             if health.status == 200, !version.text.contains("decided") { return }
         }
-        throw GoldenError("the member is not ready")
+        throw HarnessError("the member is not ready")
     }
 }

@@ -23,7 +23,7 @@ import V2API
     private func get(_ target: String, _ client: HTTPConnection) throws -> GoldenJSON {
         let response = try client.request("GET", "/v2/keys" + target)
         guard response.status == 200, let json = GoldenJSON(response.text) else {
-            throw GoldenError("\(target): \(response.statusLine) \(response.text)")
+            throw HarnessError("\(target): \(response.statusLine) \(response.text)")
         }
         return json
     }

@@ -4,6 +4,7 @@ import Monitoring
 import ClientPort
 import RouteServer
 import StateMachine
+import TestSupport
 import V2API
 import Cluster
 import Foundation

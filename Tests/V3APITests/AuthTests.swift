@@ -210,7 +210,7 @@ private func basic(_ credentials: String) -> String {
     }
 
     @Test func aWebTokenIsBoundToTheRevisionOfTheUsers() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let keys = try TestAuthority("ca", in: folder.path("ca")).issue("jwt", isRSA: true)
         let flag = "jwt,sign-method=RS256,priv-key=\(keys.key),pub-key=\(keys.certificate)"
         let (cluster, clients) = try start(2, ["--auth-token", flag])
@@ -236,7 +236,7 @@ private func basic(_ credentials: String) -> String {
         ("jwt,sign-method=HS256", "HS256 lacks its key"), ("other", "invalid auth options"),
     ])
     func aBadTokenFlagEndsTheCheck(_ flag: String, _ text: String) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let words = [ProcessSupport.executable("kvd").path, "--check", "--auth-token", flag]
         let outcome = try Invocation(words + ["--data-dir", folder.path("data")]).run()
         #expect(outcome.status != 0 && outcome.output.contains(text), "\(outcome.output)")

@@ -20,16 +20,10 @@ import V3Model
     private func start(
         among members: [MemberInfo], of cluster: KvdCluster, ports: [Int]
     ) throws -> KvdProcess {
-        let (peer, url) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
         let all = members.map { "\($0.name.isEmpty ? "new" : $0.name)=\($0.peerURLs[0])" }
-        return try KvdProcess(
-            arguments: [
-                "--name=new", "--data-dir=\(cluster.folder.path("new.etcd"))",
-                "--listen-client-urls=\(url)", "--advertise-client-urls=\(url)",
-                "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
-                "--initial-cluster=\(all.joined(separator: ","))",
-                "--initial-cluster-state=existing",
-            ], clientPort: ports[1], logPath: cluster.folder.path("new.log"))
+        let flags = ["--initial-cluster", all.joined(separator: ",")]
+        return try MemberSetup("new", in: cluster.folder, ports: [ports[1], ports[0]])
+            .start(.otherFlags, adding: flags + ["--initial-cluster-state=existing"])
     }
 
     /// The leader promotes at a heartbeat, so the new member is a learner for up to 300 ms.

@@ -1,6 +1,7 @@
 import Foundation
 import Platform
 import ProcessSupport
+import TestSupport
 import Testing
 
 /// Members with a memory limit, and the most memory that any of them has had. A container would
@@ -64,8 +65,6 @@ final class LimitedCluster {
 
     /// Leaves out the program's own pages, which the kernel can drop.
     private static func anonymousBytes(of process: Int32) -> Int {
-        let status = (try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8)) ?? ""
-        let line = status.split(separator: "\n").first { $0.hasPrefix("RssAnon:") }
-        return (line.flatMap { Int($0.filter(\.isNumber)) } ?? 0) << 10
+        ProcessFiles.number("RssAnon", of: process) ?? 0
     }
 }

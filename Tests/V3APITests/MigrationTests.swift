@@ -7,31 +7,24 @@ import V3Model
 /// From a real etcd 3 to kvd on its data dirs, and back by a snapshot.
 @Suite(.enabled(if: ExternalPrograms.etcd != nil && ExternalPrograms.etcdctl != nil, "no etcd"))
 struct MigrationTests {
-    private let folder: TemporaryFolder
-    private let ports: [Int]
+    private let folder: TemporaryDirectory
+    private let setups: [MemberSetup]
 
-    init() throws { (folder, ports) = (try TemporaryFolder(), try FreePorts.take(8)) }
-
-    private func peerURL(_ n: Int) -> String { "http://127.0.0.1:\(ports[4 + n])" }
-
-    private func members(_ range: Range<Int>) -> String {
-        range.map { "m\($0)=\(peerURL($0))" }.joined(separator: ",")
+    init() throws {
+        let folder = try TemporaryDirectory()
+        self.folder = folder
+        setups = try (0..<4).map {
+            try MemberSetup("m\($0)", in: folder, dataDirectory: folder.path("m\($0)"))
+        }
     }
 
     private func start(
         _ n: Int, of range: Range<Int>, asEtcd: Bool, _ flags: [String] = []
     ) throws -> KvdProcess {
-        let client = "http://127.0.0.1:\(ports[n])"
-        return try KvdProcess(
-            executable: asEtcd
-                ? try #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"),
-            arguments: [
-                "--name", "m\(n)", "--data-dir", folder.path("m\(n)"), "--listen-client-urls",
-                client, "--advertise-client-urls", client, "--listen-peer-urls", peerURL(n),
-                "--initial-advertise-peer-urls", peerURL(n), "--initial-cluster", members(range),
-                "--heartbeat-interval", "50", "--election-timeout", "500",
-            ] + (asEtcd ? ["--enable-v2"] : flags),
-            clientPort: ports[n], logPath: folder.path("m\(n).log"))
+        try setups[n].start(
+            .new(Array(setups[range])),
+            adding: MemberSetup.slowTiming + (asEtcd ? ["--enable-v2"] : flags),
+            executable: asEtcd ? #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"))
     }
 
     private func startAll(_ range: Range<Int>, asEtcd: Bool) throws -> [KvdProcess] {
@@ -53,7 +46,7 @@ struct MigrationTests {
         var result: Result<Response, any Error> = .failure(V3Error.timedOut)
         try waitUntil("an answer of member \(n) to \(method)") {
             result = Result {
-                try GRPCClient(port: ports[n]).call("/etcdserverpb.\(method)", request)
+                try GRPCClient(port: setups[n].clientPort).call("/etcdserverpb.\(method)", request)
             }
             return (try? result.get()) != nil
         }
@@ -92,8 +85,9 @@ struct MigrationTests {
         #expect(try keys(on: 2) == expected)
 
         try waitUntil("a fourth member") {
-            try HTTPConnection(port: ports[0])
-                .json("POST", "/v2/members", #"{"peerURLs":["\#(peerURL(3))"]}"#).status == 201
+            try HTTPConnection(port: setups[0].clientPort)
+                .json("POST", "/v2/members", #"{"peerURLs":["\#(setups[3].peerURL)"]}"#).status
+                == 201
         }
         kvds.append(try start(3, of: 0..<4, asEtcd: false, ["--initial-cluster-state=existing"]))
         #expect(try keys(on: 3) == expected)
@@ -106,7 +100,8 @@ struct MigrationTests {
     @Test func writesThatEtcdRefusedStayRefusedAfterTheirCauseHasEnded() throws {
         let etcd = try startAll(0..<1, asEtcd: true)[0]
         func send(_ path: String, _ body: String) throws -> Bool {
-            try HTTPConnection(port: ports[0]).json("POST", "/v3/\(path)", body).status == 200
+            try HTTPConnection(port: setups[0].clientPort).json("POST", "/v3/\(path)", body).status
+                == 200
         }
         func alarm(_ action: String) throws -> Bool {
             try send("maintenance/alarm", #"{"action":"\#(action)","memberID":7,"alarm":1}"#)
@@ -130,12 +125,13 @@ struct MigrationTests {
         let compaction = CompactionRequest(revision: 3)
         try call("KV/Compact", compaction, on: 0, as: CompactionResponse.self)
         let (expected, file) = (try keys(on: 0), folder.path("snapshot.db"))
-        try etcdctl("--endpoints", "127.0.0.1:\(ports[0])", "snapshot", "save", file)
+        try etcdctl("--endpoints", "127.0.0.1:\(setups[0].clientPort)", "snapshot", "save", file)
         try etcdctl("snapshot", "status", file)
         for n in 1...2 {
             try etcdctl(
                 "snapshot", "restore", file, "--data-dir", folder.path("m\(n)"), "--name", "m\(n)",
-                "--initial-cluster", members(n..<n + 1), "--initial-advertise-peer-urls", peerURL(n)
+                "--initial-cluster", MemberSetup.list([setups[n]]), "--initial-advertise-peer-urls",
+                setups[n].peerURL
             )
             running += try startAll(n..<n + 1, asEtcd: n == 1)
             #expect(try keys(on: n) == expected)

@@ -1,16 +1,14 @@
-package import LoadGenerator
+import LoadGenerator
 import TestSupport
 
 /// How fast a follower fetches the writes that it missed while it was down:
 /// `Scripts/bench catch-up`.
-package struct CatchUpTrials: Sendable {
-    package var size: StoreSize
+struct CatchUpTrials: Sendable {
+    var size: StoreSize
     /// The numbers of missed writes.
-    package var gaps: [Int]
+    var gaps: [Int]
 
-    package init(size: StoreSize, gaps: [Int]) { (self.size, self.gaps) = (size, gaps) }
-
-    package struct Row: Codable, Sendable, Equatable {
+    struct Row: Codable, Sendable, Equatable {
         var server: String
         var size: StoreSize
         /// 0 in the row that shows the follower's own start.
@@ -21,14 +19,13 @@ package struct CatchUpTrials: Sendable {
         var peakBytes: Int
     }
 
-    package func run(
+    func run(
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> [Row] {
         var rows: [Row] = []
         for server in servers {
             report("\(server.name): \(size.keys) keys for three members")
-            let cluster = try testbed.cluster(server, memberCount: 3)
-            try testbed.preload(size.puts(to: cluster.leader()))
+            let cluster = try testbed.cluster(server, holding: size, memberCount: 3)
             for (number, gap) in ([0] + gaps).enumerated() {
                 report("\(server.name): a follower that is \(gap) writes behind")
                 rows.append(try measure(cluster, gap: gap, number: number, on: testbed))
@@ -48,14 +45,14 @@ package struct CatchUpTrials: Sendable {
         cluster.kill(follower)
         if gap > 0 { try miss(gap, at: leader, on: testbed) }
         try write(after, to: leader, of: cluster)
-        let seconds = try cluster.timeRestart(follower, until: "catch up") { Self.has(after, $0) }
+        let start = try cluster.timeRestart(follower, until: "catch up") { Self.has(after, $0) }
         return Row(
-            server: cluster.server.name, size: size, gap: gap, seconds: seconds,
-            peakBytes: ProcessUsage.peakBytes(of: cluster.members[follower].process.id))
+            server: cluster.server.name, size: size, gap: gap, seconds: start.seconds,
+            peakBytes: start.peakBytes)
     }
 
     private func miss(_ count: Int, at leader: Endpoint, on testbed: Testbed) throws(BenchError) {
-        var plan = size.puts(to: leader)
+        var plan = size.puts(to: [leader])
         (plan.limit, plan.pipelineDepth) = (.requests(count), 4)
         let recorder = try testbed.load(plan).recorder
         guard recorder.successCount < count else { return }
@@ -80,7 +77,7 @@ package struct CatchUpTrials: Sendable {
         (try? member.request("GET", path))?.status == 200
     }
 
-    package static func table(_ rows: [Row]) -> String {
+    static func table(_ rows: [Row]) -> String {
         let header = [
             "server", "keys", "value", "writes behind", "caught up after", "writes a second",
             "values a second", "peak memory",

@@ -4,17 +4,17 @@ import LoadGenerator
 import Platform
 
 /// The machine that figures were taken on.
-package struct MachineFacts: Codable, Sendable, Equatable {
-    package var host: String
-    package var processor: String
-    package var coreCount: Int
-    package var memoryBytes: Int
-    package var kernel: String
+struct MachineFacts: Codable, Sendable, Equatable {
+    var host: String
+    var processor: String
+    var coreCount: Int
+    var memoryBytes: Int
+    var kernel: String
     /// The file system of the data dirs, such as `ext4 on /dev/vda`.
-    package var disk: String
+    var disk: String
 
     /// - Parameter folder: where the data dirs are.
-    package init(folder: String) {
+    init(folder: String) {
         let lines = (FileText.read("/proc/cpuinfo") ?? "").split(separator: "\n")
         let model = lines.first { $0.hasPrefix("model name") }?.split(separator: ":").last
         processor = model.map { $0.split(separator: " ").joined(separator: " ") } ?? "unknown"
@@ -27,13 +27,16 @@ package struct MachineFacts: Codable, Sendable, Equatable {
         disk = Self.mount(of: folder, in: FileText.read("/proc/self/mountinfo") ?? "")
     }
 
-    package var text: String {
+    var text: String {
         let memory = decimals(Double(memoryBytes) / 1_073_741_824, 0)
         return "\(coreCount) × \(processor), \(memory) GiB, \(disk), \(kernel)"
     }
 
+    /// The date, as `2026-12-19`.
+    static var today: String { Date.now.formatted(.iso8601.year().month().day()) }
+
     /// Returns the line above a table that says where its figures come from.
-    package func origin(date: String, command: String) -> String {
+    func origin(date: String = MachineFacts.today, command: String) -> String {
         "Measured on \(date) with `\(command)`: \(text)."
     }
 

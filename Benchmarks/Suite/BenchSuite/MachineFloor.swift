@@ -1,35 +1,31 @@
 import FoundationEssentials
 import Glibc
 import Histogram
-package import LoadGenerator
+import LoadGenerator
 import Platform
 
 /// The least that a write and a read can take on this machine, measured in the same run.
-package struct MachineFloor: Codable, Sendable, Equatable {
+struct MachineFloor: Codable, Sendable, Equatable {
     /// One `pwrite` of 256 bytes over existing blocks and one `fdatasync`.
-    package var sync: BenchReport.Latency
+    var sync: BenchReport.Latency
     /// One request and answer on a loopback connection to a server that does nothing else.
-    package var roundTrip: BenchReport.Latency
+    var roundTrip: BenchReport.Latency
     /// `sync` while all cores are busy. A host that limits CPU time stops the machine then, which
     /// would look like a fault of the servers. nil in the results of older versions.
-    package var busySync: BenchReport.Latency?
+    var busySync: BenchReport.Latency?
 }
 
 extension MachineFloor {
     private static let fileBytes = 8 << 20
     private static let blockBytes = 256
 
-    package init(_ testbed: Testbed, duration: Duration) throws(BenchError) {
+    init(_ testbed: Testbed, duration: Duration) throws(BenchError) {
         let sync = BenchReport.Latency(try Self.syncs(in: testbed.folder, duration))
-        let server = try TrivialServer(listen: "127.0.0.1:0")
-        let thread = WorkerThread(named: "server") { try? server.run() }
-        defer {
-            server.stop()
-            thread.join()
+        let result = try TrivialServer.running { endpoint throws(BenchError) -> BenchResult in
+            var plan = BenchPlan(.get, [endpoint])
+            plan.limit = .duration(duration)
+            return try testbed.load(plan)
         }
-        var plan = BenchPlan(.get, [try Endpoint(url: server.url)])
-        plan.limit = .duration(duration)
-        let result = try testbed.load(plan)
         guard let sync, let roundTrip = BenchReport.Latency(result.recorder.allLatencies) else {
             throw BenchError(
                 .badOption("the duration"), advice: "Measure the machine for longer.")

@@ -1,14 +1,13 @@
-package import LoadGenerator
+import LoadGenerator
 
 /// A part of a Markdown page that a command writes, between two comments:
 ///
 ///     <!-- begin: suite -->
 ///     …
 ///     <!-- end: suite -->
-package enum PageSection {
+enum PageSection {
     /// Replaces the section `name` of the file at `path`. Throws `.badResults` if it has none.
-    package static func fill(_ name: String, of path: String, with text: String) throws(BenchError)
-    {
+    static func fill(_ name: String, of path: String, with text: String) throws(BenchError) {
         let page = FileText.read(path) ?? ""
         guard let filled = filled(name, of: page, with: text) else {
             throw BenchError(

@@ -1,21 +1,22 @@
 import FoundationEssentials
 import Glibc
-package import LoadGenerator
+import LoadGenerator
+import TestSupport
 
 /// What processes have used so far, from `/proc`. The difference of two is the use in between.
-package struct ProcessUsage: Sendable {
+struct ProcessUsage: Sendable {
     /// By name of the thread. Threads that differ only in a number at the end count as one.
-    package var cpuByThread: [String: Nanoseconds] = [:]
+    var cpuByThread: [String: Nanoseconds] = [:]
     /// Bytes that were written to the disk.
-    package var writtenBytes = 0
-    package var residentBytes = 0
+    var writtenBytes = 0
+    var residentBytes = 0
 
-    package init() {}
+    init() {}
 
     /// - Parameter folder: if it is on a block device, written bytes are those of the device.
     ///   Linux charges a process for each piece of the cache that it changes, which can be a
     ///   hundred times what is written.
-    package init(_ processes: [Int32], folder: String? = nil) {
+    init(_ processes: [Int32], folder: String? = nil) {
         for id in processes {
             let tasks = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(id)/task"))
             for task in tasks ?? [] {
@@ -26,8 +27,8 @@ package struct ProcessUsage: Sendable {
                 else { continue }
                 cpuByThread[Self.group(name), default: 0] += cpu
             }
-            writtenBytes += Self.number(after: "write_bytes:", in: "/proc/\(id)/io") ?? 0
-            residentBytes += 1024 * (Self.number(after: "VmRSS:", in: "/proc/\(id)/status") ?? 0)
+            writtenBytes += ProcessFiles.number("write_bytes", in: "io", of: id) ?? 0
+            residentBytes += ProcessFiles.number("VmRSS", of: id) ?? 0
         }
         writtenBytes = folder.flatMap(Self.bytesWritten(toDeviceOf:)) ?? writtenBytes
     }
@@ -55,7 +56,7 @@ package struct ProcessUsage: Sendable {
     }
 
     /// CPU time and written bytes since `earlier`, and the memory that is resident now.
-    package func since(_ earlier: ProcessUsage) -> ProcessUsage {
+    func since(_ earlier: ProcessUsage) -> ProcessUsage {
         var used = self
         used.writtenBytes -= earlier.writtenBytes
         for (name, cpu) in earlier.cpuByThread {
@@ -71,19 +72,8 @@ package struct ProcessUsage: Sendable {
         return String(name)
     }
 
-    /// The most memory that a running process has had resident.
-    static func peakBytes(of process: Int32) -> Int {
-        1024 * (number(after: "VmHWM:", in: "/proc/\(process)/status") ?? 0)
-    }
-
-    private static func number(after label: String, in path: String) -> Int? {
-        let lines = (FileText.read(path) ?? "").split(separator: "\n")
-        guard let line = lines.first(where: { $0.hasPrefix(label) }) else { return nil }
-        return line.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) }
-    }
-
     /// The space that the files below `folder` take on the disk.
-    package static func diskBytes(_ folder: String) -> Int {
+    static func diskBytes(_ folder: String) -> Int {
         let files = (try? FileManager.default.subpathsOfDirectory(atPath: folder)) ?? []
         return files.reduce(0) { sum, file in
             var status = stat()

@@ -5,11 +5,11 @@ import LoadGenerator
 ///
 /// A thread that exists once uses at most one core. Client threads share their work, so only the
 /// cores limit them. The throughput is the lowest of these limits.
-package struct Projection: Sendable, Equatable {
-    package struct Limit: Sendable, Equatable {
-        package var requestsPerSecond: Double
+struct Projection: Sendable, Equatable {
+    struct Limit: Sendable, Equatable {
+        var requestsPerSecond: Double
         /// The resource that is busy first.
-        package var bottleneck: String
+        var bottleneck: String
     }
 
     /// Microseconds for each request, by thread.

@@ -1,14 +1,11 @@
-package import LoadGenerator
-import TestSupport
+import LoadGenerator
 
 /// The time and the memory that a member needs to come back after `kill -9`, against the size of
 /// its store: `Scripts/bench restart`.
-package struct RestartTrials: Sendable {
-    package var sizes: [StoreSize]
+struct RestartTrials: Sendable {
+    var sizes: [StoreSize]
 
-    package init(sizes: [StoreSize]) { self.sizes = sizes }
-
-    package struct Row: Codable, Sendable, Equatable {
+    struct Row: Codable, Sendable, Equatable {
         var server: String
         var size: StoreSize
         /// Resident memory and the size of the data dir, directly before the kill.
@@ -20,7 +17,7 @@ package struct RestartTrials: Sendable {
         var peakBytes: Int
     }
 
-    package func run(
+    func run(
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> [Row] {
         var rows: [Row] = []
@@ -39,18 +36,17 @@ package struct RestartTrials: Sendable {
     private func measure(
         _ server: ServerProgram, _ size: StoreSize, on testbed: Testbed
     ) throws(BenchError) -> Row {
-        let cluster = try testbed.cluster(server)
-        try testbed.preload(size.puts(to: cluster.leader()))
+        let cluster = try testbed.cluster(server, holding: size)
         let resident = cluster.usage.residentBytes
         cluster.kill(0)
         let disk = ProcessUsage.diskBytes(cluster.members[0].dataDir)
-        let seconds = try cluster.timeRestart(0, until: "take a write", ServerCluster.isReady)
+        let start = try cluster.timeRestart(0, until: "take a write", ServerCluster.isReady)
         return Row(
             server: server.name, size: size, residentBytes: resident, diskBytes: disk,
-            seconds: seconds, peakBytes: ProcessUsage.peakBytes(of: cluster.members[0].process.id))
+            seconds: start.seconds, peakBytes: start.peakBytes)
     }
 
-    package static func table(_ rows: [Row]) -> String {
+    static func table(_ rows: [Row]) -> String {
         let header = [
             "keys", "value", "server", "disk", "first write after", "memory while running",
             "peak of the restart", "ratio",

@@ -1,26 +1,25 @@
-import FoundationEssentials
+import CEpoll
 import Glibc
-package import LoadGenerator
+import LoadGenerator
 import TestSupport
 
 /// A running cluster with empty data dirs, on free loopback ports. Its members end, and its files
 /// are removed, when the object is released.
-package final class ServerCluster {
-    package struct Member {
-        package let endpoint: Endpoint
-        package let dataDir: String
+final class ServerCluster {
+    struct Member {
+        let endpoint: Endpoint
+        let dataDir: String
         let command: [String]
         let log: String
         fileprivate(set) var process: ChildProcess
     }
 
-    package let server: ServerProgram
-    package private(set) var members: [Member] = []
-    private let folder: String
-    private let delayLine: DelayLine?
+    let server: ServerProgram
+    private(set) var members: [Member] = []
+    private let folder: TemporaryDirectory
+    private let proxy: PeerProxy?
     private let takesWrite: (Endpoint) -> Bool
 
-    private static let portMin = 23791
     private static let startPatience: Duration = .seconds(30)
     /// A member with many gigabytes takes minutes to load them, or to fetch them.
     private static let loadPatience: Duration = .seconds(600)
@@ -28,44 +27,37 @@ package final class ServerCluster {
     /// Returns when every member has taken a write. Throws `.program` with the end of the log if
     /// one does not.
     /// - Parameters:
-    ///   - folder: must not exist.
     ///   - otherClientURL: a further URL for clients, and the flags that it needs.
     ///   - roundTrip: is added to the traffic between members; nil for direct connections.
-    ///   - takesWrite: makes a write on a member; nil for one of the v2 API.
-    package init(
-        _ server: ServerProgram, memberCount: Int = 1, folder: String,
-        otherClientURL: String? = nil, flags: [String] = [], roundTrip: Duration? = nil,
-        takesWrite: ((Endpoint) -> Bool)? = nil
+    ///   - takesWrite: makes a write on a member.
+    init(
+        _ server: ServerProgram, memberCount: Int = 1, otherClientURL: String? = nil,
+        flags: [String] = [], roundTrip: Duration? = nil,
+        takesWrite: @escaping (Endpoint) -> Bool = ServerCluster.isReady
     ) throws(BenchError) {
-        self.takesWrite = takesWrite ?? Self.isReady
-        self.server = server
-        self.folder = folder
-        let urls = Self.freePorts(2 * memberCount).map { "http://127.0.0.1:\($0)" }
-        let names = (1...memberCount).map { "m\($0)" }
-        let listened = Array(urls.suffix(memberCount))
-        delayLine = try roundTrip.map { time throws(BenchError) in
-            try DelayLine(to: listened, roundTrip: time)
+        (self.server, self.takesWrite) = (server, takesWrite)
+        folder = try BenchError.settingUp { try TemporaryDirectory() }
+        proxy = try BenchError.settingUp { try roundTrip.map(ServerCluster.makeProxy) }
+        let setups = try BenchError.settingUp {
+            try (1...memberCount).map { number -> MemberSetup in
+                var setup = try MemberSetup("m\(number)", in: folder)
+                if let proxy { try setup.advertise(proxy, as: number) }
+                return setup
+            }
         }
-        let peers = delayLine?.urls ?? listened
-        let cluster = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
-        _ = mkdir(folder, 0o755)
-        for (index, (name, peerURL)) in zip(names, peers).enumerated() {
-            let clientURLs = [urls[index], otherClientURL].compactMap(\.self)
-            let dataDir = "\(folder)/\(name)"
-            let command =
-                server.command + [
-                    "--name", name, "--data-dir", dataDir,
-                    "--listen-client-urls", clientURLs.joined(separator: ","),
-                    "--advertise-client-urls", urls[index], "--listen-peer-urls", listened[index],
-                    "--initial-advertise-peer-urls", peerURL, "--initial-cluster", cluster,
-                    "--initial-cluster-state", "new", "--initial-cluster-token", "bench",
-                    "--heartbeat-interval", "100", "--election-timeout", "1000",
-                ] + flags
+        for setup in setups {
+            let clientURLs = [setup.clientURL, otherClientURL].compactMap(\.self)
+            let common = [
+                "--listen-client-urls", clientURLs.joined(separator: ","),
+                "--initial-cluster-token", "bench", "--heartbeat-interval", "100",
+                "--election-timeout", "1000",
+            ]
+            let command = server.command + setup.arguments(.new(setups)) + common + flags
             members.append(
                 Member(
-                    endpoint: try Endpoint(url: urls[index]), dataDir: dataDir, command: command,
-                    log: "\(dataDir).log",
-                    process: try Program.start(command, log: "\(dataDir).log")))
+                    endpoint: try Endpoint(url: setup.clientURL), dataDir: setup.dataDirectory,
+                    command: command, log: setup.logPath,
+                    process: try Program.start(command, log: setup.logPath)))
         }
         try awaitReady()
     }
@@ -73,14 +65,21 @@ package final class ServerCluster {
     deinit {
         for member in members { member.process.send(SIGTERM) }
         for member in members { member.process.stop() }
-        try? FileManager.default.removeItem(atPath: folder)
+        proxy?.stop()
     }
 
-    package var endpoints: [Endpoint] { members.map(\.endpoint) }
+    private static func makeProxy(roundTrip: Duration) throws -> PeerProxy {
+        // The proxy's thread inherits exact timers. The servers must get the usual ones again.
+        _ = kvd_bench_set_timer_slack(1)
+        defer { _ = kvd_bench_set_timer_slack(0) }
+        return try PeerProxy(delay: roundTrip / 2)
+    }
 
-    var usage: ProcessUsage { ProcessUsage(members.map(\.process.id), folder: folder) }
+    var endpoints: [Endpoint] { members.map(\.endpoint) }
 
-    package func leader() throws(BenchError) -> Endpoint {
+    var usage: ProcessUsage { ProcessUsage(members.map(\.process.id), folder: folder.path) }
+
+    func leader() throws(BenchError) -> Endpoint {
         members.count == 1 ? members[0].endpoint : try LeaderLookup.leader(of: endpoints)
     }
 
@@ -90,14 +89,16 @@ package final class ServerCluster {
         try awaitReady()
     }
 
-    /// Starts a member again that has ended. Returns the seconds until `condition` holds for it.
+    /// Starts a member again that has ended. Returns the time until `condition` holds for it, and
+    /// the most memory that it has had resident.
     func timeRestart(
         _ index: Int, until goal: String, _ condition: (Endpoint) -> Bool
-    ) throws(BenchError) -> Double {
+    ) throws(BenchError) -> (seconds: Double, peakBytes: Int) {
         let begun = MonotonicClock.now()
         try start(index)
         try wait(for: index, to: goal, condition)
-        return (Double(MonotonicClock.now() - begun) / 1e6).rounded() / 1000
+        let seconds = (Double(MonotonicClock.now() - begun) / 1e6).rounded() / 1000
+        return (seconds, ProcessFiles.number("VmHWM", of: members[index].process.id) ?? 0)
     }
 
     /// Sends SIGKILL to a member, and waits for its end.
@@ -149,19 +150,8 @@ package final class ServerCluster {
         }
     }
 
-    /// Returns free ports. They lie below those that the kernel gives to
-    /// outgoing connections.
-    static func freePorts(_ count: Int) -> [Int] {
-        var ports: [Int] = []
-        var port = portMin
-        while ports.count < count, port <= UInt16.max {
-            defer { port += 1 }
-            guard let endpoint = try? Endpoint(url: "http://127.0.0.1:\(port)"),
-                let (descriptor, _) = try? Socket.listening(at: endpoint)
-            else { continue }
-            Socket.close(descriptor)
-            ports.append(port)
-        }
-        return ports
+    /// Returns a value for `otherClientURL`.
+    static func freeSecureURL() throws(BenchError) -> String {
+        try BenchError.settingUp { "https://127.0.0.1:\(try FreePorts.take(1)[0])" }
     }
 }

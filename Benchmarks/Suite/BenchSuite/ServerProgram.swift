@@ -1,21 +1,21 @@
 import FoundationEssentials
-package import LoadGenerator
+import LoadGenerator
 
 /// A server to measure: a program that takes etcd's flags and serves the v2 API.
-package struct ServerProgram: Codable, Sendable, Equatable {
+struct ServerProgram: Codable, Sendable, Equatable {
     /// The name in tables and plots, such as `etcd 3.4.23`.
-    package var name: String
+    var name: String
     /// The program and the flags that it always gets.
-    package var command: [String]
+    var command: [String]
 
-    package init(name: String, command: [String]) {
+    init(name: String, command: [String]) {
         self.name = name
         self.command = command
     }
 
     /// Names the server by its program and the version that `--version` prints.
     /// - Parameter commandLine: words separated by spaces.
-    package init(commandLine: String) throws(BenchError) {
+    init(commandLine: String) throws(BenchError) {
         let words = commandLine.split(separator: " ").map(String.init)
         guard let program = words.first else {
             throw BenchError(
@@ -36,7 +36,7 @@ package struct ServerProgram: Codable, Sendable, Equatable {
     }
 
     /// kvd from `KVD_BIN`, with the flags in `KVD_FLAGS`.
-    package static var kvd: ServerProgram {
+    static var kvd: ServerProgram {
         ServerProgram(
             name: "kvd",
             command: line("kvd", "KVD").split(separator: " ").map(String.init))
@@ -44,17 +44,17 @@ package struct ServerProgram: Codable, Sendable, Equatable {
 
     /// The servers of a comparison: kvd, etcd (`ETCD_BIN`, `ETCD_FLAGS`) and the peers, each with a
     /// name of its own.
-    package static func chosen(peers: [String] = []) throws(BenchError) -> [ServerProgram] {
+    static func chosen(peers: [String] = []) throws(BenchError) -> [ServerProgram] {
         try kvd(with: [line("etcd", "ETCD", "--enable-v2")] + peers)
     }
 
     /// As `chosen`, without the flag for the v2 API, which etcd 3.6 lacks.
-    package static func chosenForV3(peers: [String]) throws(BenchError) -> [ServerProgram] {
+    static func chosenForV3(peers: [String]) throws(BenchError) -> [ServerProgram] {
         try kvd(with: [line("etcd", "ETCD")] + peers)
     }
 
     /// kvd and the peers, each with a name of its own.
-    package static func kvd(with peers: [String]) throws(BenchError) -> [ServerProgram] {
+    static func kvd(with peers: [String]) throws(BenchError) -> [ServerProgram] {
         var servers = [kvd]
         for peer in peers {
             var server = try ServerProgram(commandLine: peer)

@@ -1,26 +1,24 @@
 import FoundationEssentials
 import Glibc
-package import LoadGenerator
+import LoadGenerator
 import Platform
 import Synchronization
 
 /// Latencies of puts to a kvd member while it writes a snapshot, and while it does not:
 /// `Scripts/bench snapshot`.
-package struct SnapshotComparison: Sendable {
-    package var keyCount = 1_000_000
-    package var ratePerSecond = 20_000
-    package var load = Duration.seconds(2)
+struct SnapshotComparison: Sendable {
+    var keyCount: Int
+    var ratePerSecond: Int
+    var load: Duration
     /// The number of snapshots to see.
-    package var snapshotCount = 7
-
-    package init() {}
+    var snapshotCount: Int
 
     /// The p99s of short loads in microseconds.
-    package struct Outcome: Sendable {
-        package var withSnapshot: [Double] = []
-        package var without: [Double] = []
+    struct Outcome: Sendable {
+        var withSnapshot: [Double] = []
+        var without: [Double] = []
 
-        package var text: String {
+        var text: String {
             func line(_ kind: String, _ values: [Double]) -> String {
                 let times = [Comparison.median(values), values.min() ?? 0, values.max() ?? 0]
                     .map(BenchReport.Latency.time(_:))
@@ -60,15 +58,13 @@ package struct SnapshotComparison: Sendable {
 
     /// Loads one member again and again until it has written enough snapshots. A load counts as
     /// one with a snapshot if every look found one, and as one without if none did.
-    package func run(
+    func run(
         _ kvd: ServerProgram, on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> Outcome {
-        let cluster = try testbed.cluster(kvd)
+        let size = StoreSize(keys: keyCount)
+        let cluster = try testbed.cluster(kvd, holding: size)
         let folder = cluster.members[0].dataDir + "/member/snap"
-        var plan = BenchPlan(.put, cluster.endpoints)
-        plan.keyCount = keyCount
-        plan.connectionCount = 64
-        try testbed.preload(plan)
+        var plan = size.puts(to: cluster.endpoints)
         plan.ratePerSecond = ratePerSecond
         plan.limit = .duration(load)
         plan.warmup = .milliseconds(200)

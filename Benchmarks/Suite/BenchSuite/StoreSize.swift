@@ -1,16 +1,16 @@
 import LoadGenerator
 
 /// A number of keys with values of one size.
-package struct StoreSize: Codable, Sendable, Equatable {
-    package var keys: Int
-    package var valueSizeBytes: Int
+struct StoreSize: Codable, Sendable, Equatable {
+    var keys: Int
+    var valueSizeBytes: Int
 
-    package init(keys: Int, valueSizeBytes: Int = 128) {
+    init(keys: Int, valueSizeBytes: Int = 128) {
         (self.keys, self.valueSizeBytes) = (keys, valueSizeBytes)
     }
 
     /// Reads `KEYS` or `KEYSxBYTES`. Returns nil for other text.
-    package init?(_ text: some StringProtocol) {
+    init?(_ text: some StringProtocol) {
         let parts = text.split(separator: "x", omittingEmptySubsequences: false).map { Int($0) }
         guard parts.count <= 2, let keys = parts[0], keys > 0,
             let bytes = parts.count == 2 ? parts[1] : 128, bytes >= 0
@@ -18,11 +18,11 @@ package struct StoreSize: Codable, Sendable, Equatable {
         self.init(keys: keys, valueSizeBytes: bytes)
     }
 
-    package var text: String { "\(keys)x\(valueSizeBytes)" }
+    var text: String { "\(keys)x\(valueSizeBytes)" }
 
     /// Returns a plan of puts to these keys at full speed.
-    func puts(to endpoint: Endpoint) -> BenchPlan {
-        var plan = BenchPlan(.put, [endpoint])
+    func puts(to endpoints: [Endpoint]) -> BenchPlan {
+        var plan = BenchPlan(.put, endpoints)
         (plan.keyCount, plan.valueSizeBytes, plan.connectionCount) = (keys, valueSizeBytes, 64)
         return plan
     }

@@ -1,16 +1,15 @@
-import FoundationEssentials
 import Glibc
-package import LoadGenerator
+import LoadGenerator
 import Platform
 
 /// Measures all servers in turns and collects a `SuiteResult`.
-package final class Suite {
+final class Suite {
     private let servers: [ServerProgram]
     private let testbed: Testbed
     private let settings: SuiteSettings
     private let report: (String) -> Void
     private let generatorThreadCount: Int
-    package private(set) var result: SuiteResult
+    private(set) var result: SuiteResult
     private var histograms: [RawHistogram] = []
 
     /// Puts are last, because their snapshots would be charged to the reads after them.
@@ -38,7 +37,7 @@ package final class Suite {
     /// - Parameters:
     ///   - command: what the user typed, for the result.
     ///   - report: gets a line about what is measured next.
-    package init(
+    init(
         _ servers: [ServerProgram], settings: SuiteSettings, command: String, testbed: Testbed,
         report: @escaping (String) -> Void
     ) throws(BenchError) {
@@ -51,11 +50,11 @@ package final class Suite {
         report("the machine: fdatasync and loopback round trip")
         result = SuiteResult(
             machine: MachineFacts(folder: testbed.folder),
-            date: Date.now.formatted(.iso8601.year().month().day()), command: command,
+            date: MachineFacts.today, command: command,
             servers: servers.map(\.name), floor: try MachineFloor(testbed, duration: settings.load))
     }
 
-    package func run() throws(BenchError) {
+    func run() throws(BenchError) {
         let start = MonotonicClock.now()
         for members in settings.memberCounts { try compare(members) }
         for server in servers { try measureValueSizes(server) }
@@ -70,9 +69,9 @@ package final class Suite {
     }
 
     /// Writes `results.json` and `histograms.json`.
-    package func write(to folder: String) throws(BenchError) {
+    func write(to folder: String) throws(BenchError) {
         try result.write(to: folder)
-        try FileText.write(SuiteResult.json(histograms), to: "\(folder)/histograms.json")
+        try FileText.write(jsonLine(histograms), to: "\(folder)/histograms.json")
     }
 
     // MARK: Experiments
@@ -141,7 +140,7 @@ package final class Suite {
     }
 
     private func measureFailover(_ server: ServerProgram) throws(BenchError) {
-        let cluster = try testbed.cluster(server, memberCount: 3)
+        let cluster = try ServerCluster(server, memberCount: 3)
         for number in 1...settings.failoverCount {
             report("\(server.name): kill -9 of the leader, \(number) of \(settings.failoverCount)")
             let leader = try cluster.leader()
@@ -155,7 +154,7 @@ package final class Suite {
     private func measureFanout(_ server: ServerProgram, _ load: WatchLoad) throws(BenchError) {
         let (watchers, rate) = (load.watchers, load.rate)
         report("\(server.name): \(watchers) watchers, \(rate) puts a second")
-        let cluster = try testbed.cluster(server)
+        let cluster = try ServerCluster(server)
         var plan = BenchPlan(.watch, cluster.endpoints)
         (plan.watcherCount, plan.ratePerSecond, plan.connectionCount) = (watchers, rate, 8)
         plan.warmup = .seconds(1)
@@ -172,10 +171,8 @@ package final class Suite {
 
     private func measureManyKeys(_ server: ServerProgram) throws(BenchError) {
         report("\(server.name): memory and disk up to \(settings.keyCount) keys")
-        let cluster = try testbed.cluster(server)
-        var plan = BenchPlan(.put, cluster.endpoints)
-        plan.keyCount = settings.keyCount
-        plan.connectionCount = Self.connectionCount
+        let cluster = try ServerCluster(server)
+        var plan = StoreSize(keys: settings.keyCount).puts(to: cluster.endpoints)
         addSize(of: cluster, keys: 0)
         try testbed.preload(plan) { [self] in addSize(of: cluster, keys: $0.successCount) }
         addSize(of: cluster, keys: settings.keyCount)
@@ -226,11 +223,8 @@ package final class Suite {
         _ server: ServerProgram, _ memberCount: Int = 1, flags: [String] = []
     ) throws(BenchError) -> ServerCluster {
         report("\(server.name): start of \(memberCount) member\(memberCount == 1 ? "" : "s")")
-        let cluster = try testbed.cluster(server, memberCount: memberCount, flags: flags)
-        var plan = BenchPlan(.put, [try cluster.leader()])
-        plan.keyCount = Self.keyCount
-        try testbed.preload(plan)
-        return cluster
+        return try testbed.cluster(
+            server, holding: StoreSize(keys: Self.keyCount), memberCount: memberCount, flags: flags)
     }
 
     private func measure(

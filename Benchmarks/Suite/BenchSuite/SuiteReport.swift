@@ -1,17 +1,17 @@
-package import LoadGenerator
+import LoadGenerator
 
 /// The tables of a result as Markdown, with links to its images.
-package struct SuiteReport {
+struct SuiteReport {
     private let result: SuiteResult
     private let folder: String
 
     /// - Parameter folder: where the images are, relative to the page.
-    package init(_ result: SuiteResult, images folder: String) {
+    init(_ result: SuiteResult, images folder: String) {
         self.result = result
         self.folder = folder
     }
 
-    package var markdown: String {
+    var markdown: String {
         let parts = [
             machine, comparison, image("latency", "Latency of puts against the offered rate"),
             image("connections", "Throughput against connections"),
@@ -28,7 +28,7 @@ package struct SuiteReport {
 
     /// The tables that the docs show in sections of their own, because a command of the section's
     /// name measures each of them alone.
-    package var sections: [(name: String, title: String, table: String)] {
+    var sections: [(name: String, title: String, table: String)] {
         let all: [(String, String, String?)] = [
             ("restart", "Restart", result.restarts.map(RestartTrials.table)),
             ("catch-up", "Catching up", result.catchUps.map(CatchUpTrials.table)),
@@ -38,7 +38,7 @@ package struct SuiteReport {
     }
 
     /// The comparison of the servers, for a terminal.
-    package var summary: String { "\(machine)\n\n\(comparison)" }
+    var summary: String { "\(machine)\n\n\(comparison)" }
 
     private func image(_ name: String, _ text: String) -> String {
         "![\(text)](\(folder)\(name).svg)"
@@ -269,7 +269,7 @@ package struct SuiteReport {
 
 extension SuiteResult {
     /// Writes `report.md` and its images to `folder`.
-    package func report(in folder: String) throws(BenchError) {
+    func report(in folder: String) throws(BenchError) {
         try SuitePlots(result: self).draw(in: folder)
         let report = SuiteReport(self, images: "")
         let sections = report.sections.map { "\n### \($0.title)\n\n\($0.table)\n" }.joined()

@@ -1,35 +1,35 @@
 /// How much of everything the suite measures.
-package struct SuiteSettings: Sendable {
+struct SuiteSettings: Sendable {
     /// What two servers take, for the progress line.
-    package var expectedSeconds: Int
+    var expectedSeconds: Int
     /// Throughput is compared in this many rounds, with loads that last for `roundLoad`.
-    package var roundCount: Int
-    package var roundLoad: Duration
+    var roundCount: Int
+    var roundLoad: Duration
     /// A load that runs only once lasts this long.
-    package var load: Duration
-    package var warmup = Duration.milliseconds(300)
-    package var connectionCounts: [Int]
+    var load: Duration
+    var warmup = Duration.milliseconds(300)
+    var connectionCounts: [Int]
     /// Percent of the server's capacity.
-    package var ratePercents: [Int]
+    var ratePercents: [Int]
     /// With one round, any stall of the machine would be a peak in the plot.
-    package var rateRoundCount: Int
-    package var rateLoad: Duration
-    package var valueSizes: [Int]
-    package var memberCounts: [Int]
+    var rateRoundCount: Int
+    var rateLoad: Duration
+    var valueSizes: [Int]
+    var memberCounts: [Int]
     /// How often the leader of three members is killed.
-    package var failoverCount: Int
+    var failoverCount: Int
     /// The number of keys up to which memory and disk are measured.
-    package var keyCount: Int
+    var keyCount: Int
     /// How long a store with that many keys is loaded while it writes snapshots.
-    package var snapshotLoad: Duration
-    package var restarts: RestartTrials
-    package var catchUps: CatchUpTrials
-    package var distances: DistanceTrials
+    var snapshotLoad: Duration
+    var restarts: RestartTrials
+    var catchUps: CatchUpTrials
+    var distances: DistanceTrials
     /// How many of the servers take those three trials. Each start of a cluster costs seconds.
-    package var trialServersMax = Int.max
+    var trialServersMax = Int.max
 
     /// Fifteen to twenty minutes.
-    package static let full = SuiteSettings(
+    static let full = SuiteSettings(
         expectedSeconds: 1080, roundCount: 8, roundLoad: .milliseconds(600),
         load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
@@ -45,7 +45,7 @@ package struct SuiteSettings: Sendable {
         distances: DistanceTrials(connectionCounts: [1, 64, 256], load: .seconds(1), roundCount: 3))
 
     /// About three minutes: enough to see a large change.
-    package static let quick = SuiteSettings(
+    static let quick = SuiteSettings(
         expectedSeconds: 160, roundCount: 1, roundLoad: .milliseconds(1000),
         load: .milliseconds(1000),
         connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100], rateRoundCount: 1,
@@ -57,7 +57,7 @@ package struct SuiteSettings: Sendable {
             connectionCounts: [1, 64], load: .milliseconds(600), roundCount: 1))
 
     /// Takes each kind of measurement once. It shows that the suite works, also with debug builds.
-    package static let smoke = SuiteSettings(
+    static let smoke = SuiteSettings(
         expectedSeconds: 60, roundCount: 1, roundLoad: .milliseconds(300),
         load: .milliseconds(300), warmup: .milliseconds(100),
         connectionCounts: [1, 64], ratePercents: [40, 80], rateRoundCount: 1,

@@ -1,13 +1,11 @@
-package import LoadGenerator
+import LoadGenerator
 
-/// Plain HTTP against TLS, measured with `wrk`, because the load generator speaks no TLS:
-/// `Scripts/bench tls`.
-package struct TLSComparison: Sendable {
-    package var load = Duration.seconds(4)
-    package var roundCount = 3
-    package var connectionCount = 64
-
-    package init() {}
+/// Plain HTTP against TLS, measured with `wrk`, because the load generator of v2 speaks no
+/// TLS: `Scripts/bench tls`.
+struct TLSComparison: Sendable {
+    var load: Duration
+    var roundCount: Int
+    var connectionCount: Int
 
     /// A load, with its script for `wrk`. `new` opens a connection for each get.
     private static let loads = [
@@ -28,7 +26,7 @@ package struct TLSComparison: Sendable {
     ]
 
     /// Returns a Markdown table of medians in requests a second.
-    package func run(
+    func run(
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> String {
         let folder = testbed.folder
@@ -39,8 +37,8 @@ package struct TLSComparison: Sendable {
         var rates: [String: [Double]] = [:]
         for _ in 0..<roundCount {
             for server in servers {
-                let secureURL = "https://127.0.0.1:23790"
-                let cluster = try testbed.cluster(
+                let secureURL = try ServerCluster.freeSecureURL()
+                let cluster = try ServerCluster(
                     server, otherClientURL: secureURL,
                     flags: ["--cert-file", certificate, "--key-file", key])
                 for url in [cluster.endpoints[0].url, secureURL] {

@@ -1,15 +1,12 @@
-import FoundationEssentials
-import Glibc
-package import LoadGenerator
+import LoadGenerator
+import TestSupport
 
-/// Where servers are measured: a folder for their data, and the load generator. Removes the folder
-/// when it is released.
-package final class Testbed {
-    package let folder: String
+/// The load generator, and a folder for its files on the disk that the servers use.
+final class Testbed {
     let valueKind: ValueKind
     private let generator: BenchRun
     private let observer: Observer
-    private var clusterCount = 0
+    private let directory: TemporaryDirectory
 
     /// `BenchRun` takes its observer once, but each load has one of its own.
     private final class Observer {
@@ -17,28 +14,26 @@ package final class Testbed {
     }
 
     /// - Parameter valueKind: replaces that of every plan.
-    package init(valueKind: ValueKind = .half) throws(BenchError) {
+    init(valueKind: ValueKind = .half) throws(BenchError) {
         self.valueKind = valueKind
-        let parent = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
-        var template = Array("\(parent)/kvd-bench.XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw .system("mkdtemp in \(parent)", errno) }
-        folder = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+        directory = try BenchError.settingUp { try TemporaryDirectory() }
         let observer = Observer()
         self.observer = observer
         generator = try BenchRun(takesSignals: true) { observer.onProgress($0) }
     }
 
-    deinit { try? FileManager.default.removeItem(atPath: folder) }
+    var folder: String { directory.path }
 
-    package func cluster(
-        _ server: ServerProgram, memberCount: Int = 1, otherClientURL: String? = nil,
-        flags: [String] = [], roundTrip: Duration? = nil, takesWrite: ((Endpoint) -> Bool)? = nil
+    /// Starts a cluster, and writes its keys.
+    func cluster(
+        _ server: ServerProgram, holding size: StoreSize, memberCount: Int = 1,
+        flags: [String] = [],
+        roundTrip: Duration? = nil
     ) throws(BenchError) -> ServerCluster {
-        clusterCount += 1
-        return try ServerCluster(
-            server, memberCount: memberCount, folder: "\(folder)/\(clusterCount)",
-            otherClientURL: otherClientURL, flags: flags, roundTrip: roundTrip,
-            takesWrite: takesWrite)
+        let cluster = try ServerCluster(
+            server, memberCount: memberCount, flags: flags, roundTrip: roundTrip)
+        try preload(size.puts(to: [cluster.leader()]))
+        return cluster
     }
 
     /// Makes a self-signed certificate for 127.0.0.1. All servers of a comparison get the same one,
@@ -54,7 +49,7 @@ package final class Testbed {
     }
 
     /// Runs a load. Throws `.interrupted` after SIGINT or SIGTERM.
-    package func load(
+    func load(
         _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
     ) throws(BenchError) -> BenchResult {
         observer.onProgress = onProgress
@@ -64,7 +59,7 @@ package final class Testbed {
     }
 
     /// Writes every key of `plan` once.
-    package func preload(
+    func preload(
         _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
     ) throws(BenchError) {
         observer.onProgress = onProgress
@@ -79,4 +74,15 @@ package final class Testbed {
 
     static let interrupted = BenchError(
         .interrupted, advice: "Start again to get a result.")
+}
+
+extension BenchError {
+    /// Runs `body`, which takes folders or ports, and turns its error into advice.
+    static func settingUp<Value>(_ body: () throws -> Value) throws(BenchError) -> Value {
+        do { return try body() } catch {
+            throw BenchError(
+                .program("the setup", reason: "\(error)"),
+                advice: "Check TMPDIR, and the limit of open files.")
+        }
+    }
 }

@@ -1,21 +1,18 @@
-package import LoadGenerator
-import TestSupport
+import LoadGenerator
 
 /// Servers in turns, loaded by gRPC: `Scripts/bench v3`. Each load gets a new cluster, because the
 /// history of an earlier one would stay in it.
-package struct V3Comparison: Sendable {
-    package var trials = V3Trial.allCases
-    package var load = Duration.seconds(4)
-    package var warmup = Duration.seconds(1)
-    package var roundCount = 3
-    package var largeStore = StoreSize(keys: 1_000_000, valueSizeBytes: 1024)
+struct V3Comparison: Sendable {
+    var trials: [V3Trial]
+    var load: Duration
+    var warmup: Duration
+    var roundCount: Int
+    var largeStore: StoreSize
 
     /// etcd's default of 2 GiB is too small for the large store.
     private static let flags = ["--quota-backend-bytes", "\(8 << 30)"]
 
-    package init() {}
-
-    package func run(
+    func run(
         _ servers: [ServerProgram], on testbed: Testbed, report: (String) -> Void
     ) throws(BenchError) -> V3Results {
         var results = V3Results(servers: servers.map(\.name), largeStore: largeStore)
@@ -40,13 +37,12 @@ package struct V3Comparison: Sendable {
         var (servers, flags) = (V3Servers([]), Self.flags)
         if trial == .kubernetes {
             let (certificate, key) = try testbed.makeCertificate()
-            // The cluster takes the first two free ports.
-            servers.urls = ServerCluster.freePorts(3).suffix(1).map { "https://127.0.0.1:\($0)" }
+            servers.urls = [try ServerCluster.freeSecureURL()]
             (servers.authority, servers.certificate, servers.key) = (certificate, certificate, key)
             flags += ["--cert-file", certificate, "--key-file", key]
             flags += ["--trusted-ca-file", certificate, "--client-cert-auth"]
         }
-        let cluster = try testbed.cluster(
+        let cluster = try ServerCluster(
             server, memberCount: trial.memberCount, otherClientURL: servers.urls.first,
             flags: flags, takesWrite: V3Probe.takesWrite)
         if servers.urls.isEmpty { servers.urls = [try leader(of: cluster).url] }
@@ -60,7 +56,7 @@ package struct V3Comparison: Sendable {
     private func measureLargeStore(
         _ server: ServerProgram, on testbed: Testbed, add: (V3Results.Sample, V3Trial) -> Void
     ) throws(BenchError) {
-        let cluster = try testbed.cluster(server, flags: Self.flags, takesWrite: V3Probe.takesWrite)
+        let cluster = try ServerCluster(server, flags: Self.flags, takesWrite: V3Probe.takesWrite)
         let servers = V3Servers([cluster.endpoints[0].url])
         try V3Run(plan(.restart, servers, testbed)).preload()
         if trials.contains(.restart) { add(try restart(cluster), .restart) }
@@ -72,11 +68,10 @@ package struct V3Comparison: Sendable {
 
     private func restart(_ cluster: ServerCluster) throws(BenchError) -> V3Results.Sample {
         cluster.kill(0)
-        let seconds = try cluster.timeRestart(0, until: "take a write", V3Probe.takesWrite)
-        let peakBytes = ProcessUsage.peakBytes(of: cluster.members[0].process.id)
+        let start = try cluster.timeRestart(0, until: "take a write", V3Probe.takesWrite)
         let lostCount = largeStore.keys - (V3Probe.keyCount(cluster.endpoints[0]) ?? 0)
         return V3Results.Sample(
-            figure: seconds * 1e6, peakBytes: peakBytes, faultsCount: abs(lostCount))
+            figure: start.seconds * 1e6, peakBytes: start.peakBytes, faultsCount: abs(lostCount))
     }
 
     private func plan(_ trial: V3Trial, _ servers: V3Servers, _ testbed: Testbed) -> V3Plan {

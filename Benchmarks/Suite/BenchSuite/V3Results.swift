@@ -1,7 +1,7 @@
-package import LoadGenerator
+import LoadGenerator
 
 /// The samples of a `V3Comparison`, as a table and a plot of their medians.
-package struct V3Results {
+struct V3Results {
     struct Sample {
         /// Calls a second, or microseconds if the trial measures a time.
         var figure: Double
@@ -36,7 +36,7 @@ package struct V3Results {
         samples[trial, default: [:]][server, default: []].append(sample)
     }
 
-    package var table: String {
+    var table: String {
         let rows = trials.map { trial in
             [trial.title(largeStore)] + servers.map { median(trial, $0).text(of: trial) }
                 + servers.dropFirst().map { "\(decimals(advantage(trial, over: $0), 1)) ×" }
@@ -46,7 +46,7 @@ package struct V3Results {
     }
 
     /// Draws `v3.svg`. A range is left out, because its bar would dwarf all others.
-    package func draw(in folder: String) throws(BenchError) {
+    func draw(in folder: String) throws(BenchError) {
         guard servers.count > 1 else { return }
         let bars = trials.filter { $0 != .range }.map {
             BarPlot.Bar(name: $0.rawValue, parts: [(servers[0], advantage($0, over: servers[1]))])

@@ -1,7 +1,7 @@
 import LoadGenerator
 
 /// One row of the comparison by the v3 API.
-package enum V3Trial: String, CaseIterable, Sendable {
+enum V3Trial: String, CaseIterable, Sendable {
     case put, put3 = "put-3"
     case lonePut = "lone-put", lonePut3 = "lone-put-3"
     case get, get3 = "get-3"

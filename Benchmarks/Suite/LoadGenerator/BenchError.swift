@@ -1,4 +1,5 @@
 internal import Glibc
+import TestSupport
 
 /// Why a run failed: the problem, its place and what to do.
 package struct BenchError: Error, CustomStringConvertible {
@@ -57,10 +58,4 @@ package struct BenchError: Error, CustomStringConvertible {
             .noConnection(url: endpoint.url, reason: reason),
             advice: "Start the server, or give a URL from its --listen-client-urls.")
     }
-}
-
-/// Returns the C library's text for an errno.
-func errnoText(_ code: Int32) -> String {
-    guard let text = strerror(code) else { return "error \(code)" }
-    return String(cString: text)
 }

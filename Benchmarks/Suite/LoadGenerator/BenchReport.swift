@@ -130,7 +130,7 @@ package struct BenchReport: Codable, Sendable, Equatable {
                 missed: max(0, requests * result.plan.watcherCount - events),
                 latencyMicroseconds: Latency(recorder.eventLatencies))
         }
-        errors = Dictionary(uniqueKeysWithValues: recorder.failures.map { ($0.key.name, $0.value) })
+        errors = recorder.failuresByName
         unsent = recorder.unsentCount
         bytesSent = recorder.bytesSent
         bytesReceived = recorder.bytesReceived
@@ -144,14 +144,7 @@ package struct BenchReport: Codable, Sendable, Equatable {
         interrupted = result.wasInterrupted
     }
 
-    /// One line of JSON, keys sorted.
-    package var json: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        // All numbers are finite and all keys are strings, so encoding cannot fail.
-        guard let data = try? encoder.encode(self) else { preconditionFailure("a report encodes") }
-        return String(decoding: data, as: UTF8.self)
-    }
+    package var json: String { jsonLine(self) }
 
     /// Formats failures, the most frequent first: `500: 3, connection-lost: 1`.
     package static func describe(failures: [Failure: Int]) -> String {
@@ -190,4 +183,13 @@ extension BenchReport.Config {
         }
         seed = plan.seed
     }
+}
+
+/// Returns one line of JSON, with sorted keys.
+package func jsonLine(_ report: some Encodable) -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    // All numbers are finite and all keys are strings, so encoding cannot fail.
+    guard let data = try? encoder.encode(report) else { preconditionFailure("a report encodes") }
+    return String(decoding: data, as: UTF8.self)
 }

@@ -1,5 +1,6 @@
 internal import Platform
 internal import Synchronization
+import TestSupport
 
 /// The state of a run, reported once a second.
 package struct Progress: Sendable {

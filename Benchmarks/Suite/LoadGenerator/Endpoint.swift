@@ -9,10 +9,6 @@ package struct Endpoint: Sendable, Equatable {
     /// A `sockaddr`, ready for `connect` and `bind`.
     let address: [UInt8]
 
-    var family: Int32 {
-        address.withUnsafeBytes { Int32($0.loadUnaligned(as: sockaddr.self).sa_family) }
-    }
-
     /// Parses a URL and resolves its host, which blocks. Throws `.badURL`.
     package init(url: String) throws(BenchError) {
         func bad(_ advice: String) -> BenchError { BenchError(.badURL(url), advice: advice) }

@@ -1,4 +1,5 @@
 internal import Glibc
+import TestSupport
 
 /// A connection that is reopened when it is lost: the socket, a partly received answer and unsent
 /// requests. It belongs to one worker.
@@ -35,7 +36,7 @@ final class Link {
 
     func startConnecting(_ poller: borrowing Poller, now: Nanoseconds) throws(BenchError) {
         precondition(descriptor < 0, "closed before it is opened again")
-        descriptor = try Socket.connecting(to: endpoint)
+        descriptor = try endpoint.connecting()
         phase = .connecting(since: now)
         wantsWritable = true
         poller.add(descriptor, token: token, forWriting: true)

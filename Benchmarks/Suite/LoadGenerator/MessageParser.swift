@@ -1,6 +1,7 @@
 internal import Glibc
 
-/// A minimal HTTP/1.1 parser that finds the status and the end of each message.
+/// A minimal HTTP/1.1 parser that finds the status and the end of each message. It is in the
+/// measured path of each request, so it neither blocks nor allocates, as `HTTPConnection` does.
 ///
 /// `next` returns the next element in the caller's buffer and moves `position` past it. An
 /// incomplete line is not consumed (`.needMore`): call again with the same bytes followed by more.

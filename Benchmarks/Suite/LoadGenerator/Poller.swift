@@ -1,5 +1,6 @@
 internal import CEpoll
 internal import Glibc
+import TestSupport
 
 /// A level-triggered epoll instance for one thread.
 package struct Poller: ~Copyable {

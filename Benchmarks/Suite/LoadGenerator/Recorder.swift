@@ -6,6 +6,8 @@ package enum Failure: Hashable, Sendable {
     case connectionLost, timedOut, malformedAnswer
     /// The server ended a watch.
     case watchEnded
+    /// A call of v3 has failed for this reason.
+    case call(String)
 
     /// The key in reports.
     package var name: String {
@@ -15,6 +17,7 @@ package enum Failure: Hashable, Sendable {
         case .timedOut: "timed-out"
         case .malformedAnswer: "malformed-answer"
         case .watchEnded: "watch-ended"
+        case .call(let reason): reason
         }
     }
 }
@@ -67,6 +70,9 @@ package struct Recorder: Sendable {
 
     package var successCount: Int { latencies.reduce(0) { $0 + Int($1.totalCount) } }
     package var failureCount: Int { failures.values.reduce(0, +) }
+    var failuresByName: [String: Int] {
+        Dictionary(uniqueKeysWithValues: failures.map { ($0.key.name, $0.value) })
+    }
     package var eventCount: Int { Int(eventLatencies.totalCount) }
 
     /// Records an answer. Returns whether it is a success, even if it is not measured.
@@ -77,7 +83,12 @@ package struct Recorder: Sendable {
             failed(.status(status), request)
             return false
         }
-        guard request.intended >= measureFrom else { return true }
+        succeeded(request, now: now)
+        return true
+    }
+
+    mutating func succeeded(_ request: InFlightQueue.Request, now: Nanoseconds) {
+        guard request.intended >= measureFrom else { return }
         if lastAnswer > 0, now > lastAnswer { answerGapMax = max(answerGapMax, now - lastAnswer) }
         lastAnswer = max(lastAnswer, now)
         let latency = min(now > request.intended ? now - request.intended : 0, Self.latencyMax)
@@ -86,7 +97,6 @@ package struct Recorder: Sendable {
             let interval = Int((request.intended - measureFrom) / timelineInterval)
             if interval < timeline.count { timeline[interval].record(latency) }
         }
-        return true
     }
 
     package mutating func failed(_ failure: Failure, _ request: InFlightQueue.Request) {

@@ -1,6 +1,7 @@
 internal import CEpoll
 internal import Glibc
 internal import Synchronization
+import TestSupport
 
 /// Answers every request with the same bytes, those of etcd's answer to a small put.
 ///
@@ -48,7 +49,7 @@ package final class TrivialServer: Sendable {
     /// Binds the port. Port 0 selects a free one. Throws `.badURL` or `.system`.
     package init(listen: String) throws(BenchError) {
         let endpoint = try Endpoint(url: listen)
-        let (descriptor, port) = try Socket.listening(at: endpoint)
+        let descriptor = try endpoint.listening()
         listener = descriptor
         stopDescriptor = eventfd(0, Int32(EFD_CLOEXEC))
         guard stopDescriptor >= 0 else {
@@ -56,7 +57,7 @@ package final class TrivialServer: Sendable {
             throw .system("eventfd", errno)
         }
         let parts = endpoint.hostAndPort.split(separator: ":", omittingEmptySubsequences: false)
-        url = "http://\(parts.dropLast().joined(separator: ":")):\(port)"
+        url = "http://\(parts.dropLast().joined(separator: ":")):\(Socket.port(of: descriptor))"
     }
 
     deinit {

@@ -1,3 +1,5 @@
+import TestSupport
+
 extension Worker {
     // MARK: Sending
 

@@ -1,3 +1,5 @@
+import TestSupport
+
 extension WatchConnection {
     var isWatching: Bool { phase == .watching }
 }

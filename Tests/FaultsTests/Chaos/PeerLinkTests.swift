@@ -115,8 +115,8 @@ private final class EchoServer: @unchecked Sendable {
     var received: [[UInt8]] { lock.withLock { requests } }
 
     init() throws {
-        socket = try Sockets.listen()
-        port = Sockets.port(of: socket)
+        socket = try Socket.listen()
+        port = Socket.port(of: socket)
         Thread.detachNewThread { [self, socket] in
             while case let peer = accept(socket, nil, nil), peer >= 0 { serve(peer) }
         }

@@ -10,11 +10,13 @@ package enum ExternalPrograms {
     package static let promtool = find("promtool", variable: "PROMTOOL_BIN")
     /// A browser for the page `/ui/`. `CHROMIUM_BIN` overrides PATH.
     package static let chromium = find("chromium", variable: "CHROMIUM_BIN")
+    /// A name server. `DNSMASQ_BIN` overrides PATH.
+    package static let dnsmasq = find("dnsmasq", variable: "DNSMASQ_BIN")
 
     private static func find(_ name: String, variable: String) -> URL? {
         let environment = ProcessInfo.processInfo.environment
         if let path = environment[variable] { return URL(fileURLWithPath: path) }
-        return (environment["PATH"] ?? "").split(separator: ":")
+        return "\(environment["PATH"] ?? ""):/usr/sbin".split(separator: ":")
             .map { URL(fileURLWithPath: "\($0)/\(name)") }
             .first { FileManager.default.isExecutableFile(atPath: $0.path) }
     }

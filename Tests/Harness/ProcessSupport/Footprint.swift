@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// The resources that a process uses, as counted by the kernel.
 package struct Footprint: Sendable, Equatable {
@@ -11,16 +12,9 @@ package struct Footprint: Sendable, Equatable {
 
     /// Throws if there is no such process.
     package init(of process: Int32) throws {
-        let status = try String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8)
-        for line in status.split(separator: "\n") {
-            let words = line.split(whereSeparator: \.isWhitespace)
-            switch words.first {
-            case "VmRSS:": residentBytes = (Int(words[1]) ?? 0) * 1024
-            case "VmHWM:": peakResidentBytes = (Int(words[1]) ?? 0) * 1024
-            case "Threads:": threadCount = Int(words[1]) ?? 0
-            default: break
-            }
-        }
+        residentBytes = ProcessFiles.number("VmRSS", of: process) ?? 0
+        peakResidentBytes = ProcessFiles.number("VmHWM", of: process) ?? 0
+        threadCount = ProcessFiles.number("Threads", of: process) ?? 0
         descriptorCount =
             try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/fd").count
     }

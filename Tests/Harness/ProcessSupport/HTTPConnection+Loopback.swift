@@ -6,11 +6,9 @@ extension HTTPConnection {
     ///
     /// - Parameter timeout: is multiplied by `Patience.factor`.
     package convenience init(port: Int, timeout: Duration = .seconds(20)) throws {
-        let address = LoopbackAddress.with(port: port) {
-            Array(UnsafeRawBufferPointer(start: $0, count: Int($1)))
-        }
         try self.init(
-            address: address, host: "127.0.0.1:\(port)", timeout: timeout * Patience.factor)
+            address: Socket.loopback(port), host: "127.0.0.1:\(port)",
+            timeout: timeout * Patience.factor)
     }
 }
 

@@ -3,54 +3,76 @@ package import TestSupport
 
 /// A cluster of processes. Each member is started by its number.
 package final class KvdCluster {
-    package let folder: TemporaryFolder
-    package let clientPorts: [Int]
-    package let peerPorts: [Int]
-    package private(set) var members: [KvdProcess?]
+    package let folder: TemporaryDirectory
+    /// Each start reads them.
+    package var setups: [MemberSetup] = []
+    package private(set) var members: [KvdProcess?] = []
     private let namePrefix: String
+    private let scheme: String
     private let extra: [String]
     private let executable: URL
 
-    /// Does not start any member. Timeouts are short, so that elections take 0.2 s.
+    /// Does not start any member.
     package init(
-        size: Int, namePrefix: String = "m",
-        extra: [String] = ["--heartbeat-interval", "20", "--election-timeout", "200"],
-        executable: URL = ProcessSupport.executable("kvd")
+        size: Int, namePrefix: String = "m", scheme: String = "http",
+        extra: [String] = MemberSetup.fastTiming, executable: URL = ProcessSupport.executable("kvd")
     ) throws {
-        folder = try TemporaryFolder()
-        let ports = try FreePorts.take(2 * size)
-        clientPorts = Array(ports[..<size])
-        peerPorts = Array(ports[size...])
-        members = Array(repeating: nil, count: size)
-        self.namePrefix = namePrefix
-        self.extra = extra
-        self.executable = executable
+        folder = try TemporaryDirectory()
+        (self.namePrefix, self.scheme) = (namePrefix, scheme)
+        (self.extra, self.executable) = (extra, executable)
+        for _ in 0..<size { try prepareMember() }
     }
 
-    /// - Parameter peerPort: the new peer port, if the member has moved.
+    package var clientPorts: [Int] { setups.map(\.clientPort) }
+    package var peerPorts: [Int] { setups.map(\.peerPort) }
+
+    /// Gives a further member its number and ports. The running members do not learn of it.
+    package func prepareMember() throws {
+        var setup = try MemberSetup("m\(setups.count + 1)", in: folder, scheme: scheme)
+        setup.name = "\(namePrefix)\(setups.count + 1)"
+        setups.append(setup)
+        members.append(nil)
+    }
+
+    /// - Parameters:
+    ///   - origin: nil to found the cluster with all members.
+    ///   - peerPort: the new peer port, if the member has moved.
     package func start(
-        _ n: Int, adding more: [String] = [], peerPort: Int? = nil,
-        environment: [String: String] = [:]
+        _ n: Int, _ origin: MemberSetup.Origin? = nil, adding more: [String] = [],
+        peerPort: Int? = nil, environment: [String: String] = [:]
     ) throws {
-        let names = peerPorts.indices.map {
-            "\(namePrefix)\($0 + 1)=http://127.0.0.1:\(peerPorts[$0])"
+        var setup = setups[n]
+        if let peerPort {
+            setup.peerURL = "\(scheme)://127.0.0.1:\(peerPort)"
+            setup.listenPeerURL = setup.peerURL
         }
-        let client = "http://127.0.0.1:\(clientPorts[n])"
-        let peer = "http://127.0.0.1:\(peerPort ?? peerPorts[n])"
-        members[n] = try KvdProcess(
-            executable: executable,
-            arguments: [
-                "--name", "\(namePrefix)\(n + 1)", "--data-dir", folder.path("m\(n + 1).etcd"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", names.joined(separator: ","),
-            ] + extra + more,
-            clientPort: clientPorts[n], logPath: folder.path("m\(n + 1).log"),
+        members[n] = try setup.start(
+            origin ?? .new(setups), adding: extra + more, executable: executable,
             environment: environment)
     }
 
     package func startAll() throws {
         for n in members.indices { try start(n) }
+    }
+
+    /// Starts all members, and returns when each takes writes.
+    @discardableResult
+    package func started() throws -> KvdCluster {
+        try startAll()
+        try waitReady()
+        return self
+    }
+
+    /// Starts a member, and returns when all that run take writes.
+    package func startAndWait(_ n: Int, adding more: [String] = []) throws {
+        try start(n, adding: more)
+        try waitReady()
+    }
+
+    /// As `startAndWait`, after `kill -9`.
+    package func restart(_ n: Int, adding more: [String] = []) throws {
+        killNine(n)
+        try startAndWait(n, adding: more)
     }
 
     /// Starts a member's next process while the last one runs, and kills the last one after
@@ -59,8 +81,7 @@ package final class KvdCluster {
         let last = members[n]
         try start(n)
         pause()
-        last?.kill(SIGKILL)
-        last?.wait()
+        last?.stop(SIGKILL)
     }
 
     package func waitReady(within timeout: Duration = .seconds(30)) throws {
@@ -77,8 +98,7 @@ package final class KvdCluster {
 
     /// Kills a member with `kill -9`, and waits for its end.
     package func killNine(_ n: Int) {
-        members[n]?.kill(SIGKILL)
-        members[n]?.wait()
+        members[n]?.stop(SIGKILL)
         members[n] = nil
     }
 }

@@ -48,8 +48,7 @@ package final class KvdProcess {
 
     deinit {
         Self.running.withLock { $0[process.id] = nil }
-        kill(SIGKILL)
-        wait()
+        stop(SIGKILL)
     }
 
     package var isRunning: Bool { process.isRunning }
@@ -67,6 +66,24 @@ package final class KvdProcess {
         case .exited(let code): return code
         case .killed(let signal): return -signal
         case nil: return -SIGKILL
+        }
+    }
+
+    /// Sends a signal, and returns what `wait` does.
+    @discardableResult
+    package func stop(_ signal: Int32) -> Int32 {
+        kill(signal)
+        return wait()
+    }
+
+    /// Waits until the log contains `text`. Throws if the process ends without it.
+    package func waitForLog(_ text: String, within timeout: Duration = .seconds(30)) throws {
+        try waitUntil("\"\(text)\" in the log:\n\(log)", within: timeout) {
+            // The last lines may be written between a read of the log and a look at the process.
+            let hasEnded = !isRunning
+            if log.contains(text) { return true }
+            guard hasEnded else { return false }
+            throw HarnessError("it has ended without \"\(text)\"; its log:\n\(log)")
         }
     }
 

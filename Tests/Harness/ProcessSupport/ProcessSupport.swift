@@ -3,10 +3,10 @@ package import TestSupport
 
 /// Shared by tests that start real processes.
 ///
-///     KvdProcess, KvdCluster     servers of this build, which are killed with their owner
-///     FreePorts, TemporaryFolder their ports and files
-///     PeerProxy, StallingDisk    faults between members and on their disks
-///     waitUntil, Patience        deadlines
+///     KvdProcess, KvdCluster   servers of this build, which are killed with their owner
+///     GRPC/, Golden/           a gRPC client, and the replay of recorded exchanges
+///     StallingDisk             faults of a member's disk
+///     waitUntil, Patience      deadlines
 ///
 /// Everything runs on loopback and in temporary folders.
 package enum ProcessSupport {

@@ -6,11 +6,11 @@ import TestSupport
 /// It affects the members that are started with its `environment`.
 package final class StallingDisk {
     private static let libraryName = "stalls.so"
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
 
     /// Compiles the shim. Syncs run freely at first.
     package init() throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         let source = ProcessSupport.packageFolder.appendingPathComponent("Tests/Shims/stalls.c")
         try Invocation([
             "clang", "-shared", "-fPIC", source.path, "-o", folder.path(Self.libraryName), "-ldl",

@@ -19,9 +19,18 @@ package func waitUntil(
     _ what: @autoclosure () -> String, within timeout: Duration = .seconds(30),
     _ condition: () throws -> Bool
 ) throws {
+    _ = try waitFor(what(), within: timeout) { try condition() ? true : nil }
+}
+
+/// As `waitUntil`, until `find` returns a value.
+package func waitFor<Value>(
+    _ what: @autoclosure () -> String, within timeout: Duration = .seconds(30),
+    _ find: () throws -> Value?
+) throws -> Value {
     let timeout = timeout * Patience.factor
     let deadline = ContinuousClock.now + timeout
-    while try !condition() {
+    while true {
+        if let value = try find() { return value }
         guard ContinuousClock.now < deadline else { throw DeadlineExceeded(what(), timeout) }
         usleep(2_000)
     }

@@ -208,9 +208,9 @@ import Testing
     }
 
     @Test func resultsSurviveFile() throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "bench-\(UUID())").path
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let folder = directory.path
         let result = try sample()
         try result.write(to: folder)
         let read = try SuiteResult(folder: folder)

@@ -1,4 +1,5 @@
 import Glibc
+import TestSupport
 import Testing
 
 @testable import BenchSuite
@@ -40,15 +41,15 @@ import Testing
         #expect(rows[3].hasSuffix("| 1.00 s, peak 1 MiB | 3.00 s, peak 0 MiB | 3.0 × |"))
     }
 
-    @Test func delayLineForwardsEverythingLateInBothDirections() throws {
-        let (listener, port) = try Socket.listening(at: Endpoint(url: "127.0.0.1:0"))
+    @Test func aProxyWithADelayForwardsEverythingLateInBothDirections() throws {
+        let listener = try Socket.listen()
         defer { Socket.close(listener) }
-        let line = try DelayLine(to: ["127.0.0.1:\(port)"], roundTrip: .milliseconds(60))
-        defer { withExtendedLifetime(line) {} }
-        let near = try Socket.connecting(to: Endpoint(url: line.urls[0]))
+        let proxy = try PeerProxy(delay: .milliseconds(30))
+        defer { proxy.stop() }
+        let port = try proxy.listen(for: 1, at: Socket.port(of: listener))
+        let near = try Socket.connecting(to: Socket.loopback(port))
         defer { Socket.close(near) }
-        var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
-        try #require(poll(&waiting, 1, 30_000) == 1)
+        try #require(Socket.wait(listener, for: POLLIN, within: .seconds(30)))
         let far = try #require(Socket.accepted(listener))
         defer { Socket.close(far) }
         let large = Array(repeatElement(Array(0...UInt8(250)), count: 1000).joined())

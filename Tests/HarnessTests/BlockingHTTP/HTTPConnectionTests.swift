@@ -10,11 +10,11 @@ private final class Pair: Sendable {
     let server: Int32
 
     init(responding text: String = "", thenEnding ends: Bool = false) throws {
-        let listener = try Sockets.listen()
+        let listener = try Socket.listen()
         defer { close(listener) }
-        client = try HTTPConnection(port: Sockets.port(of: listener))
+        client = try HTTPConnection(port: Socket.port(of: listener))
         server = accept(listener, nil, nil)
-        try #require(Sockets.send(Array(text.utf8), to: server))
+        try #require(Socket.send(Array(text.utf8), to: server))
         if ends { shutdown(server, Int32(SHUT_WR)) }
     }
 
@@ -65,7 +65,7 @@ private final class Pair: Sendable {
     @Test func aServerThatKeepsSendingMeetsTheDeadline() throws {
         let pair = try Pair(responding: Self.chunked)
         Thread.detachNewThread {
-            while Sockets.send(Array("1\r\na\r\n".utf8), to: pair.server) { usleep(1000) }
+            while Socket.send(Array("1\r\na\r\n".utf8), to: pair.server) { usleep(1000) }
         }
         defer { shutdown(pair.server, Int32(SHUT_RDWR)) }
         #expect(throws: HTTPConnectionError.timedOut(.milliseconds(50))) {

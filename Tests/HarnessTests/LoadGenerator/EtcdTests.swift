@@ -1,48 +1,22 @@
 import Foundation
 import Histogram
+import ProcessSupport
 import TestSupport
 import Testing
 
 @testable import LoadGenerator
 
-/// A real etcd 3.4 with the v2 API, if there is one in PATH: a single member with a temporary data
-/// dir.
-private final class RunningEtcd {
-    let endpoint: Endpoint
-    private let process: ChildProcess
-    private let folder: URL
-
-    static let path = ProcessInfo.processInfo.environment["PATH"].flatMap { path in
-        path.split(separator: ":").map { "\($0)/etcd" }
-            .first { FileManager.default.isExecutableFile(atPath: $0) }
-    }
-
-    init() throws {
-        // Ports that were free a moment ago.
-        let urls = try (0..<2).map { _ in try TrivialServer(listen: "127.0.0.1:0").url }
-        endpoint = try Endpoint(url: urls[0])
-        folder = FileManager.default.temporaryDirectory.appending(path: "bench-etcd-\(UUID())")
-        process = try Invocation([
-            try #require(Self.path), "--enable-v2", "--name", "m1", "--data-dir", folder.path,
-            "--listen-client-urls",
-            urls[0], "--advertise-client-urls", urls[0], "--listen-peer-urls", urls[1],
-            "--initial-advertise-peer-urls", urls[1], "--initial-cluster", "m1=\(urls[1])",
-        ]).start()
-    }
-
-    deinit {
-        process.stop()
-        try? FileManager.default.removeItem(at: folder)
-    }
-}
-
 /// Loads against a real etcd.
-@Suite(.enabled(if: RunningEtcd.path != nil)) struct EtcdTests {
+@Suite(.enabled(if: ExternalPrograms.etcd != nil)) struct EtcdTests {
     @Test func allLoads() throws {
-        let etcd = try RunningEtcd()
+        let etcd = try KvdCluster(
+            size: 1, extra: ["--enable-v2"], executable: #require(ExternalPrograms.etcd))
+        defer { withExtendedLifetime(etcd) {} }
+        try etcd.startAll()
+        let endpoint = try Endpoint(url: etcd.setups[0].clientURL)
         // Waits until a leader is elected.
-        let leader = try LeaderLookup.leader(of: [etcd.endpoint], patience: .seconds(30))
-        #expect(leader == etcd.endpoint)
+        let leader = try LeaderLookup.leader(of: [endpoint], patience: .seconds(30))
+        #expect(leader == endpoint)
         for kind in [BenchPlan.Kind.put, .get, .qget, .mixed] {
             var plan = BenchPlan(kind, [leader])
             plan.connectionCount = 4

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import LoadGenerator
@@ -156,9 +157,9 @@ private func result(_ kind: BenchPlan.Kind) throws -> BenchResult {
     }
 
     @Test func readsAndWritesFiles() throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/kvd-bench-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let folder = directory.path
         let lines = try [try run("kvd", 10), try run("etcd", 5)].map {
             String(decoding: try JSONEncoder().encode($0), as: UTF8.self)
         }

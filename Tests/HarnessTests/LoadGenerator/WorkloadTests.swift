@@ -1,5 +1,6 @@
 internal import Glibc
 internal import Platform
+import TestSupport
 import Testing
 
 @testable import LoadGenerator
@@ -191,7 +192,7 @@ private func plan(_ kind: BenchPlan.Kind = .put) throws -> BenchPlan {
     @Test func urls() throws {
         #expect(try Endpoint(url: "http://127.0.0.1:2379/").hostAndPort == "127.0.0.1:2379")
         #expect(try Endpoint(url: "127.0.0.1:80").hostAndPort == "127.0.0.1:80")
-        #expect(try Endpoint(url: "http://localhost:9").family == AF_INET)
+        #expect(try Endpoint(url: "http://localhost:9").address == Socket.loopback(9))
         #expect(try Endpoint(url: "http://[::1]:2379").hostAndPort == "[::1]:2379")
         for bad in ["https://127.0.0.1:1", "http://127.0.0.1", "http://:1", "http://h:99999", ""] {
             #expect(throws: BenchError.self) { try Endpoint(url: bad) }

@@ -6,6 +6,7 @@ import RaftModel
 import Sockets
 import Synchronization
 import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import PeerTransport
@@ -135,19 +136,15 @@ private final class FullBacklog: Sendable {
     private let sockets: [Int32]
 
     init() throws {
-        let listening = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        try #require(LoopbackAddress.with(port: 0) { bind(listening, $0, $1) } == 0)
-        try #require(listen(listening, 0) == 0)
-        let port = Sockets.port(of: listening)
+        let listening = try Socket.listening(at: Socket.loopback(0), backlog: 0)
+        let port = Socket.port(of: listening)
         var sockets = [listening]
         var isFull = false
         for _ in 0..<64 where !isFull {
-            let connecting = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK, 0)
+            let connecting = try Socket.connecting(to: Socket.loopback(port))
             sockets.append(connecting)
-            _ = LoopbackAddress.with(port: port) { connect(connecting, $0, $1) }
-            var question = pollfd(fd: connecting, events: Int16(POLLOUT), revents: 0)
             // On loopback an accepted connection is open at once.
-            isFull = poll(&question, 1, 100) == 0
+            isFull = !Socket.wait(connecting, for: POLLOUT, within: .milliseconds(100))
         }
         url = EndpointURL(scheme: .http, host: "127.0.0.1", port: UInt16(port))
         self.sockets = sockets

@@ -3,6 +3,7 @@ import Cluster
 import NIOCore
 import ProcessSupport
 import RaftModel
+import TestSupport
 import Testing
 
 @testable import PeerTransport

@@ -4,6 +4,7 @@ import NIOPosix
 import ProcessSupport
 import RaftModel
 import Synchronization
+import TestSupport
 import Testing
 
 #if canImport(Glibc)

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOSSL
+import TestSupport
 
 /// One connection of a load: its socket, TLS and HTTP/2. Its loss ends the run.
 final class GRPCLink {
@@ -24,7 +25,7 @@ final class GRPCLink {
             throw Self.failure(url, "\(error)")
         }
         let endpoint = try Endpoint(url: isSecure ? String(url.dropFirst("https://".count)) : url)
-        descriptor = try Socket.connecting(to: endpoint)
+        descriptor = try endpoint.connecting()
     }
 
     deinit { Socket.close(descriptor) }

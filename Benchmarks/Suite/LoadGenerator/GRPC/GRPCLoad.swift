@@ -2,7 +2,7 @@
 //
 //     V3Plan ──▶ V3Run ──┬─ V3Workload   the next request
 //                        ├─ LoadClient   epoll and its GRPCLinks: libnghttp2, TLS, a socket each
-//                        └─▶ V3Report    text, JSON
+//                        └─▶ Recorder ──▶ V3Report   text, JSON
 //
 // Each link sends all its new requests with one write. A call counts if its status is OK. As in
 // `LoadGenerator`, latency counts from the time at which a request was scheduled.

@@ -2,6 +2,9 @@ internal import CNghttp2
 internal import NIOCore
 
 /// The client's side of one HTTP/2 connection in libnghttp2, without its I/O.
+///
+/// The tests' `ClientSession` keeps every header and controls its windows by hand. This one is in
+/// the measured path of each call, so it keeps only the status and reuses its calls.
 final class LinkSession {
     /// The calls that have ended, and the streams that have new bytes. The owner empties it.
     var ready: [LoadCall] = []

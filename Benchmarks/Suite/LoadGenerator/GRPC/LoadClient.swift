@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOSSL
+import TestSupport
 import V3Model
 
 /// The connections of one load, spread over the servers' URLs.

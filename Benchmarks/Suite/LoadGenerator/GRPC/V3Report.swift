@@ -1,6 +1,3 @@
-import FoundationEssentials
-import Histogram
-
 /// The result of a load on the v3 API. The keys of its JSON are the properties' names.
 package struct V3Report: Encodable, Sendable {
     package let benchmark: String
@@ -21,18 +18,21 @@ package struct V3Report: Encodable, Sendable {
     package let interrupted: Bool
 
     init(
-        _ plan: V3Plan, _ tally: V3Tally, elapsed: Nanoseconds, cpu: Nanoseconds,
+        _ plan: V3Plan, _ recorder: Recorder, missedEvents: Int, elapsed: Nanoseconds,
         wasInterrupted: Bool
     ) {
         benchmark = plan.kind.rawValue
         elapsedSeconds = Double(max(1, elapsed)) / 1e9
-        requests = Int(tally.latencies.totalCount)
+        requests = recorder.successCount
         requestsPerSecond = (Double(requests) / elapsedSeconds).rounded()
-        latencyMicroseconds = BenchReport.Latency(tally.latencies)
-        (events, missedEvents) = (Int(tally.eventLatencies.totalCount), tally.missedEventsCount)
-        eventLatencyMicroseconds = BenchReport.Latency(tally.eventLatencies)
-        (errors, unsent, interrupted) = (tally.errors, tally.unsentCount, wasInterrupted)
-        generatorMicroseconds = (Double(cpu) / 10 / Double(max(1, requests))).rounded() / 100
+        latencyMicroseconds = BenchReport.Latency(recorder.allLatencies)
+        (events, self.missedEvents) = (recorder.eventCount, missedEvents)
+        eventLatencyMicroseconds = BenchReport.Latency(recorder.eventLatencies)
+        (errors, unsent, interrupted) = (
+            recorder.failuresByName, recorder.unsentCount, wasInterrupted
+        )
+        generatorMicroseconds =
+            (Double(recorder.cpu) / 10 / Double(max(1, requests))).rounded() / 100
     }
 
     /// The calls that failed or were not sent, and the events that are missing.
@@ -56,10 +56,5 @@ package struct V3Report: Encodable, Sendable {
         return lines.joined(separator: "\n")
     }
 
-    /// One line, with sorted keys.
-    package var json: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? "{}"
-    }
+    package var json: String { jsonLine(self) }
 }

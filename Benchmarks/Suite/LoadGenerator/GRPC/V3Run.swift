@@ -1,5 +1,4 @@
 import CEpoll
-import Histogram
 import NIOCore
 import V3Model
 
@@ -14,7 +13,9 @@ package final class V3Run {
     private var workload: V3Workload
     private var idle = CircularBuffer<LoadCall>()
     private var inFlightCount = 0
-    private var tally = V3Tally(measureFrom: .max)
+    private var recorder = Recorder(measureFrom: .max)
+    /// The events that the acknowledged puts cause at the load's watches.
+    private var expectedEventsCount = 0
     private var uncreatedWatchesCount = 0
     private var heardAt: Nanoseconds = 0
     private var signalsCheckedAt: Nanoseconds = 0
@@ -33,20 +34,21 @@ package final class V3Run {
 
     /// Writes every key once. Throws if a put fails.
     package func preload() throws(BenchError) {
-        tally = V3Tally(measureFrom: 0)
+        recorder = Recorder(measureFrom: 0)
         var key = 0
-        try drive(isDone: { key == plan.keyCount || !tally.errors.isEmpty }, nextDue: { nil }) {
+        try drive(isDone: { key == plan.keyCount || !recorder.failures.isEmpty }, nextDue: { nil })
+        {
             now in
-            guard key < plan.keyCount, tally.errors.isEmpty else { return nil }
+            guard key < plan.keyCount, recorder.failures.isEmpty else { return nil }
             key += 1
             return (V3Workload.Step(operation: .put, key: key - 1), now)
         }
         guard !wasInterrupted else { throw BenchError(.interrupted, advice: "No load has run.") }
-        guard tally.errors.isEmpty else {
-            let errors = tally.errors.keys.sorted().joined(separator: "; ")
+        guard recorder.failures.isEmpty else {
+            let errors = recorder.failuresByName.keys.sorted().joined(separator: "; ")
             throw BenchError(
                 .preloadFailed(
-                    done: Int(tally.latencies.totalCount), of: plan.keyCount, errors: errors),
+                    done: recorder.successCount, of: plan.keyCount, errors: errors),
                 advice: "Check the server's log, its quota, and --user if auth is on.")
         }
     }
@@ -55,19 +57,23 @@ package final class V3Run {
     ///
     /// - Parameter willMeasure: called when the warm-up ends.
     package func measure(willMeasure: () -> Void = {}) throws(BenchError) -> V3Report {
-        tally = V3Tally(measureFrom: .max)
+        recorder = Recorder(measureFrom: .max)
         try startWatches()
         if plan.warmup > .zero { try load(for: plan.warmup) }
         willMeasure()
         let (start, cpu) = (MonotonicClock.now(), MonotonicClock.threadCPU())
-        tally = V3Tally(measureFrom: start)
+        (recorder, expectedEventsCount) = (Recorder(measureFrom: start), 0)
         try load(for: plan.duration)
         let elapsed = MonotonicClock.now() - start
-        let usedCPU = MonotonicClock.threadCPU() - cpu
+        recorder.cpu = MonotonicClock.threadCPU() - cpu
         let end = MonotonicClock.now() + Self.eventPatience.nanosecondsClamped
-        try wait { tally.missedEventsCount == 0 || MonotonicClock.now() > end }
-        return V3Report(plan, tally, elapsed: elapsed, cpu: usedCPU, wasInterrupted: wasInterrupted)
+        try wait { missedEventsCount == 0 || MonotonicClock.now() > end }
+        return V3Report(
+            plan, recorder, missedEvents: missedEventsCount, elapsed: elapsed,
+            wasInterrupted: wasInterrupted)
     }
+
+    private var missedEventsCount: Int { max(0, expectedEventsCount - recorder.eventCount) }
 
     private func load(for duration: Duration) throws(BenchError) {
         let start = MonotonicClock.now()
@@ -78,7 +84,7 @@ package final class V3Run {
             nextDue: { pacer.isOpenLoop ? pacer.nextDue ?? end : nil },
             next: { now in pacer.take(now: now).map { (workload.next(), $0) } })
         // The last calls may become due while this thread wakes.
-        tally.unsentCount = wasInterrupted ? 0 : pacer.overdueCount(now: end - Self.pollTimeMax)
+        recorder.unsentCount = wasInterrupted ? 0 : pacer.overdueCount(now: end - Self.pollTimeMax)
     }
 
     /// Starts calls until `isDone`, and then waits for those in flight.
@@ -134,11 +140,17 @@ package final class V3Run {
     private func finish(_ call: LoadCall) {
         inFlightCount -= 1
         idle.append(call)
-        if let failure = call.failure { return tally.failed(failure) }
-        guard let puts = workload.record(call) else { return tally.failed("no key found") }
-        tally.answered(
-            scheduledAt: call.scheduledAt, now: heardAt,
-            eventsCount: puts * workload.watchesCount(ofKey: call.step.key))
+        if let failure = call.failure { return fail(failure) }
+        guard let puts = workload.record(call) else { return fail("no key found") }
+        let request = InFlightQueue.Request(puts > 0 ? .put : .get, intended: call.scheduledAt)
+        recorder.succeeded(request, now: heardAt)
+        expectedEventsCount += puts * workload.watchesCount(ofKey: call.step.key)
+    }
+
+    /// The server's messages could all differ, so only twenty are told apart.
+    private func fail(_ reason: String) {
+        let hasRoom = recorder.failures.count < 20 || recorder.failures[.call(reason)] != nil
+        recorder.failed(.call(hasRoom ? reason : "others"), now: heardAt)
     }
 
     // MARK: - Watches
@@ -160,8 +172,9 @@ package final class V3Run {
         while let response: WatchResponse = call.takeResponse() {
             if response.canceled { refusal = "canceled: \(response.cancelReason)" }
             if response.created { uncreatedWatchesCount -= 1 }
-            for time in response.events.compactMap(V3Workload.scheduledTime) {
-                tally.sawEvent(scheduledAt: time, now: heardAt)
+            // Another client's value holds no time of this load.
+            for time in response.events.compactMap(V3Workload.scheduledTime) where time <= heardAt {
+                _ = recorder.event(written: time, now: heardAt)
             }
         }
         call.unread.discardReadBytes()

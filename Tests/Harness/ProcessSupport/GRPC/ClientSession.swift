@@ -1,18 +1,30 @@
-internal import CNghttp2
+import CNghttp2
+import Glibc
+import TestSupport
 
 /// The client's side of an HTTP/2 connection in libnghttp2.
 final class ClientSession {
     private(set) var goAway: GRPCClient.GoAway?
     private(set) var pingsCount = 0
 
-    private let socket: ClientSocket
+    private let socket: Int32
+    private var unsent: ArraySlice<UInt8> = []
     private var pointer: OpaquePointer?
     private var streams: [Int32: StreamState] = [:]
     private var isPingOpen = false
     private var hasEnded = false
 
-    init(_ socket: ClientSocket, windowBytes: Int) throws(GRPCClientError) {
-        self.socket = socket
+    /// Connects to a port of 127.0.0.1.
+    init(port: Int, windowBytes: Int, timeout: Duration) throws(GRPCClientError) {
+        do { socket = try Socket.connecting(to: Socket.loopback(port)) } catch {
+            throw .system(call: error.call, errno: error.code)
+        }
+        guard Socket.wait(socket, for: POLLOUT, within: timeout) else { throw .timedOut }
+        let code = Socket.pendingError(socket)
+        // A server may respond and reset before this looks. Its response can still be read.
+        guard [0, ECONNRESET, EPIPE].contains(code) else {
+            throw .system(call: "connect", errno: code)
+        }
         var (callbacks, options): (OpaquePointer?, OpaquePointer?)
         defer {
             nghttp2_session_callbacks_del(callbacks)
@@ -36,11 +48,14 @@ final class ClientSession {
         nghttp2_session_set_local_window_size(pointer, 0, 0, 1 << 30)
     }
 
-    deinit { nghttp2_session_del(pointer) }
+    deinit {
+        nghttp2_session_del(pointer)
+        Socket.close(socket)
+    }
 
     func close() {
         hasEnded = true
-        socket.shutDown()
+        shutdown(socket, Int32(SHUT_RDWR))
     }
 
     // MARK: - Streams
@@ -78,7 +93,7 @@ final class ClientSession {
 
     // MARK: - Waiting
 
-    var isFlushed: Bool { socket.unsent.isEmpty }
+    var isFlushed: Bool { unsent.isEmpty }
 
     func flush(within timeout: Duration) throws(GRPCClientError) {
         try run(within: timeout) { isFlushed }
@@ -101,11 +116,8 @@ final class ClientSession {
             guard !isLate else { throw .timedOut }
             // `isDone` may have opened a window.
             send()
-            let isOpen = socket.receive(within: end - .now) { bytes in
-                let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
-                if nghttp2_session_mem_recv(pointer, start, bytes.count) < 0 { hasEnded = true }
-            }
-            if !isOpen { hasEnded = true }
+            _ = Socket.wait(socket, for: isFlushed ? POLLIN : POLLIN | POLLOUT, within: end - .now)
+            if !receive() { hasEnded = true }
             isLate = .now >= end
         }
     }
@@ -113,9 +125,22 @@ final class ClientSession {
     private func send() {
         var start: UnsafePointer<UInt8>?
         while case let count = nghttp2_session_mem_send(pointer, &start), count > 0 {
-            socket.unsent += UnsafeBufferPointer(start: start, count: count)
+            unsent += UnsafeBufferPointer(start: start, count: count)
         }
-        socket.send()
+        guard !unsent.isEmpty else { return }
+        // Everything is dropped if the server has closed the connection.
+        let count = unsent.withUnsafeBytes { Socket.send(socket, $0) } ?? unsent.count
+        unsent = count == unsent.count ? [] : unsent.dropFirst(count)
+    }
+
+    /// Reads the socket once. Returns false at the end of the connection.
+    private func receive() -> Bool {
+        withUnsafeTemporaryAllocation(byteCount: 256 << 10, alignment: 1) { room in
+            let received = Socket.receive(socket, into: room)
+            guard case .bytes(let count) = received else { return received == .nothing }
+            let start = room.baseAddress?.assumingMemoryBound(to: UInt8.self)
+            return nghttp2_session_mem_recv(pointer, start, count) >= 0
+        }
     }
 
     // MARK: - Callbacks

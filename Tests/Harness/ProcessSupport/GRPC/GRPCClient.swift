@@ -16,7 +16,8 @@ package final class GRPCClient {
     ///   - windowBytes: what the server may send on a stream that is not being read.
     package init(port: Int, timeout: Duration = .seconds(20), windowBytes: Int = 1 << 20) throws {
         self.timeout = timeout * Patience.factor
-        session = try ClientSession(ClientSocket(port: port), windowBytes: windowBytes)
+        session = try ClientSession(
+            port: port, windowBytes: windowBytes, timeout: timeout * Patience.factor)
     }
 
     package func call<Response: WireMessage>(

@@ -13,7 +13,7 @@ package struct GoldenDifference: Equatable, Sendable {
         return try text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map { line in
             let parts = line.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: true)
             guard parts.count == 3, let step = Int(parts[1]) else {
-                throw GoldenError("\(file.path): no scenario, step and reason: \(line)")
+                throw HarnessError("\(file.path): no scenario, step and reason: \(line)")
             }
             return GoldenDifference(
                 scenario: String(parts[0]), step: step,

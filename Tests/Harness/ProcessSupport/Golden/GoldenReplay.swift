@@ -68,12 +68,12 @@ package struct GoldenWarmUp {
         var remaining = 600
         while !isReady() {
             remaining -= 1
-            guard remaining > 0 else { throw GoldenError("the server is not ready after 30 s") }
+            guard remaining > 0 else { throw HarnessError("the server is not ready after 30 s") }
             usleep(50_000)
         }
         var reached = try pad()
         guard reached <= index else {
-            throw GoldenError("the index is at \(reached) already, above the base \(index)")
+            throw HarnessError("the index is at \(reached) already, above the base \(index)")
         }
         while reached < index { reached = try pad() }
     }
@@ -98,7 +98,7 @@ package struct GoldenWarmUp {
             "PUT", "/v2/keys/_pad", form: "value=0")
         guard response.status == 200 || response.status == 201,
             let index = response["X-Etcd-Index"].flatMap({ Int($0) })
-        else { throw GoldenError("the server does not take writes: \(response)") }
+        else { throw HarnessError("the server does not take writes: \(response)") }
         return index
     }
 }
@@ -184,7 +184,7 @@ private struct GoldenRun {
 
     private func watch(_ step: GoldenStep) throws -> HTTPConnection {
         guard let client = watches[step.watch] else {
-            throw GoldenError("no watch \(step.watch) is open")
+            throw HarnessError("no watch \(step.watch) is open")
         }
         return client
     }

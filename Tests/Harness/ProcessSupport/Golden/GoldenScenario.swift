@@ -22,7 +22,7 @@ package struct GoldenScenario: CustomStringConvertible, Sendable {
         var steps: [String: [GoldenStep]] = [:]
         for line in text.split(separator: "\n") {
             guard let json = GoldenJSON(String(line)), let step = GoldenStep(json) else {
-                throw GoldenError("a line of \(file.path) is no step: \(line.prefix(80))")
+                throw HarnessError("a line of \(file.path) is no step: \(line.prefix(80))")
             }
             if steps[step.scenario] == nil { order.append(step.scenario) }
             steps[step.scenario, default: []].append(step)
@@ -34,13 +34,6 @@ package struct GoldenScenario: CustomStringConvertible, Sendable {
                 indexBase: steps.first?.indexBase ?? 10, steps: steps)
         }
     }
-}
-
-/// A scenario could not be run.
-package struct GoldenError: Error, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
 }
 
 /// A recorded exchange, or an event of an open watch.

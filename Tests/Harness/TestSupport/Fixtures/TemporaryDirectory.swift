@@ -1,15 +1,25 @@
-import Foundation
+package import Foundation
+import Synchronization
 
 /// A directory that is deleted together with this object.
 package final class TemporaryDirectory: Sendable {
     package let path: String
+    private let kept = Atomic(false)
 
     package init() throws {
-        let url = FileManager.default.temporaryDirectory
-            .appending(path: "kvd-test-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
-        path = url.path(percentEncoded: false)
+        path = FileManager.default.temporaryDirectory.appending(path: "kvd-test-\(UUID())").path
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
 
-    deinit { try? FileManager.default.removeItem(atPath: path) }
+    deinit { if !isKept { try? FileManager.default.removeItem(atPath: path) } }
+
+    package var url: URL { URL(fileURLWithPath: path) }
+
+    /// Set to keep the directory after a failure.
+    package var isKept: Bool {
+        get { kept.load(ordering: .relaxed) }
+        set { kept.store(newValue, ordering: .relaxed) }
+    }
+
+    package func path(_ name: String) -> String { url.appendingPathComponent(name).path }
 }

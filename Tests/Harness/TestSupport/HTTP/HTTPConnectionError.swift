@@ -1,5 +1,3 @@
-import Glibc
-
 /// Why an exchange with a server failed.
 package enum HTTPConnectionError: Error, Equatable, CustomStringConvertible {
     case system(call: String, errno: Int32)
@@ -10,8 +8,7 @@ package enum HTTPConnectionError: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .system(let call, let code):
-            "\(call) failed: \(strerror(code).map { String(cString: $0) } ?? "error \(code)")"
+        case .system(let call, let code): "\(call) failed: \(errnoText(code))"
         case .timedOut(let timeout): "no answer within \(timeout)"
         case .closed: "closed by the server"
         case .malformed(let problem): "not an HTTP server (\(problem))"

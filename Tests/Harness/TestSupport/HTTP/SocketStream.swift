@@ -7,10 +7,7 @@ struct Deadline {
 
     init(after timeout: Duration) { self.timeout = timeout }
 
-    var millisecondsLeft: Int32 {
-        let left = (timeout - (.now - start)) / .milliseconds(1)
-        return Int32(min(max(0, left.rounded(.up)), Double(Int32.max)))
-    }
+    var left: Duration { timeout - (.now - start) }
 }
 
 /// A TCP connection with a buffer for its input. Each call blocks until its deadline at most.
@@ -26,22 +23,11 @@ final class SocketStream {
 
     /// - Parameter address: the bytes of a `sockaddr`.
     init(address: [UInt8], _ deadline: Deadline) throws(HTTPConnectionError) {
-        let family = address.withUnsafeBytes { $0.loadUnaligned(as: sockaddr.self).sa_family }
-        let kind = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
-        let descriptor = socket(Int32(family), Int32(kind), 0)
-        guard descriptor >= 0 else { throw .system(call: "socket", errno: errno) }
-        self.descriptor = descriptor
-        var one: Int32 = 1
-        setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &one, 4)
-        var code = address.withUnsafeBytes { bytes in
-            let start = bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self)
-            return connect(descriptor, start, socklen_t(bytes.count)) == 0 ? 0 : errno
+        do { descriptor = try Socket.connecting(to: address) } catch {
+            throw .system(call: error.call, errno: error.code)
         }
-        if code == EINPROGRESS {
-            guard isReady(for: POLLOUT, deadline) else { throw .timedOut(deadline.timeout) }
-            var size = socklen_t(MemoryLayout<Int32>.size)
-            getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size)
-        }
+        guard isReady(for: POLLOUT, deadline) else { throw .timedOut(deadline.timeout) }
+        let code = Socket.pendingError(descriptor)
         // A server may respond and reset before this looks. Its response can still be read.
         wasReset = code == ECONNRESET || code == EPIPE
         guard code == 0 || wasReset else { throw .system(call: "connect", errno: code) }
@@ -75,7 +61,7 @@ final class SocketStream {
         }
     }
 
-    func endOutput() { shutdown(descriptor, Int32(SHUT_WR)) }
+    func endOutput() { Socket.endInput(descriptor) }
 
     // MARK: Input
 
@@ -120,29 +106,25 @@ final class SocketStream {
     private func receive(_ deadline: Deadline) throws(HTTPConnectionError) -> Bool {
         guard !hasEnded else { return false }
         // A server that never stops sending must not hold the call beyond its deadline.
-        guard deadline.millisecondsLeft > 0, isReady(for: POLLIN, deadline) else {
+        guard deadline.left > .zero, isReady(for: POLLIN, deadline) else {
             throw .timedOut(deadline.timeout)
         }
         buffer.removeFirst(position)
         position = 0
         withUnsafeTemporaryAllocation(byteCount: 64 << 10, alignment: 1) { room in
-            let count = recv(descriptor, room.baseAddress, room.count, 0)
-            if count > 0 {
+            switch Socket.receive(descriptor, into: room) {
+            case .bytes(let count):
                 buffer += UnsafeRawBufferPointer(rebasing: room[..<count]).bindMemory(
                     to: UInt8.self)
-            } else if count == 0 || (errno != EAGAIN && errno != EINTR) {
-                if count < 0, errno == ECONNRESET { wasReset = true }
-                hasEnded = true
+            case .nothing: break
+            case .ended: hasEnded = true
+            case .failed(let code): (hasEnded, wasReset) = (true, wasReset || code == ECONNRESET)
             }
         }
         return !hasEnded
     }
 
     private func isReady(for event: Int32, _ deadline: Deadline) -> Bool {
-        var request = pollfd(fd: descriptor, events: Int16(event), revents: 0)
-        while true {
-            let count = poll(&request, 1, deadline.millisecondsLeft)
-            if count >= 0 || errno != EINTR { return count > 0 }
-        }
+        Socket.wait(descriptor, for: event, within: deadline.left)
     }
 }

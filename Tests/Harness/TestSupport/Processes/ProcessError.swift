@@ -1,5 +1,3 @@
-import Glibc
-
 /// Why a program did not start, or did not end well.
 package struct ProcessError: Error, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
@@ -18,7 +16,7 @@ package struct ProcessError: Error, CustomStringConvertible {
     /// The description without the program and its output.
     package var reason: String {
         switch code {
-        case .notStarted(let code): strerror(code).map { String(cString: $0) } ?? "error \(code)"
+        case .notStarted(let code): errnoText(code)
         case .timedOut(let timeout): "no end within \(timeout)"
         case .outputTooLong(let bytesMax): "more than \(bytesMax) bytes of output"
         case .failed(let status): "status \(status)"

@@ -15,10 +15,3 @@
 /// none of its requests fails. Memory and descriptors return to within a tenth of their earlier
 /// values. The log shows no crash and does not grow with the attack.
 package enum Abuse {}
-
-/// A scenario could not be run.
-package struct AbuseError: Error, CustomStringConvertible {
-    package let description: String
-
-    package init(_ description: String) { self.description = description }
-}

@@ -2,6 +2,7 @@ package import LoadGenerator
 import Glibc
 import Platform
 import Synchronization
+import TestSupport
 
 /// A thread that runs an onslaught until `stop` is called, which is required and closes all
 /// connections.
@@ -113,7 +114,7 @@ private struct AssailantWork: ~Copyable {
             let script = onslaught.scripts[number % onslaught.scripts.count]
             tally.begun += 1
             let endpoint = script.port == .client ? client : peer
-            guard let socket = try? Socket.connecting(to: endpoint) else {
+            guard let socket = try? endpoint.connecting() else {
                 connections.append(
                     Connection(descriptor: -1, script: number % onslaught.scripts.count))
                 tally.refused += 1

@@ -20,14 +20,13 @@ package final class ServerUnderAttack {
         cluster = try KvdCluster(size: 1, extra: Self.flags + flags)
         clientPort = try Endpoint(url: "http://127.0.0.1:\(cluster.clientPorts[0])")
         peerPort = try Endpoint(url: "http://127.0.0.1:\(cluster.peerPorts[0])")
-        try cluster.start(0)
-        try cluster.waitReady()
+        try cluster.startAndWait(0)
         let members = try cluster.client(0).request("GET", "/v2/members")
         clusterID = members["x-etcd-cluster-id"] ?? ""
         let list = members.json["members"] as? [[String: Any]]
         memberID = list?.first?["id"] as? String ?? ""
         guard !clusterID.isEmpty, !memberID.isEmpty else {
-            throw AbuseError("kvd's answer has no ids: \(members.text)")
+            throw HarnessError("kvd's answer has no ids: \(members.text)")
         }
     }
 
@@ -42,7 +41,7 @@ package final class ServerUnderAttack {
     package var log: String { cluster.members[0]?.log ?? "" }
 
     package func footprint() throws -> Footprint {
-        guard let process = cluster.members[0] else { throw AbuseError("no process") }
+        guard let process = cluster.members[0] else { throw HarnessError("no process") }
         return try Footprint(of: process.processID)
     }
 
@@ -72,7 +71,7 @@ package final class ServerUnderAttack {
 
     /// Lowers the running process's limit of descriptors.
     func limitDescriptors(to count: Int) throws {
-        guard let process = cluster.members[0] else { throw AbuseError("no process") }
+        guard let process = cluster.members[0] else { throw HarnessError("no process") }
         try Invocation(["prlimit", "--pid", "\(process.processID)", "--nofile=\(count)"]).output()
     }
 }

@@ -1,6 +1,7 @@
 import LoadGenerator
 import Platform
 import Synchronization
+import TestSupport
 
 /// A server that accepts connections and discards their input as fast as it arrives.
 ///
@@ -13,8 +14,8 @@ final class Sink: Sendable {
 
     /// Starts a thread. `stop` must be called to end it.
     init() throws(BenchError) {
-        let (listener, number) = try Socket.listening(at: try Endpoint(url: "http://127.0.0.1:0"))
-        port = try Endpoint(url: "http://127.0.0.1:\(number)")
+        let listener = try Endpoint(url: "http://127.0.0.1:0").listening()
+        port = try Endpoint(url: "http://127.0.0.1:\(Socket.port(of: listener))")
         let started = WorkerThread(named: "sink") { [self] in
             // Without descriptors or memory, new connections are not served.
             try? serve(listener)

@@ -4,7 +4,7 @@ import TestSupport
 
 /// A cluster of real processes that reach each other through a proxy.
 package final class ChaosCluster {
-    let folder: TemporaryFolder
+    let folder: TemporaryDirectory
     package private(set) var members: [ChaosMember] = []
     let proxy: PeerProxy
     /// The volume of the first member's data dir, if it can be filled.
@@ -24,7 +24,7 @@ package final class ChaosCluster {
             "--max-snapshots", "2", "--verify-every", "300",
         ]
     ) throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         proxy = try PeerProxy()
         self.flags = flags
         smallDisk = hasSmallDisk ? SmallDisk.mount(in: folder) : nil
@@ -33,17 +33,14 @@ package final class ChaosCluster {
 
     /// Starts all members, and waits until they serve.
     func startAll() throws {
-        let cluster = initialCluster(members)
-        for member in members {
-            try member.start(cluster: cluster, isExisting: false, flags: flags)
-        }
+        for member in members { try start(member) }
         try waitUntilAllServe()
     }
 
     deinit {
         for member in members { member.killNine() }
         proxy.stop()
-        if folder.isKept { smallDisk?.copy(to: folder.url.path) }
+        if folder.isKept { smallDisk?.copy(to: folder.path) }
         smallDisk?.unmount()
     }
 
@@ -51,22 +48,15 @@ package final class ChaosCluster {
 
     private func makeMember() throws -> ChaosMember {
         membersCount += 1
-        let ports = try FreePorts.take(2)
-        let isOnSmallDisk = membersCount == 1 && smallDisk != nil
-        return ChaosMember(
-            number: membersCount, folder: folder.url.path,
-            dataDirectory: isOnSmallDisk
-                ? "\(smallDisk?.path ?? "")/m1.etcd" : folder.path("m\(membersCount).etcd"),
-            ports: ports, advertisedPort: try proxy.listen(for: membersCount, at: ports[1]))
+        var setup = try MemberSetup("m\(membersCount)", in: folder)
+        if membersCount == 1, let smallDisk { setup.dataDirectory = "\(smallDisk.path)/m1.etcd" }
+        try setup.advertise(proxy, as: membersCount)
+        return ChaosMember(number: membersCount, setup)
     }
 
-    private func initialCluster(_ members: [ChaosMember]) -> String {
-        members.map { "\($0.name)=\($0.advertisedURL)" }.joined(separator: ",")
-    }
-
-    /// Starts a member again on its data dir.
+    /// Starts a member for the first time, or again on its data dir.
     func start(_ member: ChaosMember) throws {
-        try member.start(cluster: initialCluster(members), isExisting: false, flags: flags)
+        try member.start(.new(members.map(\.setup)), flags: flags)
     }
 
     // MARK: Asking
@@ -87,15 +77,7 @@ package final class ChaosCluster {
         return leaders.max { $0.1 < $1.1 }?.0
     }
 
-    func waitForLeader() throws -> ChaosMember {
-        var found: ChaosMember?
-        try wait("a leader") {
-            found = leader()
-            return found != nil
-        }
-        guard let found else { preconditionFailure("waited for it") }
-        return found
-    }
+    func waitForLeader() throws -> ChaosMember { try find("a leader", leader) }
 
     /// Waits until every member accepts a write, and the proxy knows all ids.
     func waitUntilAllServe() throws {
@@ -117,7 +99,7 @@ package final class ChaosCluster {
         else { return false }
         for entry in list {
             guard let id = entry["id"] as? String, let urls = entry["peerURLs"] as? [String],
-                let member = members.first(where: { urls.contains($0.advertisedURL) })
+                let member = members.first(where: { urls.contains($0.setup.peerURL) })
             else { continue }
             member.id = id
             proxy.know(id, as: member.number)
@@ -127,10 +109,15 @@ package final class ChaosCluster {
 
     /// Waits until `condition` holds. Fails if a member ends by itself.
     func wait(_ what: String, _ condition: () throws -> Bool) throws {
+        _ = try find(what) { try condition() ? true : nil }
+    }
+
+    /// As `wait`, until `look` returns a value.
+    func find<Value>(_ what: String, _ look: () throws -> Value?) throws -> Value {
         do {
-            try waitUntil(what, within: Chaos.settlingTime) {
+            return try waitFor(what, within: Chaos.settlingTime) { () -> Value? in
                 for member in members { try member.checkRuns() }
-                return try condition()
+                return try look()
             }
         } catch let error as DeadlineExceeded {
             throw ChaosError("\(error)\n\(report)")
@@ -157,7 +144,7 @@ package final class ChaosCluster {
             else { return false }
             if isListed(member, by: client) { return true }
             _ = try? client.json(
-                "POST", "/v2/members", #"{"peerURLs":["\#(member.advertisedURL)"]}"#)
+                "POST", "/v2/members", #"{"peerURLs":["\#(member.setup.peerURL)"]}"#)
             return false
         }
         // The new member asks the others for the member list.
@@ -169,7 +156,7 @@ package final class ChaosCluster {
         }
         members.append(member)
         try wait("the id of \(member.name)") { try learnIDs() }
-        try member.start(cluster: initialCluster(members), isExisting: true, flags: flags)
+        try member.start(.existing(members.map(\.setup)), flags: flags)
         return member
     }
 
@@ -183,7 +170,7 @@ package final class ChaosCluster {
     private func isListed(_ member: ChaosMember, by client: HTTPConnection) -> Bool {
         let list = try? client.request("GET", "/v2/members").json["members"] as? [[String: Any]]
         return list?.contains {
-            ($0["peerURLs"] as? [String])?.contains(member.advertisedURL) == true
+            ($0["peerURLs"] as? [String])?.contains(member.setup.peerURL) == true
         } ?? false
     }
 

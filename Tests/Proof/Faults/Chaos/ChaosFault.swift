@@ -1,6 +1,6 @@
 import Platform
-package import ProcessSupport
 import StorageIO
+package import TestSupport
 
 /// A fault of a cluster under load. It lasts for a while, and is repaired.
 package enum ChaosFault: Equatable, Sendable {

@@ -5,47 +5,26 @@ import TestSupport
 /// A member under test: its addresses, its data dir, and its process while it runs.
 package final class ChaosMember {
     let number: Int
-    let name: String
-    package let clientPort: Int
-    let peerPort: Int
-    /// The proxy's port, which the other members use.
-    let advertisedPort: Int
-    let dataDirectory: String
-    let folder: String
+    let setup: MemberSetup
     /// The id in the cluster; empty until the cluster has told it.
     var id = ""
     var process: KvdProcess?
     var isPaused = false
     private var startsCount = 0
 
-    init(
-        number: Int, folder: String, dataDirectory: String, ports: [Int], advertisedPort: Int
-    ) {
-        precondition(ports.count == 2)
-        self.number = number
-        name = "m\(number)"
-        (clientPort, peerPort, self.advertisedPort) = (ports[0], ports[1], advertisedPort)
-        (self.folder, self.dataDirectory) = (folder, dataDirectory)
-    }
+    init(number: Int, _ setup: MemberSetup) { (self.number, self.setup) = (number, setup) }
 
-    var clientURL: String { "http://127.0.0.1:\(clientPort)" }
-    var advertisedURL: String { "http://127.0.0.1:\(advertisedPort)" }
+    var name: String { setup.name }
+    package var clientPort: Int { setup.clientPort }
     /// Whether the process runs and is not paused.
     var isUp: Bool { process != nil && !isPaused }
 
-    func start(cluster: String, isExisting: Bool, flags: [String]) throws {
+    func start(_ origin: MemberSetup.Origin, flags: [String]) throws {
         startsCount += 1
-        process = try KvdProcess(
-            arguments: [
-                "--name", name, "--data-dir", dataDirectory,
-                "--listen-client-urls", clientURL, "--advertise-client-urls", clientURL,
-                "--listen-peer-urls", "http://127.0.0.1:\(peerPort)",
-                "--initial-advertise-peer-urls", advertisedURL,
-                "--initial-cluster", cluster,
-                "--initial-cluster-state", isExisting ? "existing" : "new",
-            ] + flags,
-            // Each start has a log of its own, as an earlier one may explain the restart.
-            clientPort: clientPort, logPath: "\(folder)/\(name).\(startsCount).log")
+        // Each start has a log of its own, as an earlier one may explain the restart.
+        var setup = setup
+        setup.logPath = "\(setup.logPath.dropLast("log".count))\(startsCount).log"
+        process = try setup.start(origin, adding: flags)
     }
 
     /// A connection with a short time limit, as the member may be paused or cut off.
@@ -56,14 +35,12 @@ package final class ChaosMember {
     }
 
     func killNine() {
-        process?.kill(SIGKILL)
-        process?.wait()
+        process?.stop(SIGKILL)
         (process, isPaused) = (nil, false)
     }
 
     func terminate() throws {
-        process?.kill(SIGTERM)
-        if let status = process?.wait(), status != -SIGTERM {
+        if let status = process?.stop(SIGTERM), status != -SIGTERM {
             throw ChaosError("\(name) ended with \(status) when told to stop:\n\(logTail)")
         }
         process = nil

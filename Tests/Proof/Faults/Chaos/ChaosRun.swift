@@ -3,6 +3,7 @@ import Models
 import Platform
 import ProcessSupport
 import StorageIO
+import TestSupport
 
 /// Runs rounds of faults on clusters of three and five members, and checks the cluster after each.
 package final class ChaosRun {
@@ -68,7 +69,7 @@ package final class ChaosRun {
                     """
                     \(error)
                     seed \(options.seed), round \(report.rounds + 1); data dirs and logs are kept \
-                    in \(cluster.folder.url.path)
+                    in \(cluster.folder.path)
                     """)
             }
         }

@@ -44,10 +44,9 @@ package final class DamageTrials {
         }
     }
 
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
     private let original: String
-    private let port: Int
-    private let arguments: [String]
+    private let setup: MemberSetup
     private var files: [File] = []
     /// All keys of the undamaged data dir.
     private var expected = ""
@@ -79,31 +78,24 @@ package final class DamageTrials {
         try trials.checkOriginals()
         guard report.bad.isEmpty else {
             trials.folder.isKept = true
-            throw ChaosError("\(report.summary)\nthe dirs are kept in \(trials.folder.url.path)")
+            throw ChaosError("\(report.summary)\nthe dirs are kept in \(trials.folder.path)")
         }
         return report
     }
 
     private init() throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         original = folder.path("original")
-        let ports = try FreePorts.take(2)
-        port = ports[0]
-        let (client, peer) = ("http://127.0.0.1:\(ports[0])", "http://127.0.0.1:\(ports[1])")
-        arguments = [
-            "--name", "m1", "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--initial-cluster", "m1=\(peer)", "--heartbeat-interval", "10", "--election-timeout",
-            "100", "--snapshot-count", "300", "--max-snapshots", "3", "--scrub-interval", "0",
-            // Without a history, as past values would fill the snapshots.
-            "--history-events", "20",
-        ]
+        setup = try MemberSetup(in: folder)
     }
 
     private func start(_ dataDirectory: String) throws -> KvdProcess {
-        try KvdProcess(
-            arguments: ["--data-dir", dataDirectory] + arguments, clientPort: port,
-            logPath: folder.path("log"))
+        try setup.start(adding: [
+            "--data-dir", dataDirectory, "--heartbeat-interval", "10", "--election-timeout", "100",
+            "--snapshot-count", "300", "--max-snapshots", "3", "--scrub-interval", "0",
+            // Without a history, as past values would fill the snapshots.
+            "--history-events", "20",
+        ])
     }
 
     // MARK: The dir
@@ -113,7 +105,7 @@ package final class DamageTrials {
     private func fill(_ random: inout SplitMix64) throws {
         let process = try start(original)
         try process.waitReady()
-        let client = try HTTPConnection(port: port)
+        let client = try HTTPConnection(port: setup.clientPort)
         func put(_ key: String, _ value: String) throws {
             let answer = try client.request("PUT", "/v2/keys\(key)", form: "value=\(value)")
             guard answer.status < 300 else { throw ChaosError("a write failed: \(answer.text)") }
@@ -128,8 +120,7 @@ package final class DamageTrials {
             }
         }
         expected = try shown(by: client)
-        process.kill(SIGKILL)
-        process.wait()
+        process.stop(SIGKILL)
         files = try Self.list(original)
         guard files.count(where: { $0.path.hasSuffix(".wal") }) >= 2,
             files.contains(where: { $0.path.hasSuffix(".ksnap") })
@@ -225,19 +216,18 @@ package final class DamageTrials {
 
     private func check(_ process: KvdProcess) throws -> Outcome {
         defer {
-            process.kill(SIGKILL)
-            process.wait()
+            process.stop(SIGKILL)
         }
         var isServing = false
         try waitUntil("it serves or ends; its log:\n\(process.log)", within: Chaos.settlingTime) {
             guard process.isRunning else { return true }
-            let answer = try? HTTPConnection(port: port).request(
+            let answer = try? HTTPConnection(port: setup.clientPort).request(
                 "PUT", "/v2/keys/_ready", form: "value=1")
             isServing = answer.map { $0.status < 300 } ?? false
             return isServing
         }
         guard isServing else { return check(end: process.wait(), process.log) }
-        let found = try shown(by: try HTTPConnection(port: port))
+        let found = try shown(by: try HTTPConnection(port: setup.clientPort))
         guard found != expected else { return .recovered }
         return .silentLoss("it serves \(found.utf8.count) bytes, and not what it had")
     }

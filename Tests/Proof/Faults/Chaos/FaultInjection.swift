@@ -180,7 +180,9 @@ struct FaultInjection {
     /// Fills the small disk, and writes until the log needs more space.
     private func fillDisk() throws -> String {
         guard let disk = cluster.smallDisk,
-            let member = cluster.members.first(where: { $0.dataDirectory.hasPrefix(disk.path) })
+            let member = cluster.members.first(where: {
+                $0.setup.dataDirectory.hasPrefix(disk.path)
+            })
         else { return " (its member is gone)" }
         try during { try disk.fill() }
         let value = String(repeating: "full ", count: 100_000)

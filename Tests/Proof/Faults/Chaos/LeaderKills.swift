@@ -40,8 +40,7 @@ package enum LeaderKills {
             if gap > bar { say("kill \(number): \(gap.milliseconds) ms\n\(logs(of: cluster))") }
             if number % 20 == 0 { say("\(number) kills: \(line(gaps))") }
             let restartedAt = ClientLoad.now
-            try cluster.start(leader)
-            try cluster.waitReady()
+            try cluster.startAndWait(leader)
             settling.add(.nanoseconds(Int64(ClientLoad.now - restartedAt)))
         }
         return """
@@ -66,19 +65,15 @@ package enum LeaderKills {
     }
 
     private static func leader(of cluster: KvdCluster) throws -> Int {
-        var found: Int?
-        try waitUntil("a leader that all know", within: Chaos.settlingTime) {
+        try waitFor("a leader that all know", within: Chaos.settlingTime) { () -> Int? in
             let names = Set(
                 cluster.clientPorts.map {
                     try? HTTPConnection(port: $0).request("GET", "/v2/members/leader")
                         .json["name"] as? String
                 })
-            guard names.count == 1, let name = names.first ?? nil else { return false }
-            found = Int(name.dropFirst()).map { $0 - 1 }
-            return found != nil
+            guard names.count == 1, let name = names.first ?? nil else { return nil }
+            return Int(name.dropFirst()).map { $0 - 1 }
         }
-        guard let found else { preconditionFailure("waited for it") }
-        return found
     }
 }
 

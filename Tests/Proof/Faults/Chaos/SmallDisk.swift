@@ -1,7 +1,6 @@
 import Foundation
-package import ProcessSupport
 import Synchronization
-import TestSupport
+package import TestSupport
 
 /// A small tmpfs that a test can fill. Only root can mount one.
 package final class SmallDisk {
@@ -23,7 +22,7 @@ package final class SmallDisk {
 
     /// Returns nil where mounting is not permitted.
     package static func mount(
-        in folder: TemporaryFolder, megabytes: Int = usualMegabytes
+        in folder: TemporaryDirectory, megabytes: Int = usualMegabytes
     ) -> SmallDisk? {
         let path = folder.path("small-disk")
         guard getuid() == 0, mkdir(path, 0o700) == 0,

@@ -167,13 +167,9 @@ final class V3Observers: Sendable {
 
     private static func list(_ folder: String, _ cluster: ChaosCluster) throws -> RangeResponse {
         let range = KeyRange(prefix: Array("\(folder)/".utf8))
-        var found: RangeResponse?
-        try cluster.wait("a list of \(folder)") {
-            found = call(
-                "KV/Range", RangeRequest(key: range.key, rangeEnd: range.end), cluster.members[0])
-            return found != nil
+        return try cluster.find("a list of \(folder)") { () -> RangeResponse? in
+            call("KV/Range", RangeRequest(key: range.key, rangeEnd: range.end), cluster.members[0])
         }
-        return found ?? RangeResponse()
     }
 
     /// Returns nil after an error.

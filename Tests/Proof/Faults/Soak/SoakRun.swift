@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import TestSupport
 
 /// A run from start to report, on one thread.
 package final class SoakRun {
@@ -34,8 +35,7 @@ package final class SoakRun {
 
     /// Throws `Soak.Failed` if a member fails.
     package func run() throws -> SoakReport {
-        try cluster.startAll()
-        try cluster.waitReady()
+        try cluster.started()
         let load = SoakLoad(ports: cluster.clientPorts)
         load.start(clients: 3, watchers: 6, seed: options.seed)
         defer { load.stop() }

@@ -1,6 +1,4 @@
 import ArgumentParser
-import BenchSuite
-import FoundationEssentials
 import LoadGenerator
 
 extension V3Plan.Kind: ExpressibleByArgument {}
@@ -59,15 +57,12 @@ struct LoadV3: ParsableCommand {
     }
 
     func run() throws {
-        let report = try explained { () throws(BenchError) in
-            let run = try V3Run(plan)
-            // While this exists, Ctrl-C ends the load and not the process.
-            let signals = try BenchRun(takesSignals: true) { _ in }
-            if plan.readsKeys, preload.preload { try run.preload() }
-            let report = try run.measure()
-            _ = consume signals
-            return report
-        }
+        let run = try V3Run(plan)
+        // While this exists, Ctrl-C ends the load and not the process.
+        let signals = try BenchRun(takesSignals: true)
+        if plan.readsKeys, preload.preload { try run.preload() }
+        let report = try run.measure()
+        _ = consume signals
         print(json ? report.json : report.text)
         if report.requests == 0 { throw ExitCode.failure }
     }
@@ -96,36 +91,27 @@ struct CompareV3: ParsableCommand {
     @Option(help: "How often each load is measured. The medians count.")
     var rounds = 3
     @Option(help: "The store of lone-get, range and restart, as KEYSxBYTES.")
-    var size = V3Comparison().largeStore
+    var size = StoreSize(keys: 1_000_000, valueSizeBytes: 1024)
     @Option(help: "A further server: a program that takes etcd's flags, and flags for it.")
     var peer: [String] = []
     @OptionGroup var results: ResultOptions
 
-    func validate() throws {
-        guard rounds > 0 else { throw ValidationError("--rounds takes 1 or more.") }
-        guard seconds > 0, seconds <= 3600 else {
-            throw ValidationError("--seconds takes more than 0, and at most 3600.")
-        }
-    }
+    func validate() throws { try validateLoads(rounds: rounds, seconds: seconds) }
 
     func run() throws {
-        var comparison = V3Comparison()
-        if !rows.isEmpty { comparison.trials = rows }
-        (comparison.load, comparison.warmup) = (.seconds(seconds), .seconds(min(1, seconds / 2)))
-        (comparison.roundCount, comparison.largeStore) = (rounds, size)
-        try explained { () throws(BenchError) in
-            let testbed = try Testbed()
-            let origin = MachineFacts(folder: testbed.folder).origin(
-                date: Date.now.formatted(.iso8601.year().month().day()), command: command)
-            let outcome = try comparison.run(
-                ServerProgram.chosenForV3(peers: peer), on: testbed, report: Console.note)
-            let text = "\(origin)\n\n\(outcome.table)"
-            print(text)
-            guard results.publish else { return }
-            try outcome.draw(in: "\(results.root)/Benchmarks/results/published")
-            let image = "![kvd against etcd](../Benchmarks/results/published/v3.svg)"
-            try results.fillPage("v3", with: "\(text)\n\n\(image)")
-        }
+        let comparison = V3Comparison(
+            trials: rows.isEmpty ? V3Trial.allCases : rows, load: .seconds(seconds),
+            warmup: .seconds(min(1, seconds / 2)), roundCount: rounds, largeStore: size)
+        let testbed = try Testbed()
+        let origin = MachineFacts(folder: testbed.folder).origin(command: command)
+        let outcome = try comparison.run(
+            ServerProgram.chosenForV3(peers: peer), on: testbed, report: Console.note)
+        let text = "\(origin)\n\n\(outcome.table)"
+        print(text)
+        guard results.publish else { return }
+        try outcome.draw(in: "\(results.root)/Benchmarks/results/published")
+        let image = "![kvd against etcd](../Benchmarks/results/published/v3.svg)"
+        try results.fillPage("v3", with: "\(text)\n\n\(image)")
     }
 
     private var command: String {

@@ -17,13 +17,11 @@ package enum FreePorts {
             // Gives up after many attempts, if nearly all ports are taken.
             for _ in 0..<10_000 where ports.count < count {
                 let port = Int.random(in: range)
-                guard !taken.contains(port), lock(port), canListen(on: port) else { continue }
+                guard !taken.contains(port), lock(port), Socket.isFree(port) else { continue }
                 taken.insert(port)
                 ports.append(port)
             }
-            guard ports.count == count else {
-                throw HarnessError("no free port")
-            }
+            guard ports.count == count else { throw SocketError(call: "bind", code: EADDRINUSE) }
             return ports
         }
     }
@@ -44,11 +42,4 @@ package enum FreePorts {
     }
 
     private static let lockFile = open("/tmp/kvd-test-ports", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
-
-    private static func canListen(on port: Int) -> Bool {
-        // A process that another test starts meanwhile must not keep the port.
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        defer { close(socket) }
-        return LoopbackAddress.with(port: port) { bind(socket, $0, $1) == 0 }
-    }
 }

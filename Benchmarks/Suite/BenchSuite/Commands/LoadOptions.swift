@@ -1,5 +1,5 @@
-internal import ArgumentParser
-internal import LoadGenerator
+import ArgumentParser
+import LoadGenerator
 
 extension KeyOrder: ExpressibleByArgument {}
 extension BenchPlan.WatchMode: ExpressibleByArgument {}
@@ -8,6 +8,13 @@ extension ValueKind: ExpressibleByArgument {}
 struct ValueOptions: ParsableArguments {
     @Option(help: "half: values compress to about half. repeated: all values are the same text.")
     var values = ValueKind.half
+
+    /// Returns the command that repeats a run, for the docs.
+    func command(_ words: [String], peers: [String]) -> String {
+        let own = values == .half ? [] : ["--values \(values.rawValue)"]
+        return (["Scripts/bench"] + words + own + peers.map { "--peer '\($0)'" }).joined(
+            separator: " ")
+    }
 }
 
 struct PreloadOptions: ParsableArguments {
@@ -62,34 +69,26 @@ struct LoadOptions: ParsableArguments {
         }
     }
 
-    /// Runs the load and prints the results. Throws `ExitCode` if the load cannot start or no
+    /// Runs the load and prints the results. Throws if the load cannot start or no
     /// request succeeds.
     func run(
         _ kind: BenchPlan.Kind, preload: Bool = false,
         adjust: (inout BenchPlan) -> Void = { _ in }
     ) throws {
         let showsProgress = progress || Console.isTerminal
-        let result = try explained { () throws(BenchError) -> BenchResult? in
-            var plan = try plan(kind)
-            adjust(&plan)
-            try plan.validate()
-            if targetLeader {
-                plan.endpoints = [try LeaderLookup.leader(of: plan.endpoints)]
+        var plan = try plan(kind)
+        adjust(&plan)
+        try plan.validate()
+        if targetLeader { plan.endpoints = [try LeaderLookup.leader(of: plan.endpoints)] }
+        let run = try BenchRun(takesSignals: true) { if showsProgress { Console.show($0) } }
+        if preload {
+            if showsProgress { Console.note("writing \(plan.keyCount) keys first") }
+            guard try run.preload(plan) != nil else {
+                Console.note("interrupted before the run began")
+                throw ExitCode.failure
             }
-            let run = try BenchRun(takesSignals: true) { progress in
-                if showsProgress { Console.show(progress) }
-            }
-            if preload {
-                if showsProgress { Console.note("writing \(plan.keyCount) keys first") }
-                guard try run.preload(plan) != nil else { return nil }
-            }
-            return try run(plan)
         }
-        guard let result else {
-            Console.note("interrupted before the run began")
-            throw ExitCode.failure
-        }
-        let report = BenchReport(result)
+        let report = BenchReport(try run(plan))
         print(json ? report.json : report.text)
         if report.requests == 0 {
             Console.note("nothing succeeded: \(report.reasonForNothing)")

@@ -1,12 +1,14 @@
 import Foundation
 import Synchronization
 
-/// Proxies the connections between members, and lets a test disturb them.
+/// Proxies the connections between members. A test disturbs them, and a benchmark delays them.
 ///
 /// Each member gets an address of the proxy's, which it advertises to the others. The proxy
 /// forwards connections by the rules of their links (`LinkRule`), and can damage snapshots on their
 /// way (`TransferFault`). It knows a caller by the `X-Server-From` of its first request, and
-/// forwards nothing before that. One thread serves all connections, with `poll`.
+/// forwards nothing before that. One thread serves all connections.
+///
+/// It needs neither root nor a kernel with netem. It adds no delay to a handshake.
 package final class PeerProxy: Sendable {
     private struct Shared {
         var listeners: [Listener] = []
@@ -25,13 +27,14 @@ package final class PeerProxy: Sendable {
     private let wakeWrite: Int32
     private let ended = DispatchGroup()
 
-    package init() throws {
+    /// - Parameter delay: of each direction of every connection, instead of the links' rules.
+    package init(delay: Duration? = nil) throws(SocketError) {
         var ends: [Int32] = [0, 0]
-        guard pipe(&ends) == 0 else {
-            throw HarnessError("pipe: errno \(errno)")
-        }
+        guard pipe(&ends) == 0 else { throw SocketError(call: "pipe", code: errno) }
         (wakeRead, wakeWrite) = (ends[0], ends[1])
-        for end in ends { Sockets.makeNonBlocking(end) }
+        for end in ends { Socket.makeNonBlocking(end) }
+        let rule = delay.map { LinkRule(delay: Int64($0 / .nanoseconds(1))) }
+        table.change { $0.commonRule = rule }
         ended.enter()
         Thread.detachNewThread { [self, table, wakeRead, ended] in
             var loop = ProxyLoop(table: table, wake: wakeRead)
@@ -56,14 +59,13 @@ package final class PeerProxy: Sendable {
     }
 
     /// Forwards connections to a member that listens on `peerPort`. Returns the port to advertise.
-    package func listen(for member: Int, at peerPort: Int) throws -> Int {
-        let socket = try Sockets.listen()
-        Sockets.makeNonBlocking(socket)
+    package func listen(for member: Int, at peerPort: Int) throws(SocketError) -> Int {
+        let socket = try Socket.listening(at: Socket.loopback(0))
         shared.withLock {
             $0.listeners.append(Listener(socket: socket, member: member, peerPort: peerPort))
         }
         wake()
-        return Sockets.port(of: socket)
+        return Socket.port(of: socket)
     }
 
     /// - Parameter id: as in `/v2/members`.
@@ -111,6 +113,13 @@ struct ProxyLoop {
 
     static let millisecond: Int64 = 1_000_000
 
+    /// A delay can be shorter than the millisecond of `poll`. Swift's Glibc module omits `ppoll`.
+    private static let ppoll = unsafeBitCast(
+        dlsym(nil, "ppoll"),
+        to: (@convention(c) (
+            UnsafeMutablePointer<pollfd>, nfds_t, UnsafePointer<timespec>, UnsafeRawPointer?
+        ) -> Int32).self)
+
     init(table: LinkTable, wake: Int32) { (self.table, self.wake) = (table, wake) }
 
     mutating func close() {
@@ -130,9 +139,12 @@ struct ProxyLoop {
         waits += listeners.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
         for connection in connections { waits += connection.waits(content, now) }
         let due = connections.compactMap { $0.nextDue(content, now) }.min()
-        let timeout = due.map { max(1, min(100, ($0 - now) / Self.millisecond + 1)) } ?? 100
-        guard poll(&waits, nfds_t(waits.count), Int32(timeout)) > 0 else { return }
-        if waits[0].revents != 0 { Sockets.drain(wake) }
+        let pause = min(max(0, (due ?? .max) - now), 100 * Self.millisecond)
+        var timeout = timespec(tv_sec: 0, tv_nsec: Int(pause))
+        let count = nfds_t(waits.count)
+        guard Self.ppoll(&waits, count, &timeout, nil) > 0 else { return }
+        var signals: UInt64 = 0
+        if waits[0].revents != 0 { _ = read(wake, &signals, 8) }
         let latest = Self.now
         let first = 1 + listeners.count
         for (i, connection) in connections.enumerated() {
@@ -144,8 +156,7 @@ struct ProxyLoop {
     }
 
     private mutating func accept(_ listener: PeerProxy.Listener) {
-        while case let socket = Foundation.accept(listener.socket, nil, nil), socket >= 0 {
-            Sockets.prepare(socket)
+        while let socket = Socket.accepted(listener.socket) {
             connections.append(ProxiedConnection(socket, to: listener, table))
         }
     }

@@ -1,8 +1,6 @@
-import BenchSuite
-
-internal import ArgumentParser
-internal import LoadGenerator
-internal import FoundationEssentials
+import ArgumentParser
+import LoadGenerator
+import FoundationEssentials
 
 /// Where the suite's results and the page that shows one of them are.
 struct ResultOptions: ParsableArguments {
@@ -78,25 +76,21 @@ struct RunSuite: ParsableCommand {
 
     func run() throws {
         let length = smoke ? ["--smoke"] : quick ? ["--quick"] : []
-        let values = content.values == .half ? [] : ["--values \(content.values.rawValue)"]
-        let command = ["Scripts/bench"] + length + values + peer.map { "--peer '\($0)'" }
-        try explained { () throws(BenchError) in
-            let servers = try ServerProgram.chosen(peers: peer)
-            let settings = smoke ? SuiteSettings.smoke : quick ? .quick : .full
-            var progress = SuiteProgress(
-                expectedSeconds: settings.expectedSeconds * servers.count / 2)
-            let suite = try Suite(
-                servers, settings: settings, command: command.joined(separator: " "),
-                testbed: Testbed(valueKind: content.values)
-            ) { progress.show($0) }
-            try suite.run()
-            progress.end()
-            let folder = try results.newFolder(suite.result)
-            try suite.write(to: folder)
-            try results.show(suite.result, in: folder)
-            print(SuiteReport(suite.result, images: "").summary)
-            print("\nTables, plots and raw histograms: \(folder)")
-        }
+        let servers = try ServerProgram.chosen(peers: peer)
+        let settings = smoke ? SuiteSettings.smoke : quick ? .quick : .full
+        var progress = SuiteProgress(
+            expectedSeconds: settings.expectedSeconds * servers.count / 2)
+        let suite = try Suite(
+            servers, settings: settings, command: content.command(length, peers: peer),
+            testbed: Testbed(valueKind: content.values)
+        ) { progress.show($0) }
+        try suite.run()
+        progress.end()
+        let folder = try results.newFolder(suite.result)
+        try suite.write(to: folder)
+        try results.show(suite.result, in: folder)
+        print(SuiteReport(suite.result, images: "").summary)
+        print("\nTables, plots and raw histograms: \(folder)")
     }
 }
 
@@ -108,8 +102,6 @@ struct Report: ParsableCommand {
     @OptionGroup var results: ResultOptions
 
     func run() throws {
-        try explained { () throws(BenchError) in
-            try results.show(SuiteResult(folder: folder), in: folder)
-        }
+        try results.show(SuiteResult(folder: folder), in: folder)
     }
 }

@@ -1,8 +1,6 @@
-import BenchSuite
-
-internal import ArgumentParser
-internal import LoadGenerator
-internal import FoundationEssentials
+import ArgumentParser
+import CEpoll
+import LoadGenerator
 
 /// Numbers separated by commas.
 struct NumberList: ExpressibleByArgument {
@@ -68,26 +66,30 @@ struct Compare: ParsableCommand {
     }
 
     func run() throws {
-        var comparison = ServerComparison()
-        comparison.load = .seconds(seconds)
-        comparison.warmup = .seconds(warmup)
-        comparison.roundCount = rounds
-        comparison.memberCounts = Int(members).map { [$0] } ?? [1, 3]
-        comparison.connectionCounts = connections.numbers
-        comparison.kinds = ops.kinds
-        comparison.valueSizeBytes = valueSize
-        comparison.keyCount = keys
-        comparison.loadsAllMembers = spread
-        try explained { () throws(BenchError) in
-            let testbed = try Testbed(valueKind: content.values)
-            let machine = MachineFacts(folder: testbed.folder).text
-            let servers = try ServerProgram.chosen()
-            let result = try comparison.run(servers, on: testbed, report: Console.note)
-            print("\(machine); medians of \(rounds), \(seconds) s each")
-            print(result.table)
-            try result.write(to: out, machine: machine)
-            Console.note("everything is in \(out)")
+        let testbed = try Testbed(valueKind: content.values)
+        let machine = MachineFacts(folder: testbed.folder).text
+        let servers = try ServerProgram.chosen()
+        var runs: [Comparison.Run] = []
+        for memberCount in Int(members).map({ [$0] }) ?? [1, 3] {
+            let comparison = ServerComparison(
+                loads: connections.numbers.flatMap { count in ops.kinds.map { ($0, count) } },
+                load: .seconds(seconds), warmup: .seconds(warmup), roundCount: rounds,
+                size: StoreSize(keys: keys, valueSizeBytes: valueSize), memberCount: memberCount,
+                loadsAllMembers: spread)
+            runs += try comparison.run(servers, on: testbed, didLoad: Self.note)
         }
+        let result = Comparison(runs: runs)
+        print("\(machine); medians of \(rounds), \(seconds) s each")
+        print(result.table)
+        try result.write(to: out, machine: machine)
+        Console.note("everything is in \(out)")
+    }
+
+    private static func note(_ run: Comparison.Run) {
+        Console.note(
+            "round \(run.round)  \(run.members) member(s)  \(run.server)  \(run.result.benchmark)  "
+                + "\(run.result.config.connections) connections: "
+                + "\(decimals(run.result.requestsPerSecond, 0)) req/s")
     }
 }
 
@@ -105,15 +107,19 @@ struct TestGenerator: ParsableCommand {
     var pipelines = NumberList([1, 16])
 
     func run() throws {
-        var test = GeneratorTest()
-        test.load = .seconds(seconds)
-        test.roundCount = rounds
-        test.connectionCounts = connections.numbers
-        test.pipelineDepths = pipelines.numbers
-        try explained { () throws(BenchError) in
-            // The generator is what is measured here, so it is busy.
-            try test.run(on: Testbed()) { report in
-                let lines = report.text.split(separator: "\n")
+        let testbed = try Testbed()
+        // The generator and the server get a core each, if there are two.
+        try TrivialServer.running(onCore: 0) { endpoint throws(BenchError) in
+            // Threads that are started from now on inherit it.
+            kvd_bench_bind_to_core(1)
+            var plan = BenchPlan(.put, [endpoint])
+            (plan.limit, plan.warmup) = (.duration(.seconds(seconds)), .seconds(1))
+            let loads = connections.numbers.flatMap { count in pipelines.numbers.map { (count, $0) }
+            }
+            for turn in Turn.all(of: [endpoint], loads: loads, roundCount: rounds) {
+                (plan.connectionCount, plan.pipelineDepth) = turn.load
+                let lines = BenchReport(try testbed.load(plan)).text.split(separator: "\n")
+                // The generator is what is measured here, so it is busy.
                 print(lines.filter { !$0.hasPrefix("note: the gen") }.joined(separator: "\n"))
             }
         }
@@ -134,16 +140,11 @@ struct Snapshot: ParsableCommand {
     @OptionGroup var content: ValueOptions
 
     func run() throws {
-        var comparison = SnapshotComparison()
-        comparison.keyCount = keys
-        comparison.ratePerSecond = rate
-        comparison.load = .seconds(seconds)
-        comparison.snapshotCount = rounds
-        try explained { () throws(BenchError) in
-            let outcome = try comparison.run(
-                .kvd, on: Testbed(valueKind: content.values), report: Console.note)
-            print(outcome.text)
-        }
+        let comparison = SnapshotComparison(
+            keyCount: keys, ratePerSecond: rate, load: .seconds(seconds), snapshotCount: rounds)
+        let outcome = try comparison.run(
+            .kvd, on: Testbed(valueKind: content.values), report: Console.note)
+        print(outcome.text)
     }
 }
 
@@ -163,15 +164,11 @@ struct TLS: ParsableCommand {
     @OptionGroup var results: ResultOptions
 
     func run() throws {
-        var comparison = TLSComparison()
-        comparison.load = .seconds(seconds)
-        comparison.roundCount = rounds
-        comparison.connectionCount = connections
-        try explained { () throws(BenchError) in
-            let table = try comparison.run(
-                ServerProgram.chosen(), on: Testbed(), report: Console.note)
-            print(table)
-            try results.fillPage("tls", with: table)
-        }
+        let comparison = TLSComparison(
+            load: .seconds(seconds), roundCount: rounds, connectionCount: connections)
+        let table = try comparison.run(
+            ServerProgram.chosen(), on: Testbed(), report: Console.note)
+        print(table)
+        try results.fillPage("tls", with: table)
     }
 }

@@ -1,13 +1,17 @@
-import BenchSuite
-
-internal import ArgumentParser
-internal import LoadGenerator
-internal import FoundationEssentials
+import ArgumentParser
+import LoadGenerator
 
 extension StoreSize: ExpressibleByArgument {
-    package init?(argument: String) { self.init(argument) }
+    init?(argument: String) { self.init(argument) }
 
-    package var defaultValueDescription: String { text }
+    var defaultValueDescription: String { text }
+}
+
+func validateLoads(rounds: Int, seconds: Double) throws {
+    guard rounds > 0 else { throw ValidationError("--rounds takes 1 or more.") }
+    guard seconds > 0, seconds <= 3600 else {
+        throw ValidationError("--seconds takes more than 0, and at most 3600.")
+    }
 }
 
 /// The options of the commands that run one part of the suite and print its table.
@@ -20,19 +24,14 @@ struct TrialOptions: ParsableArguments {
     /// - Parameter words: the command's name, which is also that of its section of the docs, and
     ///   its own options.
     func run(
-        _ words: [String], _ table: ([ServerProgram], Testbed) throws(BenchError) -> String
+        _ words: [String], _ table: ([ServerProgram], Testbed) throws -> String
     ) throws {
-        let values = content.values == .half ? [] : ["--values \(content.values.rawValue)"]
-        let command = ["Scripts/bench"] + words + values + peer.map { "--peer '\($0)'" }
-        try explained { () throws(BenchError) in
-            let testbed = try Testbed(valueKind: content.values)
-            let origin = MachineFacts(folder: testbed.folder).origin(
-                date: Date.now.formatted(.iso8601.year().month().day()),
-                command: command.joined(separator: " "))
-            let text = "\(origin)\n\n\(try table(ServerProgram.kvd(with: peer), testbed))"
-            print(text)
-            try results.fillPage(words[0], with: text)
-        }
+        let testbed = try Testbed(valueKind: content.values)
+        let origin = MachineFacts(folder: testbed.folder).origin(
+            command: content.command(words, peers: peer))
+        let text = "\(origin)\n\n\(try table(ServerProgram.kvd(with: peer), testbed))"
+        print(text)
+        try results.fillPage(words[0], with: text)
     }
 }
 
@@ -44,8 +43,7 @@ struct Restart: ParsableCommand {
     @OptionGroup var trial: TrialOptions
 
     func run() throws {
-        try trial.run(["restart", "--sizes"] + sizes.map(\.text)) {
-            servers, testbed throws(BenchError) in
+        try trial.run(["restart", "--sizes"] + sizes.map(\.text)) { servers, testbed in
             RestartTrials.table(
                 try RestartTrials(sizes: sizes).run(servers, on: testbed, report: Console.note))
         }
@@ -65,8 +63,7 @@ struct CatchUp: ParsableCommand {
     func run() throws {
         let trials = CatchUpTrials(size: size, gaps: behind.numbers)
         try trial.run(["catch-up", "--size", size.text, "--behind", behind.defaultValueDescription])
-        {
-            servers, testbed throws(BenchError) in
+        { servers, testbed in
             CatchUpTrials.table(try trials.run(servers, on: testbed, report: Console.note))
         }
     }
@@ -88,26 +85,22 @@ struct Distance: ParsableCommand {
     @OptionGroup var trial: TrialOptions
 
     func validate() throws {
-        guard rounds > 0 else { throw ValidationError("--rounds takes 1 or more.") }
-        guard seconds > 0, seconds <= 3600 else {
-            throw ValidationError("--seconds takes more than 0, and at most 3600.")
-        }
+        try validateLoads(rounds: rounds, seconds: seconds)
         guard roundTrips.numbers.allSatisfy({ $0 <= 300 }) else {
             throw ValidationError("--round-trips takes at most 300: elections need three in 1 s.")
         }
     }
 
     func run() throws {
-        var trials = DistanceTrials(
+        let trials = DistanceTrials(
             roundTripMilliseconds: roundTrips.numbers, connectionCounts: connections.numbers,
-            load: .seconds(seconds), roundCount: rounds)
-        trials.kinds = ops.kinds
+            kinds: ops.kinds, load: .seconds(seconds), roundCount: rounds)
         let words = [
             "distance", "--round-trips", roundTrips.defaultValueDescription, "--connections",
             connections.defaultValueDescription, "--ops", ops.defaultValueDescription, "--seconds",
             "\(seconds)", "--rounds", "\(rounds)",
         ]
-        try trial.run(words) { servers, testbed throws(BenchError) in
+        try trial.run(words) { servers, testbed in
             DistanceTrials.table(try trials.run(servers, on: testbed, report: Console.note))
         }
     }

@@ -9,7 +9,7 @@ final class ProxiedConnection {
     /// The id that the caller sent. Its number may become known later.
     private var callerID: String?
     private var caller: Int?
-    private var isNamed = false
+    private var isNamed: Bool
     private var isConnecting = false
     private(set) var isClosed = false
     /// From the caller to the target, and back.
@@ -23,6 +23,7 @@ final class ProxiedConnection {
 
     init(_ socket: Int32, to listener: PeerProxy.Listener, _ table: LinkTable) {
         (near, self.listener, self.table) = (socket, listener, table)
+        isNamed = table.now.commonRule != nil
     }
 
     deinit { close() }
@@ -80,7 +81,7 @@ final class ProxiedConnection {
     ) {
         let (forthRule, backRule) = rules(content)
         if isConnecting, farWait.revents != 0 {
-            guard Sockets.hasConnected(far) else { return close() }
+            guard Socket.pendingError(far) == 0 else { return close() }
             isConnecting = false
         }
         if nearWait.revents & Int16(POLLIN | POLLHUP | POLLERR) != 0 {
@@ -118,106 +119,8 @@ final class ProxiedConnection {
     }
 
     private func dial() {
-        guard let socket = Sockets.connect(to: listener.peerPort) else { return close() }
+        let address = Socket.loopback(listener.peerPort)
+        guard let socket = try? Socket.connecting(to: address) else { return close() }
         (far, isConnecting) = (socket, true)
-    }
-}
-
-/// The bytes in flight in one direction of a connection.
-struct Pump {
-    private var queue: [(due: Int64, bytes: [UInt8])] = []
-    private var sent = 0
-    private(set) var sentBytes = 0
-    private(set) var queuedBytes = 0
-    private(set) var hasEnded = false
-    var fault = TransferFault.none
-    /// The bytes that a throttled link may still send, as of `allowanceAt`.
-    private var allowance = 0
-    private var allowanceAt: Int64 = 0
-
-    private static let queuedMax = 1 << 20
-    private static let chunk = 65_536
-
-    var isOver: Bool { hasEnded && queue.isEmpty }
-    var waitingBytes: [UInt8] { queue.flatMap(\.bytes) }
-
-    func wantsBytes(_ rule: LinkRule) -> Bool {
-        rule.passage == .open && !hasEnded && queuedBytes < Self.queuedMax
-    }
-
-    func hasDue(_ rule: LinkRule, _ now: Int64) -> Bool {
-        guard rule.passage == .open, let first = queue.first else { return false }
-        return first.due <= now && room(rule, now) > 0
-    }
-
-    func nextDue(_ rule: LinkRule, _ now: Int64) -> Int64? {
-        guard rule.passage == .open, let first = queue.first else { return nil }
-        return first.due > now ? first.due : now + 5 * ProxyLoop.millisecond
-    }
-
-    /// Delays the queued bytes.
-    mutating func hold(for nanoseconds: Int64) {
-        for i in queue.indices { queue[i].due += nanoseconds }
-    }
-
-    /// Returns false if the connection is broken.
-    mutating func read(_ socket: Int32, _ rule: LinkRule, _ now: Int64) -> Bool {
-        var buffer = [UInt8](repeating: 0, count: Self.chunk)
-        let count = recv(socket, &buffer, buffer.count, 0)
-        if count < 0 { return errno == EAGAIN || errno == EINTR }
-        guard count > 0 else {
-            hasEnded = true
-            return true
-        }
-        queue.append((now + rule.delayNanoseconds, Array(buffer[..<count])))
-        queuedBytes += count
-        return true
-    }
-
-    /// Returns false if the connection is broken, or a fault ends it.
-    mutating func write(_ socket: Int32, _ rule: LinkRule, _ now: Int64) -> Bool {
-        while hasDue(rule, now) {
-            (allowance, allowanceAt) = (allowance(rule, now), now)
-            let wanted = min(queue[0].bytes.count - sent, room(rule, now))
-            if case .flip(at: sentBytes..<(sentBytes + wanted)) = fault { flip() }
-            let count = queue[0].bytes.withUnsafeBytes {
-                send(socket, $0.baseAddress! + sent, wanted, Int32(MSG_NOSIGNAL))
-            }
-            if count < 0 { return errno == EAGAIN || errno == EINTR }
-            sent += count
-            sentBytes += count
-            queuedBytes -= count
-            if rule.bytesPerSecond != nil { allowance -= count }
-            if sent == queue[0].bytes.count {
-                queue.removeFirst()
-                sent = 0
-            } else if count < wanted {
-                return true
-            }
-        }
-        return fault != .cut(after: sentBytes)
-    }
-
-    private mutating func flip() {
-        guard case .flip(let place) = fault else { return }
-        queue[0].bytes[sent + place - sentBytes] ^= 16
-        fault = .none
-    }
-
-    /// How many bytes may be sent now, by the rule and the fault.
-    private func room(_ rule: LinkRule, _ now: Int64) -> Int {
-        let allowed = allowance(rule, now)
-        return switch fault {
-        case .cut(let end), .stall(let end): min(allowed, end - sentBytes)
-        case .none, .flip: allowed
-        }
-    }
-
-    private func allowance(_ rule: LinkRule, _ now: Int64) -> Int {
-        guard let rate = rule.bytesPerSecond else { return Self.chunk }
-        let second = 1000 * ProxyLoop.millisecond
-        let passed = min(now - allowanceAt, second)
-        let burst = max(1500, rate / 10)
-        return min(burst, allowance + Int(passed * Int64(rate) / second))
     }
 }

@@ -1,7 +1,5 @@
-import BenchSuite
-
-internal import LoadGenerator
-internal import Glibc
+import LoadGenerator
+import Glibc
 
 /// Standard error: notes and the progress line. Standard output is for results.
 enum Console {

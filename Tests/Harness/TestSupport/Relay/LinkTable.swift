@@ -50,9 +50,12 @@ final class LinkTable: Sendable {
         /// Bytes that each transfer has sent through the proxy, with its request's head.
         var transferredBytes: [Int] = []
         var areTransfersReleased = false
+        /// Replaces all rules, so that callers need not be known.
+        var commonRule: LinkRule?
 
         /// A caller without a number has no link, and so no rule.
         func rule(from: Int?, to: Int?) -> LinkRule {
+            if let commonRule { return commonRule }
             guard let from, let to else { return LinkRule() }
             return rules[Link(from: from, to: to)] ?? LinkRule()
         }
