@@ -3,6 +3,7 @@ package import Cluster
 import LogOutput
 import Logging
 package import NIOCore
+package import Sockets
 import TextFormats
 
 /// `--discovery-srv`: the initial members from a domain's SRV records.
@@ -17,19 +18,8 @@ import TextFormats
 /// in the order of the records. So names differ between members, but ids do not, because they are
 /// hashes of URLs. Source: `reference/discovery.md` §4.
 package struct SRVDiscovery: Sendable {
+    package typealias Target = ServiceTarget
     package typealias Look = (_ service: String) throws(DNSError) -> [Target]
-
-    /// The content of an SRV record.
-    package struct Target: Equatable, Sendable {
-        package var priority: UInt16
-        package var weight: UInt16
-        package var port: UInt16
-        package var host: String
-
-        package init(priority: UInt16, weight: UInt16, port: UInt16, host: String) {
-            (self.priority, self.weight, self.port, self.host) = (priority, weight, port, host)
-        }
-    }
 
     package struct Found: Sendable {
         package var cluster: InitialCluster
@@ -195,35 +185,5 @@ extension SRVDiscovery {
         guard let server else { return HostResolver.system }
         let resolver = DNSResolver(server, eventLoop: eventLoop)
         return { host in resolver.firstAddress(of: host) ?? HostResolver.system(host) }
-    }
-}
-
-extension DNSResolver {
-    /// - Parameter name: the service's name, which is also tried in the domains of the search list.
-    func targets(of name: String) throws(DNSError) -> [SRVDiscovery.Target] {
-        try search(.srv, name).compactMap { record in
-            // An empty target means that the service is not available (RFC 2782).
-            guard case .service(let priority, let weight, let port, let target) = record,
-                !target.isRoot
-            else { return nil }
-            return SRVDiscovery.Target(
-                priority: priority, weight: weight, port: port, host: "\(target)")
-        }
-    }
-
-    /// Returns a host's first address, IPv4 before IPv6 as in etcd. An IP address is returned as
-    /// is.
-    package func firstAddress(of host: String) -> String? {
-        if let address = try? SocketAddress(ipAddress: host, port: 0) { return address.ipAddress }
-        for kind in [DNSMessage.Kind.a, .aaaa] {
-            guard let records = try? search(kind, host) else { continue }
-            for case .address(let bytes) in records {
-                let packed = ByteBuffer(bytes: bytes)
-                if let address = try? SocketAddress(packedIPAddress: packed, port: 0) {
-                    return address.ipAddress
-                }
-            }
-        }
-        return nil
     }
 }

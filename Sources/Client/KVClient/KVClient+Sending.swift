@@ -19,11 +19,7 @@ struct APIRequest: Sendable {
         var request = HTTPRequest(method, endpoint + path)
         let parameters = [query.encoded, encodedQuery].filter { !$0.isEmpty }
         if !parameters.isEmpty { request.url += "?" + parameters.joined(separator: "&") }
-        if let credentials {
-            let token = Data("\(credentials.user):\(credentials.password)".utf8)
-                .base64EncodedString()
-            request.headers.append(("Authorization", "Basic \(token)"))
-        }
+        if let credentials { request.headers.append(credentials.basicHeader) }
         if let form {
             request.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
             request.body = Array(form.encoded.utf8)

@@ -77,6 +77,11 @@ extension KVClient {
         public init(user: String, password: String) {
             (self.user, self.password) = (user, password)
         }
+
+        /// The header by which the v2 API takes them.
+        package var basicHeader: (name: String, value: String) {
+            ("Authorization", "Basic " + Data("\(user):\(password)".utf8).base64EncodedString())
+        }
     }
 }
 

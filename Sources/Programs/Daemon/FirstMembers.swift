@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import ServerSettings
+import Sockets
 import Storage
 import StorageIO
 import PeerTransport

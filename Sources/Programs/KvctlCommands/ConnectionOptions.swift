@@ -173,11 +173,8 @@ struct ConnectionOptions: ParsableArguments {
     static func credentials(
         _ text: String?, passwordFile: String? = nil
     ) throws -> KVClient.Credentials? {
-        let parts = (text ?? "").utf8
-            .split(separator: UInt8(ascii: ":"), maxSplits: 1, omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
         if let passwordFile {
-            guard let text, parts.count == 1 else {
+            guard let text, !text.utf8.contains(UInt8(ascii: ":")) else {
                 throw CommandError.usage("a password file needs a user's name without a password")
             }
             do {
@@ -189,8 +186,7 @@ struct ConnectionOptions: ParsableArguments {
         }
         guard let text else { return nil }
         // `user add` and `mirror` can ask for two passwords.
-        let password = parts.count > 1 ? parts[1] : Password.askQuietly("(\(text)) Password: ")
-        return KVClient.Credentials(user: parts[0], password: password)
+        return KVClient.Credentials(parsing: text) { Password.askQuietly("(\(text)) Password: ") }
     }
 }
 

@@ -1,3 +1,7 @@
+import Glibc
+import NIOCore
+import Platform
+
 /// Implements the program `kvctl`, which is etcdctl when it is called by that name.
 ///
 ///     Kvctl        the root command, and the exit codes
@@ -12,6 +16,38 @@
 ///     Etcdctl/     the two dialects of etcdctl, which share no syntax or output with the above
 ///     Support/     what all dialects share: streams, prompts, the choice of v2 or v3, and locks
 package enum KvctlCommands {
-    /// Runs a command line without the program's name, and returns the exit code.
-    package static func run(_ words: [String]) async -> Int32 { await Kvctl.run(words) }
+    package static func main() async {
+        // `write` reports a closed pipe with EPIPE.
+        Console.ignoreBrokenPipes()
+        NIOSingletons.groupLoopCountSuggestion = Processors.usableCount
+        let program = arguments.first?.text ?? "kvctl"
+        let words = Array(arguments.dropFirst())
+        let code =
+            if EtcdctlCommands.isSelected(byProgram: program) {
+                await EtcdctlCommands.run(words, program: program)
+            } else {
+                await Kvctl.run(texts(of: words))
+            }
+        Console.finish()
+        exit(code)
+    }
+
+    /// Names and passwords keep their bytes.
+    private static func texts(of words: [CommandWord]) -> [String] {
+        let options = ["-u", "--user", "--other-user"]
+        let isAboutUsers = words.contains("user") || words.contains("role")
+        return zip([""] + words, words).map { previous, word in
+            let isName = options.contains { previous.text == $0 || word.text.hasPrefix($0) }
+            return isAboutUsers || isName ? word.exactText : word.text
+        }
+    }
+
+    /// The command line as bytes, because `CommandLine.arguments` replaces invalid UTF-8.
+    private static var arguments: [CommandWord] {
+        (0..<Int(CommandLine.argc)).compactMap { index in
+            CommandLine.unsafeArgv[index].map { word in
+                CommandWord(bytes: Array(UnsafeRawBufferPointer(start: word, count: strlen(word))))
+            }
+        }
+    }
 }

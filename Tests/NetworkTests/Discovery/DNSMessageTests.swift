@@ -2,7 +2,7 @@ import NIOCore
 import Testing
 
 @testable import Addresses
-@testable import Discovery
+@testable import Sockets
 
 @Suite struct DNSMessageTests {
     // The tests would fail if this name were invalid.

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Addresses
 @testable import Discovery
+@testable import Sockets
 
 /// Discovery from SRV records: `reference/discovery.md` §4.
 @Suite struct SRVDiscoveryTests {

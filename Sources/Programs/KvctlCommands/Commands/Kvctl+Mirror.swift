@@ -62,16 +62,15 @@ extension Kvctl {
             let own = try await MirrorEnds.client(like: connection.client())
             let remote = try await MirrorEnds.client(
                 like: other.client(urls, timeout: connection.timeout))
-            let source = (from == nil ? own : remote).configuration
-            let omission = await OtherKeySpace(like: source, usesV3: connection.isV3)?
+            let (source, target) = from == nil ? (own, remote) : (remote, own)
+            let omission = await OtherKeySpace(like: source.configuration, usesV3: connection.isV3)?
                 .noteOmission(below: directory ?? "")
             let skipped = SkippedKeys()
-            if connection.isV3 {
-                try await mirrorV3(
-                    from == nil ? own.v3 : remote.v3, to: from == nil ? remote.v3 : own.v3, skipped)
-            } else {
-                try await mirrorV2(own, remote, skipped)
-            }
+            let engines: [any MirrorEngine] =
+                connection.isV3
+                ? [try await engine(from: source.v3, to: target.v3, skipped)]
+                : try await self.engines(from: source, to: target, skipped)
+            if check { try await compare(engines) } else { try await copy(engines) }
             guard skipped.count == 0 else {
                 throw CommandError(
                     "\(skipped.count) not copied. Raise the target's --max-request-bytes.")
@@ -83,8 +82,10 @@ extension Kvctl {
             }
         }
 
-        private func mirrorV3(_ source: KVClient.V3, to target: KVClient.V3, _ skipped: SkippedKeys)
-            async throws
+        private func engine(
+            from source: KVClient.V3, to target: KVClient.V3, _ skipped: SkippedKeys
+        )
+            async throws -> any MirrorEngine
         {
             let prefix = directory.map { ByteString($0).asDirectory } ?? ""
             do {
@@ -93,55 +94,50 @@ extension Kvctl {
                 // A comparison needs no right to write.
                 guard check, error.status == .permissionDenied else { throw error }
             }
-            let mirror = RevisionMirror(
+            return RevisionMirror(
                 source: source, target: target, prefix: prefix, prunes: prune, skipped: skipped)
-            guard check else { return try await mirror.run(follows: !once) }
-            try await compare { try await mirror.differences($0) }
         }
 
-        private func mirrorV2(_ own: KVClient, _ remote: KVClient, _ skipped: SkippedKeys)
-            async throws
+        private func engines(from source: KVClient, to client: KVClient, _ skipped: SkippedKeys)
+            async throws -> [any MirrorEngine]
         {
             let directory = directory ?? "/"
-            let (source, target): (KVClient, any MirrorTarget)
+            let target: any MirrorTarget
             if from != nil {
-                source = remote
                 do {
                     try await MirrorEnds.checkDistinct(
-                        source: source, target: own, below: directory)
+                        source: source, target: client, below: directory)
                 } catch let error as KVClientError {
                     // A comparison needs no right to write.
                     guard check, error.code == .unauthorized else { throw error }
                 }
-                target = KeysTarget(own)
+                target = KeysTarget(client)
             } else {
                 Console.note(
                     "One-way: keys are copied to etcd 3 and nothing comes back. Not for "
                         + "locks, nor for anything that both sides write.")
-                source = own
-                target = try await Etcd3Target(remote)
+                target = try await Etcd3Target(client)
             }
-            let runs = MirrorScope.distinct([directory] + hidden).map {
+            return MirrorScope.distinct([directory] + hidden).map {
                 MirrorRun(
                     source: source, target: target, scope: $0, prunes: prune, skipped: skipped)
             }
-            if check {
-                return try await compare { report in
-                    for run in runs { try await run.differences().forEach(report) }
-                }
-            }
+        }
+
+        private func copy(_ engines: [any MirrorEngine]) async throws {
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for run in runs { group.addTask { try await run.run(follows: !once) } }
+                for engine in engines { group.addTask { try await engine.run(follows: !once) } }
                 try await group.waitForAll()
             }
         }
 
-        /// - Parameter find: calls its argument with each difference.
-        private func compare(_ find: ((String) -> Void) async throws -> Void) async throws {
+        private func compare(_ engines: [any MirrorEngine]) async throws {
             var count = 0
-            try await find { line in
-                Console.print(lines: [Array(line.utf8)])
-                count += 1
+            for engine in engines {
+                try await engine.differences { difference, key in
+                    Console.print(lines: [Array("\(difference.rawValue) \(key)".utf8)])
+                    count += 1
+                }
             }
             Console.note(count == 0 ? "no difference" : "\(count) differences")
             if count > 0 { throw Exit(1) }

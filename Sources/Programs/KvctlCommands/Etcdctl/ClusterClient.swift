@@ -1,4 +1,3 @@
-import Foundation
 import KVClient
 import TextFormats
 
@@ -105,11 +104,7 @@ final class ClusterClient {
         var outgoing = HTTPRequest(
             request.method, request.url(target), body: request.body.map { Array($0.utf8) })
         if let type = request.contentType { outgoing.headers.append(("Content-Type", type)) }
-        if let credentials = settings.credentials {
-            let token = Data("\(credentials.user):\(credentials.password)".utf8)
-                .base64EncodedString()
-            outgoing.headers.append(("Authorization", "Basic \(token)"))
-        }
+        if let header = settings.credentials?.basicHeader { outgoing.headers.append(header) }
         var limit = request.isWatch || settings.timeout <= .zero ? nil : settings.timeout
         if let deadline {
             let left = deadline - ContinuousClock.now

@@ -43,7 +43,7 @@ struct ClusterError: Error, Equatable, CustomStringConvertible {
             isConnectionError = true
         case .unknownHost:
             let name = host.prefix { $0 != ":" }
-            self.init("dial tcp: lookup \(name) on \(ServiceRecords.servers[0]):53: no such host")
+            self.init("dial tcp: lookup \(name) on \(ServiceRecords.firstServer):53: no such host")
             isConnectionError = true
         case .handshake: self.init(Self.handshake(error, host))
         case .timedOut: self.init("client: endpoint \(endpoint.text) exceeded header timeout")

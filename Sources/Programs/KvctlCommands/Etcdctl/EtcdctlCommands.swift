@@ -10,15 +10,15 @@ import KVClient
 /// `EtcdctlApp` parses a command line of version 2 and finds the command in `EtcdctlCommand.all`.
 /// Its commands send their requests through `ClusterClient`, which fails over as etcd's Go client
 /// does. `Etcdctl3App` does the same for version 3, whose commands use `KVClient.V3`.
-package enum EtcdctlCommands {
+enum EtcdctlCommands {
     /// Whether a program with this path behaves as etcdctl.
-    package static func isSelected(byProgram path: String) -> Bool {
+    static func isSelected(byProgram path: String) -> Bool {
         guard let name = path.split(separator: "/").last else { return false }
         return name == "etcdctl" || name.hasPrefix("etcdctl-")
     }
 
     /// Runs a command line without the program's name, and returns the exit code.
-    package static func run(_ words: [CommandWord], program: String) async -> Int32 {
+    static func run(_ words: [CommandWord], program: String) async -> Int32 {
         switch givenVersion {
         case nil: return await DialectChoice(program: program, words).run()
         case "2": return await EtcdctlApp(program: program, words).run()

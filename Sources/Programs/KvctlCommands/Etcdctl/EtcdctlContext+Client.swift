@@ -176,10 +176,6 @@ extension EtcdctlContext {
     private func credentials() -> KVClient.Credentials? {
         let user = setting("username", "ETCDCTL_USERNAME")
         guard !user.isEmpty else { return nil }
-        guard let colon = user.firstIndex(of: ":") else {
-            return KVClient.Credentials(user: user, password: Password.ask("Password: "))
-        }
-        return KVClient.Credentials(
-            user: String(user[..<colon]), password: String(user[user.index(after: colon)...]))
+        return KVClient.Credentials(parsing: user) { Password.ask("Password: ") }
     }
 }

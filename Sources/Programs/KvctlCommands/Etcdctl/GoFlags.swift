@@ -36,6 +36,13 @@ struct GoFlag: Sendable {
         }
     }
 
+    var defaultValue: String {
+        switch kind {
+        case .text(let value), .duration(let value), .number(let value): value
+        case .bool, .list: ""
+        }
+    }
+
     func accepts(_ value: String) -> Bool {
         switch kind {
         case .bool: GoValue.bool(value) != nil
@@ -102,11 +109,7 @@ struct GoFlagSet {
     func bytes(_ name: String) -> [UInt8] { all(name).first?.bytes ?? [] }
 
     func text(_ name: String) -> String {
-        if let value = all(name).first { return value.text }
-        switch flags.first(where: { $0.names.contains(name) })?.kind {
-        case .text(let value), .duration(let value), .number(let value): return value
-        default: return ""
-        }
+        all(name).first?.text ?? flags.first { $0.names.contains(name) }?.defaultValue ?? ""
     }
 
     func bool(_ name: String) -> Bool { GoValue.bool(text(name)) ?? false }

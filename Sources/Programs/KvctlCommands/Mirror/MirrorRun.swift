@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// The copy and the watch meet at S, so nothing is missing between them. When the watch has missed
 /// something the copy is made anew.
-struct MirrorRun: Sendable {
+struct MirrorRun: MirrorEngine {
     let source: KVClient
     let target: any MirrorTarget
     let scope: MirrorScope
@@ -18,10 +18,10 @@ struct MirrorRun: Sendable {
     let prunes: Bool
     let skipped: SkippedKeys
 
+    var name: String { directory }
     private var directory: String { scope.directory }
     private var writer: MirrorWriter { MirrorWriter(target: target, skipped: skipped) }
 
-    /// - Parameter follows: whether to keep mirroring changes after the copy.
     func run(follows: Bool) async throws {
         var mirrored: Set<ByteString> = []
         let sessions = MirroredSessions()
@@ -69,12 +69,7 @@ struct MirrorRun: Sendable {
         _ mirrored: inout Set<ByteString>, _ sessions: MirroredSessions
     ) async throws -> UInt64 {
         let tree = try await patientTree(directory)
-        let there = try await targetContents()
-        var wanted: [ByteString: MirroredNode] = [:]
-        for node in tree.node.descendants where target.hasDirectories || !node.isDirectory {
-            wanted[ByteString(node.key)] = MirroredNode(node)
-        }
-
+        let (wanted, there) = (nodes(below: tree.node), try await targetContents())
         let extra = there.keys.filter { wanted[$0] == nil }
         let removed = extra.filter { prunes || mirrored.contains($0) }
         let different = wanted.filter { key, node in
@@ -90,7 +85,9 @@ struct MirrorRun: Sendable {
 
         mirrored = Set(wanted.keys)
         sessions.replace(with: wanted.filter { $0.value.ttl != nil })
-        report(wanted.count, different.count, removed.count, extra.count - removed.count)
+        var text = "\(wanted.count) keys and directories, \(different.count) of them written"
+        if !removed.isEmpty { text += ", \(removed.count) removed that the source does not have" }
+        noteCopy(text, extraCount: extra.count - removed.count)
         return tree.storeIndex
     }
 
@@ -116,14 +113,23 @@ struct MirrorRun: Sendable {
         }
     }
 
-    private func report(_ all: Int, _ written: Int, _ removed: Int, _ extra: Int) {
-        var text = "\(directory): \(all) keys and directories, \(written) of them written"
-        if removed > 0 { text += ", \(removed) removed that the source does not have" }
-        Console.note(text)
-        if extra > 0 {
-            Console.note(
-                "\(directory): the target has \(extra) more that the source does not have. "
-                    + "--prune removes them.")
+    private func nodes(below root: Node) -> [ByteString: MirroredNode] {
+        let nodes = root.descendants.filter { target.hasDirectories || !$0.isDirectory }
+        return Dictionary(nodes.map { (ByteString($0.key), MirroredNode($0)) }) { $1 }
+    }
+
+    func differences(_ body: (MirrorDifference, ByteString) -> Void) async throws {
+        let wanted = nodes(below: try await source.tree(directory, quorum: true).node)
+        let there = try await targetContents()
+        for key in Set(wanted.keys).union(there.keys).sorted() {
+            let (left, right) = (wanted[key], there[key])
+            // Remaining times never match, so only the presence of a TTL counts.
+            if let left, let right, left.value == right.value,
+                (left.ttl == nil) == (right.ttl == nil)
+            {
+                continue
+            }
+            body(MirrorDifference(atSource: left != nil, atTarget: right != nil), key)
         }
     }
 
@@ -185,28 +191,6 @@ struct MirrorRun: Sendable {
                 guard case .unreachable = error else { throw error }
                 Console.note("kvctl: waiting for the source: \(error)")
                 try await Task.sleep(for: .seconds(1))
-            }
-        }
-    }
-}
-
-extension MirrorRun {
-    /// The differences, one on each line: `-` only the source has the key, `+` only the target has
-    /// it, `~` the values differ.
-    func differences() async throws -> [String] {
-        let nodes = try await source.tree(directory, quorum: true).node.descendants
-        let wanted = Dictionary(
-            nodes.filter { target.hasDirectories || !$0.isDirectory }
-                .map { (ByteString($0.key), MirroredNode($0)) }, uniquingKeysWith: { $1 })
-        let there = try await targetContents()
-        return Set(wanted.keys).union(there.keys).sorted().compactMap { key in
-            switch (wanted[key], there[key]) {
-            case (_?, nil): "- \(key)"
-            case (nil, _?): "+ \(key)"
-            case (let left?, let right?):
-                left.value == right.value && (left.ttl == nil) == (right.ttl == nil)
-                    ? nil : "~ \(key)"
-            case (nil, nil): nil
             }
         }
     }

@@ -30,7 +30,7 @@ final class MirroredSessions: Sendable {
 
     func forget(_ key: ByteString) { dueAt.withLock { $0[key] = nil } }
 
-    /// Returns the keys that are due for a check. Each is due again in a second, unless `note`
+    /// Returns the keys that are due for a check. Each is due again in a second, unless `record`
     /// reschedules it.
     func due() -> [ByteString] {
         let now = ContinuousClock.now

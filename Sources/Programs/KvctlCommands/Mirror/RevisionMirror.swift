@@ -8,7 +8,7 @@ import KVClient
 ///     source after R ──▶ changes ────────────────────────────────────▶ transactions
 ///
 /// The copy is made anew if a compaction drops changes, or a lease ends on the target only.
-struct RevisionMirror: Sendable {
+struct RevisionMirror: MirrorEngine {
     let source: KVClient.V3
     let target: KVClient.V3
     let prefix: ByteString
@@ -16,7 +16,7 @@ struct RevisionMirror: Sendable {
     let prunes: Bool
     let skipped: SkippedKeys
 
-    private var name: String { prefix == "" ? "all keys" : prefix.description }
+    var name: String { prefix == "" ? "all keys" : prefix.description }
 
     func run(follows: Bool) async throws {
         var mirrored: Set<ByteString> = []
@@ -50,12 +50,10 @@ struct RevisionMirror: Sendable {
         }
     }
 
-    /// Calls `body` with each key that differs: `-` only the source has it, `+` only the target
-    /// has it, `~` the values or leases differ.
-    func differences(_ body: (String) -> Void) async throws {
+    func differences(_ body: (MirrorDifference, ByteString) -> Void) async throws {
         _ = try await merge { key, wanted, there in
             guard wanted?.value != there?.value || wanted?.lease != there?.lease else { return }
-            body("\(there == nil ? "-" : wanted == nil ? "+" : "~") \(key)")
+            body(MirrorDifference(atSource: wanted != nil, atTarget: there != nil), key)
         }
     }
 
@@ -82,13 +80,7 @@ struct RevisionMirror: Sendable {
             changes = []
         }
         try await writer.write(changes)
-        Console.note("\(name): \(count) keys, \(written) written or removed")
-        if extra > 0 {
-            Console.note(
-                "\(name): the target has \(extra) more that the source does not have. "
-                    + "--prune removes them."
-            )
-        }
+        noteCopy("\(count) keys, \(written) written or removed", extraCount: extra)
         return revision
     }
 

@@ -4,16 +4,16 @@ internal import TextFormats
 
 /// A child process. By default it inherits the standard streams and the process group, so it can
 /// use the terminal and receives its interrupts.
-package struct ChildProcess: Sendable {
-    package struct StartError: Error, CustomStringConvertible {
+struct ChildProcess: Sendable {
+    struct StartError: Error, CustomStringConvertible {
         let program: String
         let errno: Int32
 
-        package init(program: String, errno: Int32) {
+        init(program: String, errno: Int32) {
             (self.program, self.errno) = (program, errno)
         }
 
-        package var description: String {
+        var description: String {
             if program.isEmpty { return "exec: no command" }
             return errno == ENOENT && !program.contains("/")
                 ? "exec: \(GoText.quoted(program)): executable file not found in $PATH"
@@ -21,14 +21,14 @@ package struct ChildProcess: Sendable {
         }
     }
 
-    package let id: Int32
+    let id: Int32
 
     /// - Parameters:
     ///   - command: the program, found on `PATH`, and its arguments.
     ///   - adding: environment variables, which override inherited ones of the same name.
     ///   - leadsGroup: whether it gets a process group of its own, whose id is its own.
     ///   - input: a descriptor for its standard input; nil to inherit that.
-    package static func start(
+    static func start(
         _ command: [String], adding: [(name: String, value: String)] = [],
         leadsGroup: Bool = false, input: Int32? = nil
     ) throws(StartError) -> ChildProcess {
@@ -72,21 +72,21 @@ package struct ChildProcess: Sendable {
     /// Waits for the child to exit. Returns its exit code, or 128 plus the signal number, as a
     /// shell does.
     @discardableResult
-    package func wait() -> Int32 { Self.exitCode(waitForStatus()) }
+    func wait() -> Int32 { Self.exitCode(waitForStatus()) }
 
     /// Waits for the child to exit, and returns the status that `waitpid` reports.
-    package func waitForStatus() -> Int32 {
+    func waitForStatus() -> Int32 {
         var status: Int32 = 0
         while waitpid(id, &status, 0) < 0, errno == EINTR {}
         return status
     }
 
     /// Converts the status that `waitpid` reports for a child that has exited.
-    package static func exitCode(_ status: Int32) -> Int32 {
+    static func exitCode(_ status: Int32) -> Int32 {
         let signal = status & 0x7f
         return signal == 0 ? (status >> 8) & 0xff : 128 + signal
     }
 
     /// Waits on a separate thread, so that other tasks keep running.
-    package func end() async -> Int32 { await Threads.run { wait() } }
+    func end() async -> Int32 { await Threads.run { wait() } }
 }

@@ -1,49 +1,49 @@
 internal import Glibc
 
 /// Ends the command with this exit code. Any message has already been printed.
-package struct Exit: Error, Equatable {
-    package let code: Int32
-    package init(_ code: Int32) { self.code = code }
+struct Exit: Error, Equatable {
+    let code: Int32
+    init(_ code: Int32) { self.code = code }
 }
 
 /// Standard output for results, standard error for the rest. Nothing is buffered.
 ///
 /// A terminal gets control characters as escapes, except from `draw`. A pipe gets the bytes.
-package enum Console {
-    package static let printsToTerminal = isatty(STDOUT_FILENO) == 1
+enum Console {
+    static let printsToTerminal = isatty(STDOUT_FILENO) == 1
 
-    package static var showsColor: Bool {
+    static var showsColor: Bool {
         isatty(STDOUT_FILENO) == 1 && getenv("NO_COLOR") == nil
     }
 
-    package static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
-    package static let showsProgress = isatty(STDERR_FILENO) == 1
+    static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
+    static let showsProgress = isatty(STDERR_FILENO) == 1
 
-    package static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
+    static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
 
     /// An interrupt ends the process with status 0, as etcdctl's watches do.
-    package static func endWellOnInterrupt() { signal(SIGINT) { _ in _exit(0) } }
+    static func endWellOnInterrupt() { signal(SIGINT) { _ in _exit(0) } }
 
-    package static func print(_ text: String, terminator: String = "\n") {
+    static func print(_ text: String, terminator: String = "\n") {
         write(Array((text + terminator).utf8))
     }
 
-    package static func error(_ text: String, terminator: String = "\n") {
+    static func error(_ text: String, terminator: String = "\n") {
         let bytes = Array((text + terminator).utf8)
         write(showsProgress ? escaped(bytes, keepsLines: true) : bytes, to: STDERR_FILENO)
     }
 
     /// Writes a message to standard error. On a terminal it is one line, whatever keys it names.
-    package static func note(_ text: String) {
+    static func note(_ text: String) {
         error(showsProgress ? TerminalText.escaped(Array(text.utf8)) : text)
     }
 
-    package static func write(_ bytes: [UInt8]) {
+    static func write(_ bytes: [UInt8]) {
         write(printsToTerminal ? escaped(bytes, keepsLines: true) : bytes, to: STDOUT_FILENO)
     }
 
     /// Prints lines. On a terminal each is one line, whatever it contains.
-    package static func print(lines: some Sequence<[UInt8]>) {
+    static func print(lines: some Sequence<[UInt8]>) {
         var bytes: [UInt8] = []
         for line in lines {
             bytes += printsToTerminal ? escaped(line, keepsLines: false) : line
@@ -53,7 +53,7 @@ package enum Console {
     }
 
     /// Writes text with the program's own control sequences. The caller escapes all other parts.
-    package static func draw(_ text: String, toErrors: Bool = false) {
+    static func draw(_ text: String, toErrors: Bool = false) {
         write(Array(text.utf8), to: toErrors ? STDERR_FILENO : STDOUT_FILENO)
     }
 
@@ -62,7 +62,7 @@ package enum Console {
     }
 
     /// Writes to the terminal, so that a prompt is seen and stays out of redirected output.
-    package static func prompt(_ text: String) {
+    static func prompt(_ text: String) {
         let terminal = open("/dev/tty", O_WRONLY | O_NOCTTY | O_CLOEXEC)
         guard terminal >= 0 else { return error(text, terminator: "") }
         write(escaped(Array(text.utf8), keepsLines: true), to: terminal)
@@ -71,7 +71,7 @@ package enum Console {
 
     /// Ends the process if standard output has lost data. A network file system reports a full disk
     /// only when a descriptor of the file is closed.
-    package static func finish() {
+    static func finish() {
         let copy = dup(STDOUT_FILENO)
         if copy >= 0, close(copy) != 0, errno != EINTR { fail("standard output") }
     }
@@ -109,17 +109,17 @@ package enum Console {
     }
 
     /// The highest limit that a server can have for a request.
-    package static let valueBytesMax = 128 << 20
+    static let valueBytesMax = 128 << 20
 
     /// Reads all of standard input. Ends the process if no server would take so much.
-    package static func readAll() -> [UInt8] {
+    static func readAll() -> [UInt8] {
         do { return try InputFile.read(nil, bytesMax: valueBytesMax) } catch {
             fail("standard input", error.description)
         }
     }
 
     /// Reads one line without its newline; nil at the end of the input. Does not read ahead.
-    package static func readLine() -> [UInt8]? {
+    static func readLine() -> [UInt8]? {
         var line: [UInt8] = []
         while let byte = read(upTo: 1)?.first {
             guard byte != UInt8(ascii: "\n") else { return line }
@@ -143,7 +143,7 @@ package enum Console {
 
 extension Console {
     /// The wall clock.
-    package static var unixNanoseconds: Int64 {
+    static var unixNanoseconds: Int64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
         return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)

@@ -1,16 +1,16 @@
 internal import Glibc
 
 /// Reads files that a user names, which may be pipes or devices.
-package enum InputFile {
+enum InputFile {
     /// The description follows the file's name.
-    package struct ReadError: Error, CustomStringConvertible {
-        package let description: String
+    struct ReadError: Error, CustomStringConvertible {
+        let description: String
     }
 
     /// Returns all bytes of a file, or of standard input if `path` is nil.
     ///
     /// - Parameter regularBytesMax: a higher limit for regular files, whose size is known at once.
-    package static func read(
+    static func read(
         _ path: String?, bytesMax: Int, regularBytesMax: Int = 0
     ) throws(ReadError) -> [UInt8] {
         let descriptor = path.map { open($0, O_RDONLY | O_CLOEXEC | O_NOCTTY) } ?? STDIN_FILENO
@@ -38,7 +38,7 @@ package enum InputFile {
 
     /// Converts text as editors save it to UTF-8 without a byte order mark. Takes UTF-8, and
     /// UTF-16 after a byte order mark.
-    package static func utf8(_ bytes: [UInt8]) throws(ReadError) -> [UInt8] {
+    static func utf8(_ bytes: [UInt8]) throws(ReadError) -> [UInt8] {
         let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])
         guard isLittleEndian || bytes.starts(with: [0xFE, 0xFF]) else {
             try checkUTF8(bytes)

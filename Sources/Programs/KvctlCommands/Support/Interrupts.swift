@@ -3,7 +3,7 @@ internal import Glibc
 internal import Synchronization
 
 /// Turns SIGINT and SIGTERM into the cancellation of a task, so that a command can clean up.
-package enum Interrupts {
+enum Interrupts {
     private static let cancel = Mutex<(@Sendable () -> Void)?>(nil)
     private static let received = Atomic<Int32>(0)
 
@@ -20,13 +20,13 @@ package enum Interrupts {
     }()
 
     /// The last of these signals; nil if none has come.
-    package static var last: Int32? {
+    static var last: Int32? {
         let name = received.load(ordering: .relaxed)
         return name == 0 ? nil : name
     }
 
     /// Runs `body` in a task that the signals cancel. Only one call may run at a time.
-    package static func cancelling<Value: Sendable>(
+    static func cancelling<Value: Sendable>(
         _ body: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         guard pipeInput >= 0 else { return try await body() }

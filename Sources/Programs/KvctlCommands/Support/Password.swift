@@ -3,15 +3,15 @@ internal import Glibc
 internal import V3Model
 
 /// Asks for a password on the terminal, and disables echo with `stty`.
-package enum Password {
+enum Password {
     /// Reads the line without a prompt if standard input is not a terminal.
-    package static func askQuietly(_ prompt: String) -> String {
+    static func askQuietly(_ prompt: String) -> String {
         isatty(STDIN_FILENO) == 1 ? ask(prompt, Console.prompt) : line()
     }
 
     /// Behaves as etcdctl if standard input is not a terminal: the prompt goes to standard output,
     /// and `stty` prints an error.
-    package static func ask(_ prompt: String) -> String {
+    static func ask(_ prompt: String) -> String {
         guard isatty(STDIN_FILENO) != 1 else { return ask(prompt, Console.prompt) }
         return ask(prompt) { Console.print($0, terminator: "") }
     }
@@ -26,7 +26,7 @@ package enum Password {
     }
 
     /// Returns the password in a file, which has no other text.
-    package static func read(from path: String) throws(InputFile.ReadError) -> String {
+    static func read(from path: String) throws(InputFile.ReadError) -> String {
         let text = try InputFile.utf8(InputFile.read(path, bytesMax: 64 << 10))
         let lines = text.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
             .map(trimmed).filter { !$0.isEmpty }

@@ -1,9 +1,9 @@
 /// Makes keys and values harmless on a terminal, which would take some characters as commands.
-package enum TerminalText {
+enum TerminalText {
     /// Returns the text with escapes for control characters, and for bytes that are not UTF-8.
     ///
     /// - Parameter keepsLines: whether newlines and tabs stay as they are.
-    package static func escaped(_ bytes: [UInt8], keepsLines: Bool = false) -> String {
+    static func escaped(_ bytes: [UInt8], keepsLines: Bool = false) -> String {
         var (text, offset) = (String.UnicodeScalarView(), 0)
         var (parser, input) = (UTF8.ForwardParser(), bytes.makeIterator())
         while true {
@@ -28,7 +28,7 @@ package enum TerminalText {
 
     /// Escapes the characters that JSON allows in strings and a terminal interprets. The document
     /// keeps its meaning.
-    package static func escaped(json: String) -> String {
+    static func escaped(json: String) -> String {
         var text = ""
         for scalar in json.unicodeScalars {
             if isHarmless(scalar) {

@@ -134,9 +134,6 @@ struct Etcdctl3Cluster: Sendable {
         let (user, password) = (flags.text("user"), flags.text("password"))
         guard !user.isEmpty else { return nil }
         guard password.isEmpty else { return KVClient.Credentials(user: user, password: password) }
-        let parts = user.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        return KVClient.Credentials(
-            user: String(parts[0]),
-            password: parts.count > 1 ? String(parts[1]) : Password.askQuietly("Password: "))
+        return KVClient.Credentials(parsing: user) { Password.askQuietly("Password: ") }
     }
 }

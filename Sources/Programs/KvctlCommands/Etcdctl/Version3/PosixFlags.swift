@@ -97,11 +97,7 @@ struct PosixFlags: Sendable {
     func isSet(_ name: String) -> Bool { values[name] != nil }
 
     func text(_ name: String) -> String {
-        if let value = values[name]?.last { return value }
-        switch flags.first(where: { $0.names[0] == name })?.kind {
-        case .text(let value), .duration(let value), .number(let value): return value
-        default: return ""
-        }
+        values[name]?.last ?? flags.first { $0.names[0] == name }?.defaultValue ?? ""
     }
 
     /// Returns the elements of all values, which commas separate.

@@ -1,11 +1,11 @@
-package import KVClient
+import KVClient
 
 /// One of the two APIs, each with keys and users of its own.
-package enum APIVersion: String, CaseIterable, Sendable {
+enum APIVersion: String, CaseIterable, Sendable {
     case v2 = "2"
     case v3 = "3"
 
-    package var other: APIVersion { self == .v2 ? .v3 : .v2 }
+    var other: APIVersion { self == .v2 ? .v3 : .v2 }
 }
 
 /// The API for a command that could use either, if the user has named none. `kvctl` and `etcdctl`
@@ -18,9 +18,9 @@ package enum APIVersion: String, CaseIterable, Sendable {
 ///
 /// The version that the cluster reports does not count, because scripts for v2 also start on new
 /// clusters.
-package struct KeySpaceChoice: Sendable {
+struct KeySpaceChoice: Sendable {
     /// The data that a command works on.
-    package enum Subject: Sendable {
+    enum Subject: Sendable {
         /// This key or directory. The empty one stands for all keys.
         case keys(String)
         /// Users, roles and auth. An API that has some counts as one with data.
@@ -29,14 +29,14 @@ package struct KeySpaceChoice: Sendable {
         case members
     }
 
-    package let api: APIVersion
+    let api: APIVersion
     /// Whether the command passes over data of the other API.
-    package let isContested: Bool
+    let isContested: Bool
     /// Whether the cluster serves both APIs.
-    package let hasAlternative: Bool
+    let hasAlternative: Bool
 
     /// Asks all endpoints at once, and follows the first that answers. Throws if none does.
-    package static func make(for subject: Subject, like configuration: KVClient.Configuration)
+    static func make(for subject: Subject, like configuration: KVClient.Configuration)
         async throws(KVClientError) -> KeySpaceChoice
     {
         let survey = try await KeySpaceSurvey.first(like: configuration)
@@ -60,7 +60,7 @@ package struct KeySpaceChoice: Sendable {
     /// Says which API is used, if both have data.
     ///
     /// - Parameter option: returns the words by which the program's user names an API.
-    package func note(as program: String, option: (APIVersion) -> String) {
+    func note(as program: String, option: (APIVersion) -> String) {
         guard isContested else { return }
         Console.note(
             "\(program): both APIs have data, and this command uses v\(api.rawValue). "

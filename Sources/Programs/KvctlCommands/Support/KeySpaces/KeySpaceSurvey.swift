@@ -1,12 +1,12 @@
-package import KVClient
+import KVClient
 internal import V3Model
 
 /// What one member shows of its two key spaces to a caller without a password.
 ///
 /// It sends no password, because each API has users of its own. Its reads of keys need no quorum,
 /// and it writes nothing.
-package struct KeySpaceSurvey: Sendable {
-    package enum Content: Sendable {
+struct KeySpaceSurvey: Sendable {
+    enum Content: Sendable {
         /// The member does not serve this API to this client.
         case off
         case empty
@@ -15,13 +15,13 @@ package struct KeySpaceSurvey: Sendable {
         /// It hides whether it has keys, usually because its auth is on.
         case protected
 
-        package var hasData: Bool { self == .open || self == .protected }
+        var hasData: Bool { self == .open || self == .protected }
     }
 
     /// v3 has data from its first write on, because its history outlives a deletion.
-    package let v3: Content
-    package let servesV2: Bool
-    package let hasV2Auth: Bool
+    let v3: Content
+    let servesV2: Bool
+    let hasV2Auth: Bool
     private let client: KVClient
     private let endpoint: String
 
@@ -29,7 +29,7 @@ package struct KeySpaceSurvey: Sendable {
     private static let unimplemented = 12
 
     /// Returns the survey of the endpoint that answers first. Throws if none does.
-    package static func first(like given: KVClient.Configuration) async throws(KVClientError)
+    static func first(like given: KVClient.Configuration) async throws(KVClientError)
         -> KeySpaceSurvey
     {
         var configuration = given
@@ -103,7 +103,7 @@ package struct KeySpaceSurvey: Sendable {
     }
 
     /// - Parameter key: counts too if it lies below a hidden name, which no listing shows.
-    package func v2(including key: String = "") async -> Content {
+    func v2(including key: String = "") async -> Content {
         guard servesV2 else { return .off }
         let root = await look(at: "") { !$0.children.isEmpty }
         guard root == .empty, let name = key.split(separator: "/").first, name.hasPrefix("_") else {
@@ -113,7 +113,7 @@ package struct KeySpaceSurvey: Sendable {
     }
 
     /// Whether v2 is served, and neither API's auth closes it.
-    package func isV2Readable() async -> Bool {
+    func isV2Readable() async -> Bool {
         guard servesV2 else { return false }
         return (try? await client.ask(endpoint, "/v2/keys/_kvctl"))?.status != 401
     }
@@ -142,7 +142,7 @@ package struct KeySpaceSurvey: Sendable {
     }
 
     /// Whether v2 has a user, as far as it tells.
-    package func hasV2Users() async -> Bool {
+    func hasV2Users() async -> Bool {
         guard servesV2, !hasV2Auth else { return hasV2Auth }
         return (try? await client.listUsers())?.isEmpty == false
     }

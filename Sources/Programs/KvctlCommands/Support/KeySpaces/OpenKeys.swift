@@ -1,14 +1,14 @@
-package import KVClient
+import KVClient
 
 /// The auth of one API leaves the keys of the other open.
-package enum OpenKeys {
+enum OpenKeys {
     /// Says so if the other API has keys that need no password. Returns whether it has.
     ///
     /// - Parameters:
     ///   - protected: the API whose auth is on.
     ///   - option: returns the words by which the program's user names an API.
     @discardableResult
-    package static func note(
+    static func note(
         beside protected: APIVersion, like configuration: KVClient.Configuration,
         as program: String, option: (APIVersion) -> String
     ) async -> Bool {

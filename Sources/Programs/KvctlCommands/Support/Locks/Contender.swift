@@ -1,24 +1,24 @@
-package import KVClient
-package import V3Model
+import KVClient
+import V3Model
 
 /// A place in a `LeaseQueue`. Its lease is renewed from `init` until `leave`.
-package struct Contender: Sendable {
+struct Contender: Sendable {
     /// The lease has ended, or the key was deleted.
-    package struct Expired: Error, CustomStringConvertible {
-        package init() {}
+    struct Expired: Error, CustomStringConvertible {
+        init() {}
 
-        package var description: String { "session expired" }
+        var description: String { "session expired" }
     }
 
-    package let key: KVClient.V3.Bytes
+    let key: KVClient.V3.Bytes
     /// It grows with each holder.
-    package let createRevision: Int64
+    let createRevision: Int64
     private let queue: LeaseQueue
     private let lease: KVClient.V3.LeaseID
     /// Its value is whether the place was lost.
     private let renewal: Task<Bool, Never>
 
-    package init(in queue: LeaseQueue, value: [UInt8], ttl: Duration) async throws {
+    init(in queue: LeaseQueue, value: [UInt8], ttl: Duration) async throws {
         let (client, start) = (queue.client, ContinuousClock.now)
         let granted = try await client.grantLease(ttl: ttl)
         let key = KVClient.V3.Bytes(queue.prefix + String(granted.id.rawValue, radix: 16).utf8)
@@ -43,7 +43,7 @@ package struct Contender: Sendable {
         }
     }
 
-    package func isFirst() async throws -> Bool { try await turn() != nil }
+    func isFirst() async throws -> Bool { try await turn() != nil }
 
     /// Returns the read of its key if that is the first; nil if another one is.
     private func turn() async throws -> RangeResponse? {
@@ -56,7 +56,7 @@ package struct Contender: Sendable {
     }
 
     /// Waits until its key is the first, and returns the read of that key.
-    package func waitForTurn() async throws -> RangeResponse {
+    func waitForTurn() async throws -> RangeResponse {
         try await whileRenewed {
             while true {
                 do {
@@ -96,7 +96,7 @@ package struct Contender: Sendable {
 
     /// Returns true when the place is lost, and false when the task is cancelled. Either ends the
     /// renewals.
-    package func waitForLoss() async -> Bool {
+    func waitForLoss() async -> Bool {
         await withTaskCancellationHandler {
             await renewal.value
         } onCancel: {
@@ -104,7 +104,7 @@ package struct Contender: Sendable {
         }
     }
 
-    package func leave() async {
+    func leave() async {
         renewal.cancel()
         await Self.revoke(lease, queue.client)
     }

@@ -1,20 +1,20 @@
-package import KVClient
-package import V3Model
+import KVClient
+import V3Model
 
 /// A lock or an election of v3, as etcd's Go client keeps it.
 ///
 /// Each contender has the key `NAME/<its lease in hex>`. The key that was created first holds the
 /// lock, or leads.
-package struct LeaseQueue: Sendable {
+struct LeaseQueue: Sendable {
     let client: KVClient.V3
     let prefix: [UInt8]
 
-    package init(_ client: KVClient.V3, name: [UInt8]) {
+    init(_ client: KVClient.V3, name: [UInt8]) {
         (self.client, prefix) = (client, name + "/".utf8)
     }
 
     /// The value of the first key; nil if there is none.
-    package func firstValue() async throws(V3ClientError) -> String? {
+    func firstValue() async throws(V3ClientError) -> String? {
         try await first().kvs.first.map { String(decoding: $0.value, as: UTF8.self) }
     }
 
@@ -41,7 +41,7 @@ package struct LeaseQueue: Sendable {
     }
 
     /// Calls `show` with the first key, and again whenever it changes, until the task is cancelled.
-    package func observe(_ show: (RangeResponse) throws -> Void) async throws {
+    func observe(_ show: (RangeResponse) throws -> Void) async throws {
         var shown: Int64?
         func report(_ response: RangeResponse) throws {
             guard let revision = response.kvs.first?.modRevision, revision != shown else { return }

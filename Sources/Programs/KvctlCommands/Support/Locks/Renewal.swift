@@ -1,14 +1,14 @@
 /// Keeps something that has a TTL in the cluster, such as a lock, from expiring.
-package enum Renewal {
-    package enum Attempt: Sendable { case renewed, lost, unanswered }
+enum Renewal {
+    enum Attempt: Sendable { case renewed, lost, unanswered }
 
-    package static let retryPause = Duration.milliseconds(200)
+    static let retryPause = Duration.milliseconds(200)
 
     /// Renews at each third of `ttl` until the task is cancelled. Returns whether it was lost
     /// first.
     ///
     /// - Parameter expires: a time before which it cannot expire.
-    package static func keep(
+    static func keep(
         expiring expires: ContinuousClock.Instant, ttl: Duration,
         _ attempt: @escaping @Sendable () async -> Attempt
     ) async -> Bool {

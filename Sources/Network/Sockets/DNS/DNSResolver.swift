@@ -12,9 +12,38 @@ package struct DNSResolver: Sendable {
     private let settings: ResolverSettings
     private let eventLoop: any EventLoop
 
-    package init(_ settings: ResolverSettings, eventLoop: any EventLoop) {
+    /// - Parameter eventLoop: nil for one of NIO's shared group.
+    package init(_ settings: ResolverSettings, eventLoop: (any EventLoop)? = nil) {
         precondition(!settings.servers.isEmpty, "a resolver needs a server")
-        (self.settings, self.eventLoop) = (settings, eventLoop)
+        self.settings = settings
+        self.eventLoop = eventLoop ?? MultiThreadedEventLoopGroup.singleton.next()
+    }
+
+    /// - Parameter name: the service's name, which is also tried in the domains of the search list.
+    package func targets(of name: String) throws(DNSError) -> [ServiceTarget] {
+        try search(.srv, name).compactMap { record in
+            // An empty target means that the service is not available (RFC 2782).
+            guard case .service(let priority, let weight, let port, let target) = record,
+                !target.isRoot
+            else { return nil }
+            return ServiceTarget(priority: priority, weight: weight, port: port, host: "\(target)")
+        }
+    }
+
+    /// Returns a host's first address, IPv4 before IPv6 as in etcd. An IP address is returned as
+    /// is.
+    package func firstAddress(of host: String) -> String? {
+        if let address = try? SocketAddress(ipAddress: host, port: 0) { return address.ipAddress }
+        for kind in [DNSMessage.Kind.a, .aaaa] {
+            guard let records = try? search(kind, host) else { continue }
+            for case .address(let bytes) in records {
+                let packed = ByteBuffer(bytes: bytes)
+                if let address = try? SocketAddress(packedIPAddress: packed, port: 0) {
+                    return address.ipAddress
+                }
+            }
+        }
+        return nil
     }
 
     /// Returns the records of the first name in the search list that has any, or none if `name` is
@@ -93,37 +122,15 @@ package struct DNSResolver: Sendable {
         connection.whenFailure { promise.fail($0) }
         let result = Result { try promise.futureResult.wait() }
         timer.cancel()
-        connection.whenSuccess { $0.close(promise: nil) }
+        defer { connection.whenSuccess { $0.close(promise: nil) } }
         switch result {
         case .success(let message): return message
-        case .failure(is DNSExchange.Silent):
-            throw DNSError(name: question.name, server: server, code: .silent)
         case .failure(let error):
-            throw DNSError(name: question.name, server: server, code: .misbehaving("\(error)"))
+            let code: DNSError.Code =
+                error is DNSExchange.Silent ? .silent : .misbehaving("\(error)")
+            var failure = DNSError(name: question.name, server: server, code: code)
+            if !byTCP { failure.explain(error, at: try? connection.wait().localAddress) }
+            throw failure
         }
-    }
-}
-
-/// Why a question has no answer, in the words of Go's resolver.
-package struct DNSError: Error, Equatable, CustomStringConvertible {
-    enum Code: Equatable {
-        case noSuchHost
-        case silent
-        case misbehaving(String)
-    }
-
-    let name: DNSName
-    let server: SocketAddress
-    let code: Code
-
-    package var description: String {
-        let address = "\(server.ipAddress ?? "?"):\(server.port ?? 0)"
-        let reason =
-            switch code {
-            case .noSuchHost: "no such host"
-            case .silent: "i/o timeout"
-            case .misbehaving(let what): "server misbehaving (\(what))"
-            }
-        return "lookup \(name) on \(address): \(reason)"
     }
 }

@@ -50,8 +50,8 @@ final class DNSDatagramHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // The resolver closes the channel, after it has read its address.
         promise.fail(error)
-        context.close(promise: nil)
     }
 }
 

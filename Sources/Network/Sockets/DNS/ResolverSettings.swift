@@ -32,7 +32,7 @@ package struct ResolverSettings: Equatable, Sendable {
     ///     options timeout:2 attempts:3 ndots:5
     ///
     /// - Parameter hostName: this machine's name. Its domain is the default search list.
-    init(resolvConf text: String, hostName: String = "") {
+    package init(resolvConf text: String, hostName: String = "") {
         servers = []
         if let dot = hostName.firstIndex(of: ".") {
             searchDomains = [String(hostName[hostName.index(after: dot)...])]
@@ -82,7 +82,7 @@ package struct ResolverSettings: Equatable, Sendable {
     }
 
     /// Returns these servers with the search list of `other`.
-    func searching(as other: ResolverSettings) -> ResolverSettings {
+    package func searching(as other: ResolverSettings) -> ResolverSettings {
         var settings = self
         (settings.searchDomains, settings.dotsMin) = (other.searchDomains, other.dotsMin)
         return settings
