@@ -4,7 +4,7 @@
 /// the URL of a port, `ServiceURL` adds a path, and `HTTPProxy` adds credentials. All are values
 /// without I/O. Only `HostResolver.system` asks the system, and callers pass it as a closure.
 ///
-/// `DNS/` encodes questions and parses answers, for discovery and for etcdctl. No input traps.
+/// `DNS/` encodes questions and parses answers, for `DNSResolver`. No input traps.
 ///
 /// Source: `reference/cli.md` §3.
 package enum Addresses {}

@@ -1,4 +1,7 @@
 /// Base64 as credentials and tokens use it. Decoding is strict: it skips no character.
+///
+/// The `Base64` of v3's JSON must take line ends, both alphabets and missing padding. A token must
+/// not, so the two stay apart.
 package enum Base64Text {
     /// RFC 4648, section 4, with padding.
     case standard

@@ -48,10 +48,7 @@ package struct DNSMessage: Equatable, Sendable {
 
     /// Parses a message with exactly one question. Returns nil if it is malformed. The sections
     /// after the answers are ignored.
-    ///
-    /// - Parameter readsTruncated: whether to parse the records of a truncated answer, for a caller
-    ///   that does not repeat the question over TCP.
-    package init?(parsing bytes: [UInt8], readsTruncated: Bool = false) {
+    package init?(parsing bytes: [UInt8]) {
         var reader = DNSReader(bytes)
         guard let id = reader.u16(), let flags = reader.u16(), reader.u16() == 1,
             let answersCount = reader.u16(), answersCount <= Self.recordsMax,
@@ -66,7 +63,7 @@ package struct DNSMessage: Equatable, Sendable {
         question = DNSQuestion(name: name, type: kind)
         answers = []
         // A truncated answer may end anywhere.
-        guard !isTruncated || readsTruncated else { return }
+        guard !isTruncated else { return }
         for _ in 0..<answersCount {
             guard let record = Self.record(&reader) else { return nil }
             answers.append(record)
