@@ -111,7 +111,7 @@ import Testing
         try waitUntil("writes are taken again", within: .seconds(30)) {
             try connection.request("PUT", "/v2/keys/after", form: "value=1").status == 201
         }
-        #expect(kvd.log.contains("the disk has space again"))
+        try kvd.waitForLog("the disk has space again")
     }
 
     private func run(_ program: String, _ arguments: [String]) -> Bool {

@@ -107,7 +107,7 @@ import Testing
         try withLaggingMember(faults) { members in
             let third = try start(2)
             try waitForAll(on: 2)
-            #expect(third.log.contains("took a snapshot at index"))
+            try third.waitForLog("took a snapshot at index")
             let passed = proxy.transferredBytes
             #expect(passed.count >= 4, "\(passed)")
             guard passed.count >= 4 else { return }
@@ -115,7 +115,7 @@ import Testing
             let whole = passed[3]
             #expect(passed[0] + passed[1] + passed[2] < whole + whole / 5, "\(passed)")
             // The damage is found at the end of the third request.
-            #expect(third.log.contains("cannot receive a snapshot"))
+            try third.waitForLog("cannot receive a snapshot")
             #expect(whole > 5_000_000)
             let log = members[0].log + members[1].log
             #expect(log.contains(", from byte "))
@@ -144,7 +144,7 @@ import Testing
             proxy.releaseTransfers()
             let again = try start(2)
             try waitForAll(on: 2)
-            #expect(again.log.contains("bytes of the snapshot"), "\(again.log)")
+            try again.waitForLog("bytes of the snapshot")
             let passed = proxy.transferredBytes
             let last = try #require(passed.last)
             // The rest was sent, from the last whole block on.

@@ -63,14 +63,14 @@ import Testing
         }
         let other = try cluster.process(4)
         try becomesProxy(other)
-        #expect(other.log.contains("N | etcdmain: discovery cluster full, falling back to proxy"))
-        #expect(other.log.contains("THIS PROCESS IS A PROXY, NOT A MEMBER"))
+        try other.waitForLog("N | etcdmain: discovery cluster full, falling back to proxy")
+        try other.waitForLog("THIS PROCESS IS A PROXY, NOT A MEMBER")
         // The next start does not use discovery.
         other.stop(SIGKILL)
         let again = try cluster.process(4)
         try becomesProxy(again)
-        #expect(again.log.contains("W | etcdmain: discovery token ignored since the proxy has"))
-        #expect(again.log.contains("THIS PROCESS IS A PROXY, NOT A MEMBER"))
+        try again.waitForLog("W | etcdmain: discovery token ignored since the proxy has")
+        try again.waitForLog("THIS PROCESS IS A PROXY, NOT A MEMBER")
     }
 
     private func becomesProxy(_ process: KvdProcess) throws {
@@ -162,7 +162,7 @@ import Testing
         let cluster = try DiscoveredCluster(url, clientPorts: [service.process.clientPort])
         let member = try cluster.process(0)
         #expect(member.wait() == 1)
-        #expect(member.log.contains("bind: address already in use"))
+        try member.waitForLog("bind: address already in use")
         let page = try service.client().request("GET", "/?token=\(cluster.token)")
         #expect(page.text.contains("members: 0 of 3"))
     }

@@ -220,7 +220,7 @@ import Testing
             return put.isDone
         }
         #expect(put.result == 201)
-        #expect(kvd.log.contains("became leader at term \(granted)"))
+        try kvd.waitForLog("became leader at term \(granted)")
         // Heartbeats go to both, with a commit index that each has.
         try waitUntil("heartbeats") {
             try answer()
@@ -257,10 +257,10 @@ import Testing
         try waitUntil("pre-votes; its log:\n\(kvd.log)") {
             kvd.log.components(separatedBy: "became pre-candidate").count > 2
         }
-        #expect(kvd.log.contains("were kvds when last heard of"))
+        try kvd.waitForLog("were kvds when last heard of")
         etcds.areDown(false)
         try waitUntil("a vote as etcd's; its log:\n\(kvd.log)") { last(.vote, etcds) != nil }
-        #expect(kvd.log.contains("was a kvd and is none any more"))
+        try kvd.waitForLog("was a kvd and is none any more")
         try waitUntil("a note that names nobody") {
             let bytes = try Data(contentsOf: URL(fileURLWithPath: path))
             return KnownKvdPeers([UInt8](bytes))?.members == []

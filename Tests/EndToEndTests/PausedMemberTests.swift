@@ -85,16 +85,18 @@ import Testing
             size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"]
         ).started()
         let leader = try leader(of: cluster, among: [0, 1, 2])
-        cluster.members[leader]?.kill(SIGSTOP)
-        // Longer than some heartbeats, shorter than an election timeout.
-        let until = ContinuousClock.now + .milliseconds(200)
-        while ContinuousClock.now < until { _ = try status((leader + 1) % 3, cluster) }
-        cluster.members[leader]?.kill(SIGCONT)
-        let log = { cluster.members[leader]?.log ?? "" }
-        try waitUntil("the warning; its log:\n\(log())") {
-            log().contains(
+        let process = try #require(cluster.members[leader])
+        // A pause before the leader's first heartbeat delays none, so it may take a second one.
+        try waitUntil("the warning") {
+            process.kill(SIGSTOP)
+            // Longer than some heartbeats, shorter than an election timeout.
+            let until = ContinuousClock.now + .milliseconds(200)
+            while ContinuousClock.now < until { _ = try status((leader + 1) % 3, cluster) }
+            process.kill(SIGCONT)
+            _ = try status(leader, cluster)
+            return process.log.contains(
                 "W | etcdserver: failed to send out heartbeat on time (deadline exceeded for ")
         }
-        #expect(log().contains("W | etcdserver: server is likely overloaded"))
+        try process.waitForLog("W | etcdserver: server is likely overloaded")
     }
 }

@@ -103,7 +103,7 @@ import Testing
             try cluster.start(n)
             try cluster.members[n]?.waitReady()
         }
-        #expect(proxy.log.contains("proxy: marked endpoint http://127.0.0.1:"))
+        try proxy.waitForLog("proxy: marked endpoint http://127.0.0.1:")
 
         // With all members down, the body names the endpoints.
         for n in 0..<3 { cluster.killNine(n) }
@@ -128,7 +128,7 @@ import Testing
         do {
             let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
             try waitForClusterFile()
-            #expect(proxy.log.contains("etcdmain: proxy: using peer urls [http://127.0.0.1:"))
+            try proxy.waitForLog("etcdmain: proxy: using peer urls [http://127.0.0.1:")
             #expect(
                 proxy.log.contains(
                     "etcdmain: proxy: listening for client requests on http://127.0.0.1:\(port)"))
@@ -137,7 +137,7 @@ import Testing
         // The environment has the settings, as with cloud-config. Only one member is left.
         cluster.killNine(0)
         let proxy = try startProxy([], environment: ["ETCD_PROXY": "on"])
-        #expect(proxy.log.contains("the server is already initialized as proxy before"))
+        try proxy.waitForLog("the server is already initialized as proxy before")
         try waitUntil("a write") {
             let answer = try? HTTPConnection(port: port).request(
                 "PUT", "/v2/keys/a", form: "value=1")
@@ -208,7 +208,7 @@ import Testing
             #expect(statuses[0] == statuses[1], "\(name)")
             #expect(answers[0]["allow"] == answers[1]["allow"], "\(name)")
         }
-        #expect(proxy.log.contains("speaks TLS to a port without it"))
+        try proxy.waitForLog("speaks TLS to a port without it")
     }
 
     /// An existing data dir overrides the flags, as in etcd.
@@ -219,7 +219,7 @@ import Testing
         try cluster.start(0, adding: ["--proxy", "on"])
         let member = try #require(cluster.members[0])
         try member.waitReady()
-        #expect(member.log.contains("W | etcdmain: --proxy HAS NO EFFECT: a member of a cluster"))
+        try member.waitForLog("W | etcdmain: --proxy HAS NO EFFECT: a member of a cluster")
         #expect(!member.log.contains("THIS PROCESS IS A PROXY"))
         // A data dir of a proxy starts the proxy.
         let first = try startProxy(["--proxy", "on", "--initial-cluster", peers])
@@ -227,7 +227,7 @@ import Testing
         try waitForClusterFile()
         first.stop(SIGKILL)
         let proxy = try startProxy(["--advertise-client-urls", "http://127.0.0.1:\(port)"])
-        #expect(proxy.log.contains("C | etcdmain: THIS PROCESS IS A PROXY, NOT A MEMBER: it was"))
+        try proxy.waitForLog("C | etcdmain: THIS PROCESS IS A PROXY, NOT A MEMBER: it was")
         #expect(try HTTPConnection(port: port).request("GET", "/v2/keys/_ready").status == 200)
         proxy.stop(SIGKILL)
     }
@@ -251,6 +251,6 @@ import Testing
         process = try startProxy(
             ["--listen-client-urls", "https://127.0.0.1:\(port)"] + arguments, waits: false)
         #expect(process.wait() == 1)
-        #expect(process.log.contains("KeyFile and CertFile are not presented"), "\(process.log)")
+        try process.waitForLog("KeyFile and CertFile are not presented")
     }
 }

@@ -63,7 +63,7 @@ import Testing
         try cluster.startAll()
         let proxy = try start("proxy", listening + calling)
         try waitForWrite("a", proxy)
-        #expect(proxy.log.contains("proxy: endpoints found [\"https://127.0.0.1:"))
+        try proxy.waitForLog("proxy: endpoints found [\"https://127.0.0.1:")
         #expect(
             try curl("/v2/keys/a?quorum=true", with: cluster.client).output
                 .contains(#""value":"1""#))
@@ -83,7 +83,7 @@ import Testing
         // A client without a valid certificate is refused by the proxy, too.
         let nobody = try curl("/v2/keys/a", with: nil)
         #expect(nobody.status != 0 && nobody.output.isEmpty, "\(nobody)")
-        #expect(proxy.log.contains("it showed no certificate, which --client-cert-auth asks for"))
+        try proxy.waitForLog("it showed no certificate, which --client-cert-auth asks for")
         let plain = try HTTPConnection(port: port).request("GET", "/version")
         #expect(plain.status == 400)
         // Members are stopped and restarted.

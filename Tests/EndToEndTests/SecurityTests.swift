@@ -82,7 +82,9 @@ import Testing
                 return try cluster.subject(port: member.clientPort).contains("CN = fresh\(n)")
                     && cluster.subject(port: member.peerPort).contains("CN = fresh\(n)")
             }
-            #expect(member.log.contains("took up new certificate files: subject CN=fresh\(n);"))
+            try waitUntil("the line about the new files") {
+                member.log.contains("took up new certificate files: subject CN=fresh\(n);")
+            }
             #expect(member.log.contains("received hangup signal") == signals)
         }
         // Members reconnect with the new certificates.
