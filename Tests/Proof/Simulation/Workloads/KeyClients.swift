@@ -62,7 +62,10 @@ final class KeyClients: Workload {
         guard !up.isEmpty else { return thinkAgain(client: i) }
         let host = simulator.clientRandom.pick(up)
         let key = simulator.clientRandom.below(keys.count)
-        let expires = simulator.clientRandom.chance(percent: simulator.conditions.ttlPercent)
+        // Only a plain key ends a client. While those are full, others would use up the last steps.
+        let expires =
+            simulator.clientRandom.chance(percent: simulator.conditions.ttlPercent)
+            && !simulator.faultsAreOver
         if !expires {
             try keys.replaceIfFull(key, &simulator.coverage)
             if keys.isFull(key) { return thinkAgain(client: i) }
