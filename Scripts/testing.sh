@@ -15,7 +15,7 @@ conditions_text=
 
 # The groups of tests, which run one after the other: servers and clients have time limits of their own, and
 # some groups keep all processors busy. A group is chosen by test targets, and `parts` has all other targets.
-all_groups=(parts servers sockets v3 limits processes ui tools simulation faults differential)
+all_groups=(parts simulation servers sockets v3 limits processes ui tools faults differential)
 quick_groups=(parts servers sockets v3 processes)
 declare -A group_text=(
     [parts]='the parts' [servers]='client port, client and harness'

@@ -44,7 +44,7 @@ import Testing
 
     /// The fault lasts for thirty election timeouts.
     @Test(.long, arguments: cases, [3, 5]) func noStorm(_ one: Case, size: Int) throws {
-        for seed in 1...4 as ClosedRange<UInt64> {
+        for seed in campaign(of: 4).map({ $0 + 1 }) {
             let cluster = EngineCluster(size: size) { $0.seed = $0.member.rawValue &* 7 &+ seed }
             try #require(cluster.tick(until: { cluster.leader != nil }))
             for _ in 0..<20 { cluster.tick() }
