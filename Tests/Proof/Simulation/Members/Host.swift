@@ -283,9 +283,7 @@ final class Host {
 
     /// Members learn each other's abilities when they connect, even if they have nothing to send.
     private func shakeHands(_ process: MemberProcess) {
-        guard !process.hasMetAll, incarnation == 1 || !simulator.conditions.missesPeers else {
-            return
-        }
+        guard !process.hasMetAll else { return }
         process.hasMetAll = true
         for member in process.engine.membership.listed where member.id != id {
             guard !process.metPeers.contains(member.id) else { continue }

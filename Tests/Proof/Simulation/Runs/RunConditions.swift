@@ -38,8 +38,6 @@ package struct RunConditions: Equatable, Sendable {
     package var isStrictAboutMembers = false
     /// Whether the note of known kvd peers is lost at every crash. Older versions wrote none.
     package var forgetsKvds = false
-    /// Whether a restarted member knows only the peers that send to it, as if the others were gone.
-    package var missesPeers = false
     /// The share of member pairs that exchange snapshots in etcd's form.
     package var etcdSnapshotPercent = 0
     /// Whether members take each other for etcds until the faults end, and say only what etcd 2.3
@@ -125,7 +123,6 @@ package struct RunConditions: Equatable, Sendable {
         toleratesExpirySteps = random.chance(percent: 70)
         if profile.hasPort { drawV3(&random) }
         for feature in profile.features { draw(feature, &random) }
-        missesPeers = forgetsKvds && profile.name == Profile.membership.name && random.coin()
     }
 
     private mutating func drawV3(_ random: inout SplitMix64) {
@@ -208,7 +205,6 @@ package struct RunConditions: Equatable, Sendable {
         add { $0.ttlPercent = 0 }
         add { $0.expiryStepCount = 1000 }
         add { $0.forgetsKvds = false }
-        add { $0.missesPeers = false }
         add { $0.etcdSnapshotPercent = 0 }
         add { $0.speaksEtcd = false }
         add { $0.flow = FlowLimits() }
