@@ -80,17 +80,28 @@ extension Recovery {
         let tag = "copied-\(options.unixSeconds)"
         let replacement = LogReplacement(in: path, tag: tag, storage: storage)
         try RecoveryError.disk { () throws(StorageError) in try replacement.prepare() }
-        try RecoveryError.log { () throws(WALError) in
-            let wal = try WAL.create(
-                in: replacement.newLogPath, storage: storage, metadata: copy.metadata,
-                options: options.wal)
-            if snapshot.index > 0 { try wal.append(snapshot) }
-            try wal.append(hardState: copy.hardState, entries: copy.entries)
-            try wal.close()
-        }
-        try RecoveryError.disk { () throws(StorageError) in try replacement.commit() }
-        directory.releaseLog()
+        try replacement.commit(
+            copy.metadata, snapshot, copy.hardState, copy.entries, in: directory,
+            options: options.wal)
         let old = replacement.moveOldSegments(to: "\(path).\(tag)")
         options.logger.notice("the copied log is kept in \(old). Remove it when all is well")
+    }
+}
+
+extension LogReplacement {
+    /// Writes a log with these records after `prepare`, and puts it in the place of the old one.
+    func commit(
+        _ metadata: WALMetadata, _ snapshot: WALSnapshotRecord, _ hardState: HardState,
+        _ entries: [Entry], in directory: DataDirectory<IO>, options: WALOptions
+    ) throws(RecoveryError) {
+        try RecoveryError.log { () throws(WALError) in
+            let wal = try WAL.create(
+                in: newLogPath, storage: directory.storage, metadata: metadata, options: options)
+            if snapshot.index > 0 { try wal.append(snapshot) }
+            try wal.append(hardState: hardState, entries: entries)
+            try wal.close()
+        }
+        try RecoveryError.disk { () throws(StorageError) in try commit() }
+        directory.releaseLog()
     }
 }

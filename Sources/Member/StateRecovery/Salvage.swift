@@ -67,9 +67,9 @@ struct Salvage<IO: FileStorage> {
         let (entries, commit) = try committedEntries(after: snapshot)
         try checkPeers(state, entries)
         let promise = try promise()
-        var hardState = HardState(term: promise.term, vote: promise.vote, commit: snapshot.index)
-        hardState.commit = max(
-            snapshot.index, min(commit, entries.last?.index ?? snapshot.index))
+        let hardState = HardState(
+            term: promise.term, vote: promise.vote,
+            commit: max(snapshot.index, min(commit, entries.last?.index ?? 0)))
         let (directory, storage) = (directory, directory.storage)
         let tag = "damaged-\(options.unixSeconds)"
         let replacement = LogReplacement(in: directory.walPath, tag: tag, storage: storage)
@@ -78,17 +78,8 @@ struct Salvage<IO: FileStorage> {
             // If the member stops after this, the next start continues even without the flag.
             try directory.leave(.rejoining)
         }
-        try RecoveryError.log { () throws(WALError) in
-            let wal = try WAL.create(
-                in: replacement.newLogPath, storage: storage, metadata: metadata,
-                options: options.wal)
-            if snapshot.index > 0 { try wal.append(snapshot) }
-            try wal.append(hardState: hardState, entries: entries)
-            try wal.sync()
-            try wal.close()
-        }
-        try RecoveryError.disk { () throws(StorageError) in try replacement.commit() }
-        directory.releaseLog()
+        try replacement.commit(
+            metadata, snapshot, hardState, entries, in: directory, options: options.wal)
         let old = replacement.moveOldSegments(to: "\(directory.memberPath)/wal.\(tag)")
         let rest =
             "; the rest comes from the leader, and until it is here this member does not vote"
@@ -115,20 +106,10 @@ struct Salvage<IO: FileStorage> {
     private func committedEntries(
         after snapshot: WALSnapshotRecord
     ) throws(RecoveryError) -> ([Entry], commit: UInt64) {
-        var replay = LogReplay(from: snapshot)
-        var commit: UInt64 = 0
-        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
-            guard record.isIntact else { return false }
-            if record.type == .snapshot {
-                guard let taken = try? WALSnapshotRecord.decode(record.data),
-                    replay.accountsFor(taken)
-                else { return false }
-            }
-            guard replay.take(record.type, record.data) == nil else { return false }
-            commit = max(commit, replay.hardState.commit)
-            return true
-        }
-        return (replay.entries.filter { $0.index <= commit || options.forcesNewCluster }, commit)
+        var log = CommittedLog(after: snapshot)
+        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { log.take($0) == nil }
+        let kept = log.replay.entries.filter { $0.index <= log.commit || options.forcesNewCluster }
+        return (kept, log.commit)
     }
 
     /// Throws if no other member is known, because the lost entries could not be fetched.

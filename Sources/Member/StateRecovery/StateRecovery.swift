@@ -5,6 +5,7 @@
 ///     snapshots, log ─▶ StartingPoint           what both go on from
 ///     files copied into it ─▶ MixedFiles        one history, or a refusal; `RunNote` shows a copy
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
+///     records ─▶ CommittedLog                   the same in one pass, for Salvage and the tools
 ///     damaged data dir ─▶ Salvage               a log that a member can rejoin with
 ///     etcd 3's database ─▶ EtcdImport           its v3 data, unless the cluster has left them
 ///     etcd 3's dir ◀─ EtcdHandBack              if its cluster still runs etcd

@@ -6,9 +6,8 @@ import Storage
 
 /// Applies the committed entries of a log while the log is read, up to a `RestorePoint`.
 ///
-/// A start verifies its whole log first. This reads no further than its target, which may lie
-/// before damage, or early in a large archive. It checks records by the start's `LogReplay`, and
-/// applies entries by the start's `ReplayedLog`.
+/// It reads no further than its target. It takes records as `--rejoin` does, by `CommittedLog`, and
+/// applies entries as a start does, by `ReplayedLog`.
 ///
 /// Keeps only the entries that may not be committed, so a log of any length takes no more memory
 /// than its store.
@@ -22,9 +21,8 @@ final class LogFollower {
     let state: MemberState
     private let snapshot: WALSnapshotRecord
     private let target: RestorePoint
-    private(set) var replay: LogReplay
+    private var log: CommittedLog
     private var replayed: ReplayedLog
-    private var commit: UInt64 = 0
     private(set) var problem: Problem?
     /// Whether the target has been reached.
     private(set) var isDone = false
@@ -35,30 +33,25 @@ final class LogFollower {
     init(_ state: MemberState, until target: RestorePoint) {
         (self.state, self.target) = (state, target)
         snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
-        (replay, replayed) = (LogReplay(from: snapshot), ReplayedLog(reading: state))
+        (log, replayed) = (CommittedLog(after: snapshot), ReplayedLog(reading: state))
         isDone = snapshot.index > 0 && target.isReached(by: state)
     }
 
+    var replay: LogReplay { log.replay }
+
     /// Returns false if no more records are needed or can be used.
     func take(_ record: LogRecord) -> Bool {
-        // The scan reports the damage.
-        guard record.isIntact, problem == nil, !isComplete else { return false }
-        if record.type == .snapshot, let taken = try? WALSnapshotRecord.decode(record.data) {
-            guard replay.accountsFor(taken) else {
-                problem = .broken(
-                    "the log goes on from a snapshot of index \(taken.index) that was taken over "
-                        + "from a leader, and has no entries up to it")
-                return false
-            }
-            commit = max(commit, taken.index)
-        }
-        if let code = replay.take(record.type, record.data) {
-            problem = reason(code)
-            return false
-        }
-        if record.type == .state || record.type == .snapshot {
-            commit = max(commit, replay.hardState.commit)
-            applyEntries { $0.index <= commit }
+        guard problem == nil, !isComplete else { return false }
+        switch log.take(record) {
+        case .damage?: return false  // The scan reports it.
+        case .snapshot(let index)?:
+            problem = .broken(
+                "the log goes on from a snapshot of index \(index) that was taken over from a "
+                    + "leader, and has no entries up to it")
+        case .misfit(let code)?: problem = reason(code)
+        case nil where record.type == .state || record.type == .snapshot:
+            applyEntries { $0.index <= log.commit }
+        case nil: break
         }
         return problem == nil && !isComplete
     }
@@ -73,7 +66,9 @@ final class LogFollower {
         guard problem == nil, !isComplete else { return }
         problem = replay.finish().map(reason)
         guard let own = replay.metadata?.memberID else { return }
-        applyEntries { $0.index <= commit || state.knowsCommitted($0, savedBy: own, mark: mark) }
+        applyEntries {
+            $0.index <= log.commit || state.knowsCommitted($0, savedBy: own, mark: mark)
+        }
     }
 
     private func reason(_ code: WALError.Code) -> Problem {
@@ -96,7 +91,7 @@ final class LogFollower {
             guard problem == nil, !isDone, isCommitted(entry) else { break }
             apply(entry)
         }
-        replay.advanceSnapshot(to: state.appliedIndex)
+        log.replay.advanceSnapshot(to: state.appliedIndex)
     }
 
     private func apply(_ entry: Entry) {

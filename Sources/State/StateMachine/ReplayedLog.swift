@@ -17,11 +17,9 @@ package struct ReplayedLog: Sendable {
     package private(set) var end: SnapshotMetadata
     /// The size of the applied entries' data.
     package private(set) var dataBytes = 0
-    package private(set) var stop: Stop?
-    /// Names the entry at which a server would stop, unless that entry removes the member.
-    package private(set) var problem: String?
     private let member: MemberID?
-    private var isOver = false
+    /// nil while entries can be applied.
+    private var ending: (stop: Stop?, problem: String?)?
 
     /// - Parameters:
     ///   - state: the state of `snapshot`.
@@ -31,20 +29,23 @@ package struct ReplayedLog: Sendable {
         (end, self.member) = (snapshot, member)
     }
 
+    package var stop: Stop? { ending?.stop }
+    /// Names the entry at which a server would stop, unless that entry removes the member.
+    package var problem: String? { ending?.problem }
     package var entryCount: UInt64 { end.index - snapshotIndex }
 
     /// Applies the next entry. Returns false if it is left to the engine, as all later ones are.
     package mutating func apply(
         _ entry: Entry, to state: MemberState, monotonic: Int64, wall: Int64
     ) -> Bool {
-        guard !isOver else { return false }
+        guard ending == nil else { return false }
         switch state.apply(entry, monotonic: monotonic, wall: wall) {
         case .nothing, .confChange(_, .failure): break
         case .command(let outcome):
             if let note = outcome.note { clusterChanged(note, at: entry.index) }
         case .confChange(let change, .success(let effect)):
             if let change { changeVoters(change) }
-            if case .removed(let id) = effect, id == member { halt(with: .removed) }
+            if case .removed(let id) = effect, id == member { ending = (.removed, nil) }
         case .unknown(let text):
             return refuse("entry \(entry.index) is no command of this kvd: \(text)")
         case .conflict(let conflict): return refuse("at entry \(entry.index) \(conflict)")
@@ -58,16 +59,16 @@ package struct ReplayedLog: Sendable {
 
     /// The entry is not applied, so the engine meets it again.
     private mutating func refuse(_ problem: String?) -> Bool {
-        (self.problem, isOver) = (problem, true)
+        ending = (nil, problem)
         return false
     }
 
     private mutating func clusterChanged(_ note: Applied.ClusterNote, at index: UInt64) {
         switch note {
-        case .learner(let id, .success(.removed)) where id == member: halt(with: .removed)
+        case .learner(let id, .success(.removed)) where id == member: ending = (.removed, nil)
         case .versionTooHigh(let text, let fault):
-            problem = "entry \(index) needs a newer kvd: \(fault.dropLast())"
-            halt(with: .versionTooHigh(text))
+            let problem = "entry \(index) needs a newer kvd: \(fault.dropLast())"
+            ending = (.versionTooHigh(text), problem)
         default: break
         }
     }
@@ -82,6 +83,4 @@ package struct ReplayedLog: Sendable {
         }
         end.confState = ConfState(members: voters.sorted())
     }
-
-    private mutating func halt(with reason: Stop) { (stop, isOver) = (reason, true) }
 }
