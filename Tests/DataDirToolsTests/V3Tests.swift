@@ -140,7 +140,7 @@ import V3Store
         #expect(earlier.keys.keyCount > 1)
         #expect(throws: DumpError.self) { try restore(path) { $0.restorePoint = .index(3) } }
         #expect(try !restore(path) { ($0.restorePoint, $0.dropsV3) = (.index(3), true) }.isOn)
-        try member.storage.open(EtcdDatabase.path(in: path), for: .updating).truncate(
+        try member.storage.open(EtcdDatabaseName.etcdsPath(in: path), for: .updating).truncate(
             sizeBytes: 8192)
         #expect(try member.verify(path).text.contains("db: DAMAGED"))
     }

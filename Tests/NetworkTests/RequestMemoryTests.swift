@@ -4,8 +4,9 @@ import Testing
 
 @Suite struct RequestMemoryTests {
     private func share(used: Int, resident: Int) -> Int {
-        Budget.requestBytes(
-            at: MemoryUse(limitBytes: 2400, usedBytes: 24 * used, residentBytes: 24 * resident))
+        Budget.requestShare(
+            at: MemoryUse(limitBytes: 2400, usedBytes: 24 * used, residentBytes: 24 * resident)
+        ).bytes
     }
 
     /// After a compaction little is in use, and much is resident.

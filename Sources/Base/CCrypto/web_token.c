@@ -132,7 +132,3 @@ int kvd_token_verify(
     ERR_clear_error();
     return is_right;
 }
-
-int kvd_sha256(const uint8_t *bytes, long count, uint8_t digest[32]) {
-    return EVP_Digest(bytes, (size_t)count, digest, NULL, EVP_sha256(), NULL) == 1;
-}

@@ -16,6 +16,9 @@ package struct MemoryUse: Equatable, Sendable {
 
     /// Returns that share of the limit.
     package func bytes(percent: Int) -> Int { limitBytes / 100 * percent }
+
+    /// From this resident share on, the heap is trimmed, so its free part lies in small pieces.
+    package var isFragmented: Bool { residentBytes >= bytes(percent: 80) }
 }
 
 /// The calls that `MemoryMeter` makes. Tests replace them.
@@ -100,7 +103,7 @@ package struct MemoryMeter<Source: MemorySource> {
     }
 
     private func isTrimDue(_ use: MemoryUse) -> Bool {
-        use.residentBytes >= use.bytes(percent: 80)
+        use.isFragmented
             && use.residentBytes - use.usedBytes - keptSlackBytes >= use.bytes(percent: 2)
     }
 }

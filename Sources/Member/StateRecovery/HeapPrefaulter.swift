@@ -1,5 +1,6 @@
 import Glibc
 import Platform
+import Synchronization
 
 /// Maps the pages that the heap will grow into, on the threads of a pool. Page faults take up to
 /// half of the time in which a state is built: with it, a log of 192 MB in large values is applied
@@ -8,6 +9,8 @@ import Platform
 /// It finds the pages by allocating a block and freeing it at once, because malloc serves the next
 /// requests from there. Mapping changes no bytes, so a wrong guess only wastes time.
 final class HeapPrefaulter {
+    private final class Jobs: Sendable { let count = Atomic(0) }
+
     private static let inputBytesMin = 32 << 20
     private static let aheadBytes = 4 << 20
     /// The heap cannot grow during a call, so the calls are short.
@@ -18,7 +21,7 @@ final class HeapPrefaulter {
     private static let populateWrite: Int32 = 23
 
     private let pool: WorkerPool
-    private let jobCount = SleepingLock(0)
+    private let jobs = Jobs()
     /// The addresses that jobs were started for.
     private var mapped = 0..<0
     private var isFirstCall = true
@@ -44,12 +47,12 @@ final class HeapPrefaulter {
     }
 
     private func startJob(at address: Int) -> Bool {
-        guard jobCount.withLock({ $0 }) < Self.jobsMax else { return false }
-        jobCount.withLock { $0 += 1 }
-        pool.startDetached { [jobCount] in
+        guard jobs.count.load(ordering: .relaxed) < Self.jobsMax else { return false }
+        jobs.count.add(1, ordering: .relaxed)
+        pool.startDetached { [jobs] in
             let start = UnsafeMutableRawPointer(bitPattern: address)
             _ = madvise(start, Self.stepBytes, Self.populateWrite)
-            jobCount.withLock { $0 -= 1 }
+            jobs.count.subtract(1, ordering: .relaxed)
         }
         return true
     }

@@ -21,7 +21,6 @@ struct StateLoad: ~Copyable {
     /// The owner cannot keep more threads busy.
     private static let threadCountMax = 15
 
-    private let path: String
     private let prefaulter: HeapPrefaulter?
     private var decompressions: JobQueue<BlockDecompression>
     /// Blocks that were decoded. The decoder's jobs still hold some of them.
@@ -50,7 +49,9 @@ struct StateLoad: ~Copyable {
                 throw SnapshotLoadError(error)
             }
         } consume: { block throws(SnapshotLoadError) in
-            if let oldest = load.start(&block) { progress(try load.decode(oldest)) }
+            if let oldest = load.start(&block, of: reader.path) {
+                progress(try load.decode(oldest))
+            }
         }
         while let oldest = load.decompressions.next() { progress(try load.decode(oldest)) }
         return try load.finish(reader)
@@ -59,7 +60,6 @@ struct StateLoad: ~Copyable {
     private init(
         _ reader: SnapshotReader<some FileStorage>, _ pool: WorkerPool, sharing earlier: ReadView?
     ) {
-        path = reader.path
         prefaulter = HeapPrefaulter(inputBytes: reader.stateBytes, on: pool)
         decompressions = JobQueue(on: pool) { $0.run() }
         decoder = StateDecoder(sharing: earlier, pool: pool)
@@ -67,7 +67,8 @@ struct StateLoad: ~Copyable {
 
     /// Starts to decompress `block`, and replaces it by a used one. Returns the oldest
     /// decompression if enough of them run.
-    private mutating func start(_ block: inout StoredBlock) -> BlockDecompression? {
+    private mutating func start(_ block: inout StoredBlock, of path: String) -> BlockDecompression?
+    {
         let free = used.indices.first { isKnownUniquelyReferenced(&used[$0]) }
         let decompression = free.map { used.remove(at: $0) } ?? BlockDecompression(path: path)
         swap(&decompression.block, &block)
@@ -82,7 +83,7 @@ struct StateLoad: ~Copyable {
         }
         prefaulter?.advance()
         do throws(StateError) { try decoder.append(bytes, keptBy: block) } catch {
-            throw SnapshotLoadError(error, in: path)
+            throw SnapshotLoadError(error, in: block.path)
         }
         used.append(block)
         stateBytes += bytes.count

@@ -8,8 +8,6 @@ extension Budget {
     private static let bytesWithoutLimit = 2 << 30
     /// From this share of the memory limit on, the number of connections does not grow.
     private static let lastPercent = 90
-    /// From this resident share on, the heap is trimmed, so its free part lies in small pieces.
-    private static let fragmentedPercent = 80
     private static let isFull = Atomic(false)
     private static let isAtEnd = Atomic(false)
 
@@ -22,24 +20,21 @@ extension Budget {
 
     /// Follows a measurement, which is nil if the member has no limit.
     package static func fit(to use: MemoryUse?) {
-        isFull.store(use.map(leavesLittle) ?? false, ordering: .relaxed)
+        let share = use.map(requestShare)
+        isFull.store(share?.isLeast ?? false, ordering: .relaxed)
         isAtEnd.store(
             use.map { $0.usedBytes >= $0.bytes(percent: lastPercent) } ?? false, ordering: .relaxed)
-        requestMemory.limit = use.map(requestBytes) ?? bytesWithoutLimit
+        requestMemory.limit = share?.bytes ?? bytesWithoutLimit
     }
 
     /// A request takes up to twice its size while its buffer grows, and it may fit into none of the
     /// heap's free pieces. So requests get at most a third of what is not resident.
     ///
     /// The least share can sort all keys, because the store leaves a reserve for each of them.
-    package static func requestBytes(at use: MemoryUse) -> Int {
-        let least = use.limitBytes / 24
-        guard !leavesLittle(use) else { return least }
-        return max(least, min(use.limitBytes / 6, (use.limitBytes - use.residentBytes) / 3))
-    }
-
-    private static func leavesLittle(_ use: MemoryUse) -> Bool {
-        use.usedBytes >= use.bytes(percent: MemoryLevel.fullPercent)
-            || use.residentBytes >= use.bytes(percent: fragmentedPercent)
+    package static func requestShare(at use: MemoryUse) -> (bytes: Int, isLeast: Bool) {
+        guard use.usedBytes < use.bytes(percent: MemoryLevel.fullPercent), !use.isFragmented else {
+            return (use.limitBytes / 24, true)
+        }
+        return (min(use.limitBytes / 6, (use.limitBytes - use.residentBytes) / 3), false)
     }
 }

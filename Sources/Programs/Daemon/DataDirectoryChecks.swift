@@ -108,7 +108,7 @@ struct DataDirectoryChecks {
 
     private var lostLog: ConfigurationProblems {
         var findings = ConfigurationProblems()
-        let database = Etcd3DataDirectory.sign(in: path) ?? EtcdDatabase.path(in: path)
+        let database = Etcd3DataDirectory.sign(in: path) ?? EtcdDatabaseName.etcdsPath(in: path)
         let hasMembers = (try? EtcdDatabase(database, storage: storage))?.hasMembers
         do throws(RecoveryError) {
             try MemberStart.checkNoMemberLived(

@@ -19,7 +19,7 @@ struct Etcd3DataDirectory {
 
     /// Returns nil unless the data dir has the database of an etcd 3.
     init?(_ configuration: ServerConfiguration) {
-        databasePath = EtcdDatabase.path(in: configuration.dataDirectory)
+        databasePath = EtcdDatabaseName.etcdsPath(in: configuration.dataDirectory)
         self.configuration = configuration
         guard (try? storage.kind(of: databasePath)) == .file else { return nil }
     }

@@ -200,12 +200,12 @@ package struct Restoration {
     /// A snapshot file does not say which callers its cluster kept out. If it has v3 data, etcd 3's
     /// rules apply, because a restore must let no caller in.
     private func mode(hasV3: Bool, _ storage: some FileStorage) -> EtcdMode.Record {
-        let member = try? MemberFiles.locate(source, wal: walDirectory, storage: storage).memberPath
-        let isEtcd3s = [source, member.map { "\($0)/snap/db" } ?? source].contains {
+        let files = try? MemberFiles.locate(source, wal: walDirectory, storage: storage)
+        let isEtcd3s = [source, files?.databasePath(storage) ?? source].contains {
             DatabaseContents.recognizes($0, storage: storage)
         }
         if isEtcd3s { return EtcdMode.Record(hasV3: hasV3, rules: .formerEtcd3) }
-        guard let member else {
+        guard let member = files?.memberPath else {
             return EtcdMode.Record(hasV3: hasV3, rules: hasV3 ? .etcd3 : .undecided)
         }
         return ModeFile(in: member, storage: storage).record.merging(EtcdMode.Record(hasV3: hasV3))

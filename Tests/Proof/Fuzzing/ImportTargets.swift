@@ -20,7 +20,7 @@ extension FuzzTarget {
             }
             let keys = state.v3.view.keys
             try requireInvariants(of: keys)
-            try requireSameAfterSnapshot(state.image())
+            _ = try requireSameWhenRead(state.image())
 
             var rewind = EtcdRewind(databaseIndex: UInt64(entries.count / 2))
             for entry in entries { guard rewind.read(entry) else { break } }
@@ -57,12 +57,4 @@ extension FuzzTarget {
         target.memoryPerByte = 512
         return target
     }()
-
-    private static func requireSameAfterSnapshot(_ image: StateImage) throws {
-        var decoder = StateDecoder(pool: nil)
-        try StateEncoder.bytes(image).withUnsafeBytes { try decoder.append($0) }
-        let again = try decoder.finish(
-            index: image.index, term: image.term, confState: image.confState, clusterTime: 0)
-        try require(again.contentHash == image.contentHash, "another hash after a snapshot")
-    }
 }

@@ -28,15 +28,7 @@ extension FuzzTarget {
         case (.success(let whole), .success(let cut)):
             let written = StateEncoder.bytes(whole)
             try require(StateEncoder.bytes(cut) == written, "split input gives another state")
-            let again = decode { decoder throws(StateError) in
-                try written.withUnsafeBufferPointer { bytes throws(StateError) in
-                    try decoder.append(UnsafeRawBufferPointer(bytes))
-                }
-            }
-            guard case .success(let again) = again else {
-                throw FuzzFinding("unreadable when written again: \(again)")
-            }
-            try require(again.contentHash == whole.contentHash, "another hash when written again")
+            let again = try requireSameWhenRead(whole)
             try require(StateEncoder.bytes(again) == written, "another state when written again")
             try requireUsable(whole)
             return true
@@ -59,6 +51,20 @@ extension FuzzTarget {
                 try decoder.append(piece, keptBy: pool)
             }
         }
+    }
+
+    /// Returns the state that a snapshot of `image` gives.
+    static func requireSameWhenRead(_ image: StateImage) throws(FuzzFinding) -> StateImage {
+        let again = decode { decoder throws(StateError) in
+            try StateEncoder.bytes(image).withUnsafeBufferPointer { bytes throws(StateError) in
+                try decoder.append(UnsafeRawBufferPointer(bytes))
+            }
+        }
+        guard case .success(let again) = again else {
+            throw FuzzFinding("unreadable when written again: \(again)")
+        }
+        try require(again.contentHash == image.contentHash, "another hash when written again")
+        return again
     }
 
     private static func decode(

@@ -52,7 +52,7 @@ import V3Store
     @Test func theUsersOfARealDatabaseComeBack() throws {
         let directory = try TemporaryDirectory()
         try Fixture.unpack("v3.4.23-v3-auth", into: directory)
-        let path = EtcdDatabase.path(in: "\(directory.path)/v3.4.23-v3-auth")
+        let path = "\(directory.path)/v3.4.23-v3-auth/member/snap/db"
         let real = try DatabaseContents(path, storage: PosixStorage())
         #expect(real.keys.keyCount == 1 && !real.hasChecksum && real.consistentIndex > 40)
         let found = try read(Self.file(real.keys, real.users))

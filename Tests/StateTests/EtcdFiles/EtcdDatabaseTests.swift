@@ -15,7 +15,7 @@ import Testing
         -> EtcdDatabase
     {
         try Fixture.unpack(name, into: directory)
-        let path = EtcdDatabase.path(in: "\(directory.path)/\(name)")
+        let path = "\(directory.path)/\(name)/member/snap/db"
         var bytes = try Data(contentsOf: URL(filePath: path))
         change(&bytes)
         try bytes.write(to: URL(filePath: path))

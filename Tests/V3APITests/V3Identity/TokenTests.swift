@@ -16,7 +16,7 @@ private let second: Int64 = 1_000_000_000
 
     private mutating func logIn(at index: UInt64) throws -> String {
         var token = SimpleToken()
-        let proof = try #require(token.proof)
+        let proof = token.proof
         try users.apply(.authenticate(.init(name: "app", simpleToken: proof)), index: index)
         token.index = index
         return token.text

@@ -51,7 +51,7 @@ struct LoginCall {
 
     private func issueSimpleToken(_ hash: [UInt8]) {
         var token = SimpleToken()
-        guard let proof = token.proof else { return call.finish(.authFailed) }
+        let proof = token.proof
         let entry = InternalAuthenticateRequest(name: request.name, simpleToken: proof)
         v3.propose(.auth(.authenticate(entry)), by: Caller(), for: call) {
             _, _ throws(V3Error) in

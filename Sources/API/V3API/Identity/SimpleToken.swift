@@ -30,10 +30,12 @@ package struct SimpleToken: Equatable, Sendable {
 
     package var text: String { "\(String(decoding: letters, as: UTF8.self)).\(index)" }
 
-    /// The text for the entry. nil if libcrypto fails.
-    package var proof: String? {
-        var digest = [UInt8](repeating: 0, count: 32)
-        guard kvd_sha256(letters, letters.count, &digest) == 1 else { return nil }
+    /// The text for the entry.
+    package var proof: String {
+        var (state, digest) = (kvd_sha256(), [UInt8](repeating: 0, count: 32))
+        kvd_sha256_start(&state)
+        kvd_sha256_add(&state, letters, letters.count)
+        kvd_sha256_finish(&state, &digest)
         return Base64Text.url.encode(digest)
     }
 }

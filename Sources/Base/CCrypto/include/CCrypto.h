@@ -117,6 +117,3 @@ void kvd_token_key_free(struct kvd_token_key *key);
 int kvd_token_sign(const struct kvd_token_key *key, const uint8_t *text, long count, uint8_t *signature);
 int kvd_token_verify(
     const struct kvd_token_key *key, const uint8_t *text, long count, const uint8_t *signature, long signature_count);
-
-// Returns 0 if this libcrypto refuses it.
-int kvd_sha256(const uint8_t *bytes, long count, uint8_t digest[32]);

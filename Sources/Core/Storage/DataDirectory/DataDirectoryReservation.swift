@@ -28,7 +28,7 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
         do throws(StorageError) {
             lock = try Self.open("\(path)/member/LOCK", for: .updating, storage)
             if let lock { try storage.lockUnchanged(lock) }
-            database = try Self.open("\(path)/member/snap/db", for: .reading, storage)
+            database = try Self.open(EtcdDatabaseName.etcdsPath(in: path), for: .reading, storage)
             try database?.lockExclusively()
             logLock = LogLock(try Self.lockLog(self.walPath, storage))
         } catch {

@@ -21,5 +21,10 @@ package enum EtcdDatabaseName: String, CaseIterable, Sendable {
         allCases.filter { (try? storage.kind(of: $0.path(in: snapPath))) == .file }
     }
 
+    /// Returns the path at which an etcd 3 has its database.
+    package static func etcdsPath(in dataDirectory: String) -> String {
+        current.path(in: "\(dataDirectory)/member/snap")
+    }
+
     package func path(in snapPath: String) -> String { "\(snapPath)/\(rawValue)" }
 }

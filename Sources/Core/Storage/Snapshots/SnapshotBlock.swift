@@ -15,7 +15,7 @@ package struct StoredBlock: Sendable {
 package final class BlockDecompression {
     /// The input of `run`.
     package var block = StoredBlock()
-    private let path: String
+    package let path: String
     private var decompressor: LZ4Decompressor?
     private var result: Result<UnsafeRawBufferPointer, LZ4Error> = .success(
         UnsafeRawBufferPointer(start: nil, count: 0))

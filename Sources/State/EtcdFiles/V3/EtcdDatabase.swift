@@ -16,11 +16,6 @@ package struct EtcdDatabase: Equatable, Sendable {
     /// Beyond this number of deleted keys, one of them may pass for a live one.
     private static let deletedKeysMax = 100_000
 
-    /// Returns the path of the database in a data dir. Only an etcd 3 makes one.
-    package static func path(in dataDirectory: String) -> String {
-        "\(dataDirectory)/member/snap/db"
-    }
-
     /// A file without bytes is an empty database, as for etcd.
     package init(_ path: String, storage: some FileStorage) throws(EtcdDatabaseError) {
         let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in

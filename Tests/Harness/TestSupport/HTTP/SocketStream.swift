@@ -61,7 +61,7 @@ final class SocketStream {
         }
     }
 
-    func endOutput() { Socket.endInput(descriptor) }
+    func endOutput() { Socket.endOutput(descriptor) }
 
     // MARK: Input
 

@@ -156,7 +156,7 @@ package enum Socket {
         close(descriptor)
     }
 
-    package static func endInput(_ descriptor: Int32) { shutdown(descriptor, Int32(SHUT_WR)) }
+    package static func endOutput(_ descriptor: Int32) { shutdown(descriptor, Int32(SHUT_WR)) }
 
     package static func setReceiveBuffer(_ descriptor: Int32, bytes: Int32) {
         var bytes = bytes
@@ -191,16 +191,12 @@ package enum Socket {
 
     /// The port that the socket is bound to.
     package static func port(of descriptor: Int32) -> Int {
-        var storage = sockaddr_storage()
-        var size = socklen_t(MemoryLayout<sockaddr_storage>.size)
-        return withUnsafeMutablePointer(to: &storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                _ = getsockname(descriptor, $0, &size)
-            }
-            // The port follows the family for IPv4 and IPv6 alike, in network order.
-            let offset = MemoryLayout<sa_family_t>.size
-            let port = UnsafeRawPointer(pointer).load(fromByteOffset: offset, as: UInt16.self)
-            return Int(port.bigEndian)
+        // IPv6 has its port at the same place, and `getsockname` cuts off the rest.
+        var (address, size) = (sockaddr_in(), socklen_t(MemoryLayout<sockaddr_in>.size))
+        withUnsafeMutableBytes(of: &address) {
+            _ = getsockname(
+                descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), &size)
         }
+        return Int(address.sin_port.bigEndian)
     }
 }

@@ -159,7 +159,7 @@ private struct AssailantWork: ~Copyable {
         busyCount -= 1
         poller.change(
             connections[n].descriptor, token: n, forWriting: false, forReading: script.reads)
-        if script.endsInput { Socket.endInput(connections[n].descriptor) }
+        if script.endsInput { Socket.endOutput(connections[n].descriptor) }
         let now = MonotonicClock.now()
         if !script.drip.isEmpty {
             connections[n].due = now + script.dripPause.nanosecondsClamped
