@@ -15,7 +15,7 @@ conditions_text=
 
 # The groups of tests, which run one after the other: servers and clients have time limits of their own, and
 # some groups keep all processors busy. A group is chosen by test targets, and `parts` has all other targets.
-all_groups=(parts simulation servers sockets v3 limits processes ui tools faults differential)
+all_groups=(parts simulation servers sockets tools v3 limits processes ui faults differential)
 quick_groups=(parts servers sockets v3 processes)
 declare -A group_text=(
     [parts]='the parts' [servers]='client port, client and harness'
@@ -65,23 +65,22 @@ install_etcd35() {
     "$folder/usr/bin/etcd" --version >/dev/null 2>&1 && echo "$folder/usr/bin/etcd"
 }
 
-# expand_folder FILTER: prints the filter, in which a first word NAMETests stands for the suites in a
-# target's folder NAME, unless a target has that name.
+# expand_folder FILTER: if its first word NAMETests is no target but a target's folder NAME, sets `filter` to
+# the suites in that folder, and tells Package.swift to build only their target. Fails otherwise.
 expand_folder() {
-    local folder suites target
-    if [[ $1 =~ ^\^?([A-Za-z0-9]+)Tests($|\\?\.(.*)$) ]] && [ ! -d "$root/Tests/${BASH_REMATCH[1]}Tests" ] &&
-        folder=$(compgen -G "$root/Tests/*Tests/${BASH_REMATCH[1]}/" | head -n 1) && [ -n "$folder" ]; then
-        target=$(basename "$(dirname "$folder")")
-        suites=$(grep -rhoE 'struct \w+Tests\b' "$folder" | cut -d' ' -f2 | paste -sd '|')
-        printf '^%s\\.%s\n' "$target" "${BASH_REMATCH[3]:-($suites)/}"
-    else
-        printf '%s\n' "$1"
-    fi
+    local folder suites
+    [[ $1 =~ ^\^?([A-Za-z0-9]+)Tests($|\\?\.(.*)$) ]] && [ ! -d "$root/Tests/${BASH_REMATCH[1]}Tests" ] || return 1
+    folder=$(compgen -G "$root/Tests/*Tests/${BASH_REMATCH[1]}/" | head -n 1) && [ -n "$folder" ] || return 1
+    suites=$(grep -rhoE 'struct \w+Tests\b' "$folder" | cut -d' ' -f2 | paste -sd '|')
+    local target=$(basename "$(dirname "$folder")") rest=${BASH_REMATCH[3]}
+    filter="^$target\\.${rest:-($suites)/}"
+    # An alternative could select tests of other targets.
+    [[ $rest == *'|'* ]] || export KVD_ONLY_TESTS=$target
 }
 
 # narrow_package ARGUMENTS...: if the arguments are one filter for one test target, tells Package.swift so.
 narrow_package() {
-    [[ $# = 2 && $1 = --filter && $2 =~ ^\^?([A-Za-z0-9]+Tests)($|[\\./][^|]*$|\\\.\([A-Za-z0-9|]+\)/$) ]] || return 0
+    [[ $# = 2 && $1 = --filter && $2 =~ ^\^?([A-Za-z0-9]+Tests)($|[\\./][^|]*$) ]] || return 0
     local name=${BASH_REMATCH[1]}
     [ -d "$root/Tests/$name" ] || return 0
     # Without ^, the filter also selects suites of that name in other targets.
@@ -114,21 +113,28 @@ prepare_tests() {
     runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
-# begin_release_build: builds the server that ships in the background, as its build leaves a processor idle
-# at times. kvctl stays a debug build, because its release takes as long as half of the server's.
-begin_release_build() {
-    build_products release kvd kvd-dump &
-    release_build=$!
-}
-
-# use_release_programs: waits for that build. The tests then start its programs.
-use_release_programs() {
-    local folder=$root/.build/tested
-    wait "$release_build"
+# Runs all groups, and builds the server that ships meanwhile. kvctl stays a debug build, because its release
+# takes as long as half of the server's.
+#
+#     build    its dependencies: all processors busy │ kvd's modules, one after the other │
+#     groups   parts, simulation                           │ servers, sockets, tools        │ those of kvd itself
+#
+# The build and the first two groups share the processors at a low priority. The next three mostly wait, and
+# have time limits, so they go before the build.
+run_groups_with_release() {
+    local folder=$root/.build/tested build usual=("${conditions[@]}")
+    (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
+    build=$!
+    conditions=("${usual[@]}" nice -n 10)
+    run_groups "${all_groups[@]:0:2}"
+    conditions=("${usual[@]}")
+    run_groups "${all_groups[@]:2:3}"
+    wait "$build"
     rm -rf "$folder"
     mkdir -p "$folder"
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
+    run_groups "${all_groups[@]:5}"
 }
 
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
