@@ -15,7 +15,7 @@ import Testing
     func thereAndBack(snapshots: Bool) throws {
         var ledByEtcd = 0
         var ledByKvd = 0
-        for seed in 1...6 as ClosedRange<UInt64> {
+        for seed in campaign(of: 6).map({ $0 + 1 }) {
             var run = Replacement(seed: seed, snapshots: snapshots)
             try run.start()
             for _ in 0..<3 { try run.replace(byEtcd: false) }

@@ -30,7 +30,7 @@ import V2Store
         let json = EtcdSnapshot.encodeStore(RandomState.make(seed: 9, commands: 80).image())
         var random = SplitMix64(seed: 11)
         let metadata = SnapshotMetadata(index: 5, term: 1)
-        for _ in 0..<4000 {
+        for _ in campaign(of: 4000) {
             var damaged = json
             for _ in 0...random.below(3) {
                 // The rest is mostly nulls of the event history.

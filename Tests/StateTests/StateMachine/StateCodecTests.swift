@@ -134,7 +134,7 @@ import Testing
         let bytes = StateEncoder.bytes(image)
         var random = SplitMix64(seed: 7)
         var taken = 0
-        for _ in 0..<30_000 {
+        for _ in campaign(of: 30_000) {
             var damaged = bytes
             for _ in 0...random.below(4) {
                 let place = random.below(damaged.count)
@@ -149,7 +149,7 @@ import Testing
             taken += 1
             #expect(decoded.contentHash == decoded.store.recomputedHash())
         }
-        #expect(taken < 30_000)
+        #expect(taken < campaign(of: 30_000).count)
     }
 
     @Test func deepTrees() throws {

@@ -1,3 +1,4 @@
+import TestTraits
 import Testing
 
 @testable import V2Store
@@ -5,7 +6,7 @@ import Testing
 @Suite struct ContentHashTests {
     /// After random requests, the maintained hash equals the sum over all nodes, also in old
     /// versions.
-    @Test(arguments: Array(1...12) as [UInt64])
+    @Test(arguments: campaign(of: 12).map { $0 + 1 })
     func equalsTheSumOfAllNodes(seed: UInt64) throws {
         var requests = RandomRequests(seed: seed)
         let store = Store()
