@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import TestSupport
 import Testing
 import V3Model
 
@@ -48,6 +49,47 @@ import V3Model
         member.kill(SIGCONT)
         try waitUntil("a write behind the deletion") { (try? first.put("probe")) != nil }
         #expect(try first.range(RangeRequest(key: retry.key)).count == 1)
+    }
+
+    /// A call that has found its key writes it again when its turn comes. Here that write waits on
+    /// the link to the leader until the retry has the lock.
+    @Test func aCancelledCallWhoseWriteIsLateLeavesTheLockToItsRetry() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let cluster = try KvdCluster(
+            size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"])
+        for n in 0..<3 { try cluster.setups[n].advertise(proxy, as: n) }
+        let clients = try cluster.started().members.indices.map { try KeysClient(cluster, $0) }
+        var leaderNumber = 0
+        for (n, client) in clients.enumerated() {
+            let status: StatusResponse = try client.grpc.call(
+                "/etcdserverpb.Maintenance/Status", EmptyMessage())
+            proxy.know(String(status.header.memberID, radix: 16), as: n)
+            if status.leader == status.header.memberID { leaderNumber = n }
+        }
+        let link = Link(from: (leaderNumber + 1) % 3, to: leaderNumber)
+        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
+        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
+        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
+        try leader.put("n/7", lease: 7)
+        let cancelled = try slow.grpc.open(path)
+        try cancelled.send(request)
+        cancelled.closeSending()
+        try slow.put("behind the call")
+
+        proxy.set([link: LinkRule(.held)])
+        let _: UnlockResponse = try leader.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        let retry: LockResponse = try leader.grpc.call(path, request)
+        var local = RangeRequest(key: retry.key)
+        local.serializable = true
+        try waitUntil("the retry's write") { try slow.range(local).kvs.first?.version == 2 }
+        cancelled.cancel()
+        _ = try slow.range(local)
+        proxy.set([:])
+        try slow.put("behind the write")
+        try slow.put("behind a deletion")
+        #expect(try leader.range(RangeRequest(key: retry.key)).count == 1)
     }
 
     @Test func aLockWithoutALeaseGetsOne() throws {

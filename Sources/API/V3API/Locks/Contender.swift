@@ -181,12 +181,20 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response) where response.succeeded:
+                // A retry can claim the key and get the lock while this claim is on its way.
+                let wasOvertaken = lastChange(before: response.header.revision) != modifiedAt
                 (modifiedAt, isInherited) = (response.header.revision, false)
-                if exchange(&hasWaited, with: false) { createdAt = revision }
+                if exchange(&hasWaited, with: false), !wasOvertaken { createdAt = revision }
                 if call.isOpen { respond(createdAt: revision, at: modifiedAt) } else { ended() }
             case .success: if hasWaited { finishLost() } else { enqueue() }
             }
         }
+    }
+
+    /// Returns the key's modification revision before `revision`, or nil if that is compacted.
+    private func lastChange(before revision: Int64) -> Int64? {
+        let request = RangeRequest(key: key, revision: revision - 1)
+        return (try? v3.view.keys.range(request))?.kvs.first?.modRevision
     }
 
     private func finishLost() {
