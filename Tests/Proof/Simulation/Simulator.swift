@@ -42,6 +42,8 @@ package final class Simulator {
     var diskFaults: [Int: Int] = [:]
     /// How often a flapping connection will still be cut.
     var flapsLeft: [Int: Int] = [:]
+    /// The cluster must come to rest without it.
+    var absentMember: MemberID?
 
     /// Set by callbacks that cannot throw. `run` throws it after the event.
     var violation: Violation?
@@ -232,7 +234,7 @@ package final class Simulator {
                 slot(of: learner.id).map { hosts[$0].isGone } ?? true
             })
         else { return false }
-        let ids = checker.reference.membership.ids
+        let ids = checker.reference.membership.ids.filter { $0 != absentMember }
         guard let first = slot(of: ids[0]), let leader = hosts[first].engine?.leader,
             leader != .none
         else { return false }

@@ -53,7 +53,7 @@ extension Host {
             guard count <= Self.entriesMax(in: 2 * flow.turnBytes) else {
                 throw Violation("turns are short", "\(id) applies \(count) entries in one turn")
             }
-            try checkDeletions(from: last.applied + (last.isWithinEntry ? 2 : 1), process)
+            try checkWork(from: last.applied + (last.isWithinEntry ? 2 : 1), process)
             if engine.appliedIndex < min(engine.commitIndex, durable.lastIndex) {
                 simulator.coverage.count(.turnLimited)
             }
@@ -71,13 +71,13 @@ extension Host {
     }
 
     /// The member has begun and finished the entries from `first` on in this turn.
-    private func checkDeletions(from first: UInt64, _ process: MemberProcess) throws(Violation) {
+    private func checkWork(from first: UInt64, _ process: MemberProcess) throws(Violation) {
         guard !hasDiverged else { return }
         for index in stride(from: first, through: process.engine.appliedIndex, by: 1) {
-            guard let count = simulator.checker.v3.deletedCounts[index],
+            guard let count = simulator.checker.v3.workCounts[index],
                 count > 2 * simulator.conditions.expiryStepCount + 1
             else { continue }
-            throw Violation("turns are short", "\(id) deletes \(count) keys in one turn")
+            throw Violation("turns are short", "\(id) does the work of \(count) keys in one turn")
         }
     }
 

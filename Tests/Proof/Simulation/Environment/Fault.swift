@@ -6,6 +6,8 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: String, CaseIterable, Sendable {
         // Parts of the network are cut for `duration`.
         case split, oneWay, bridge, flapping, isolateLeader
+        /// The messages of one member wait for a third of `duration`, as in a stalled connection.
+        case congestion
         // A member ends, and starts again after `duration`.
         case kill, powerLoss, powerLossAtCall, killLeader, powerLossOfAll
         /// All members are down for ten times `duration`, while their wall clocks go on.
@@ -13,6 +15,9 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         /// All members lose power right after one has acknowledged a write. That one starts at
         /// once, and the others after five times `duration`.
         case loneRestart
+        /// A member ends for good and stays in the cluster, once in a run. The leader loses its
+        /// note of known kvds, is down for `duration`, and is cut off for six times as long.
+        case absence
         /// A member gets SIGTERM, and starts again after `duration`.
         case stop
         // A disk is full or slow for `duration`, or one call fails.

@@ -12,6 +12,8 @@ struct Network {
     private var cuts = [UInt8](repeating: 0, count: hostsMax * hostsMax)
     /// When the last message of each pair arrives.
     private var lastArrival = [Int64](repeating: 0, count: hostsMax * hostsMax)
+    /// No message leaves a host before this time.
+    var heldUntil = [Int64](repeating: 0, count: hostsMax)
 
     init(_ random: SplitMix64) { self.random = random }
 
@@ -40,7 +42,7 @@ struct Network {
         _ from: Int, _ to: Int, _ now: Int64, _ conditions: RunConditions,
         _ coverage: inout Coverage
     ) -> Int64 {
-        var time = now + delay(conditions)
+        var time = max(now, heldUntil[from]) + delay(conditions)
         let pair = Self.pair(from, to)
         if time < lastArrival[pair] {
             if conditions.keepsOrder {

@@ -17,9 +17,13 @@ extension Simulator {
         for workload in workloads { workload.faultBegan() }
         switch fault.kind {
         case .split, .oneWay, .bridge, .flapping, .isolateLeader: cut(fault, number, &random)
+        case .congestion:
+            guard let host = pickRunningHost(&random) else { return }
+            network.heldUntil[host.slot] = now + fault.duration / 3
         case .kill, .powerLoss, .powerLossAtCall, .killLeader, .powerLossOfAll, .outage, .stop,
             .loneRestart:
             end(fault, &random)
+        case .absence: beginAbsence(fault, number, &random)
         case .diskFull, .diskSlow, .diskError: disturbDisk(fault, number, &random)
         case .diskStall: stallDisks(fault, &random)
         case .memoryShort:
@@ -130,6 +134,21 @@ extension Simulator {
             host.kill()
             restart(host, fault)
         }
+    }
+
+    /// The leader comes back without pre-votes, so its term rises while it is cut off.
+    private func beginAbsence(_ fault: Fault, _ number: Int, _ random: inout SplitMix64) {
+        guard absentMember == nil, let leader = leaderHost, let absent = pickRunningHost(&random),
+            absent !== leader
+        else { return }
+        coverage.count(.memberAbsent)
+        absentMember = absent.id
+        absent.giveUp()
+        let isolation = Fault(.isolateLeader, at: now, duration: fault.duration * 3, draw: 0)
+        cut(isolation, number, &random)
+        leader.kill()
+        leader.forgetKvds()
+        restart(leader, fault)
     }
 
     /// `host` has just acknowledged a write, and its log may not say yet that it is committed.

@@ -201,7 +201,7 @@ final class Host {
     }
 
     /// Deletes the note of known kvd peers. Older versions of kvd did not write it.
-    private func forgetKvds() {
+    func forgetKvds() {
         let path = "\(Self.dataDirectory)/member/kvds"
         if (try? storage.kind(of: path)) != nil { storage.loseFile(path) }
     }

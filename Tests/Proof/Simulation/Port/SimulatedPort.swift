@@ -119,7 +119,7 @@ final class SimulatedPort {
         _ name: String, _ request: some WireMessage, as metadata: CallMetadata = CallMetadata(),
         then: @escaping (SimulatedCall) throws(Violation) -> Void = { _ in }
     ) -> SimulatedCall {
-        guard let method = v3.methods["/etcdserverpb.\(name)"] else {
+        guard let method = v3.methods["/etcdserverpb.\(name)"] ?? v3.methods["/\(name)"] else {
             preconditionFailure("the v3 API has no method \(name)")
         }
         let call = SimulatedCall(metadata, census) { [self] call in

@@ -7,7 +7,7 @@ package struct Coverage: Sendable {
         // Ends and starts.
         case processKilled, powerLost, powerLostInCall, killedBeforeReport, leaderLost
         case restarted, startFailed, tornTailCut, memberPaused, memberStopped, outage
-        case loneRestart
+        case loneRestart, memberAbsent
         // Disks.
         case diskSlow, diskStalled, diskFull, diskBackAgain, diskError, memberStoppedByDisk
         case rotPlanted, rotRange, rotLostFile, rotRefused, rotSalvaged, rotHarmless, memberReplaced
@@ -45,9 +45,10 @@ package struct Coverage: Sendable {
         case v3WatchEvent, v3WatchResumed, v3WatchCompacted, v3WatchBlocked, v3WatchProgress
         case v3WatchEndedByRepair
         case leaseRenewed, leaseExpired, leaseRevoked, leaseCheckpointed
+        case lockHeld, lockQueueLeft, longCompare
         // Auth.
         case rightsChanged, writePermitted, writeDenied, readPermitted, readDenied
-        case tokenAccepted, tokenRefused, closedKeysRefused
+        case tokenAccepted, tokenRefused, closedKeysRefused, closedV2Refused
         // The import from etcd 3.
         case importInterrupted, etcdDataAdopted, stoppedBesideEtcd
         // Checks.

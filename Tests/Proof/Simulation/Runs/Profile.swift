@@ -2,7 +2,7 @@
 package struct Profile: Sendable {
     /// A workload or a condition that only some profiles have.
     package enum Feature: Sendable {
-        case feeds, auth, cancellations, space, ceiling, etcdImport, divergence
+        case feeds, auth, cancellations, locks, compares, space, ceiling, etcdImport, divergence
     }
 
     package var name: String
@@ -30,7 +30,8 @@ package struct Profile: Sendable {
 
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
-        memory, v3, leases, watches, auth, cancels, space, ceiling, etcdImport, repair,
+        memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
+        etcdImport, repair,
     ]
 
     static let everything = Profile(
@@ -149,6 +150,12 @@ package struct Profile: Sendable {
             .growthRefused, .growthRefusedForOther, .replacementRefused, .deletedWhileFull,
         ])
 
+    static let absence = Profile(
+        name: "absence", purpose: "a member stays down, and another forgets that it is a kvd",
+        members: [3, 5, 5, 7], faults: [(.absence, 1000), (.split, 8000), (.oneWay, 8000)],
+        network: false, snapshots: false,
+        requiredEvents: [.memberAbsent, .voteIgnored, .lowerTermIgnored])
+
     static let v3 = Profile(
         name: "v3", purpose: "v3 transactions, watches and leases under all faults",
         members: [1, 3, 3, 5], faults: everything.faults, network: true, snapshots: true,
@@ -196,7 +203,7 @@ package struct Profile: Sendable {
         network: false, snapshots: true, features: [.auth],
         requiredEvents: [
             .rightsChanged, .writePermitted, .writeDenied, .readPermitted, .readDenied,
-            .tokenAccepted, .tokenRefused, .closedKeysRefused,
+            .tokenAccepted, .tokenRefused, .closedKeysRefused, .closedV2Refused,
         ])
 
     static let cancels = Profile(
@@ -208,6 +215,21 @@ package struct Profile: Sendable {
         ],
         network: true, snapshots: false, features: [.cancellations],
         requiredEvents: [.callCanceled, .callCanceledWithoutLeader, .canceledWriteApplied])
+
+    static let locks = Profile(
+        name: "locks", purpose: "contenders for a lock give up, and try another member",
+        members: [3, 3, 5],
+        faults: [
+            (.congestion, 200), (.killLeader, 8000), (.isolateLeader, 5000), (.split, 4000),
+            (.pause, 8000),
+        ],
+        network: false, snapshots: false, features: [.locks],
+        requiredEvents: [.lockHeld, .lockQueueLeft])
+
+    static let compares = Profile(
+        name: "compares", purpose: "transactions compare their keys in many turns",
+        members: [1, 3], faults: [(.kill, 1000), (.snapshot, 1000)], network: false,
+        snapshots: true, features: [.compares], requiredEvents: [.longCompare])
 
     static let space = Profile(
         name: "space", purpose: "v3 keys churn at their quota, on small volumes",

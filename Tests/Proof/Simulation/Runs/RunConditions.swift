@@ -68,6 +68,8 @@ package struct RunConditions: Equatable, Sendable {
     package var swapMilliseconds = 0
 
     // Clients.
+    /// If not, the keys of v2 stay unused.
+    package var hasV2Clients = true
     package var clients = 6
     package var watchers = 3
     package var thinkMicroseconds = 20_000
@@ -121,6 +123,8 @@ package struct RunConditions: Equatable, Sendable {
         // Steps need more keys that are due together.
         if expiryStepCount < 1000 { ttlPercent = 30 }
         toleratesExpirySteps = random.chance(percent: 70)
+        // Terms rise only in seconds, so the clients must leave the members the run's events.
+        if profile.faults.contains(where: { $0.kind == .absence }) { thinkMicroseconds = 200_000 }
         if profile.hasPort { drawV3(&random) }
         for feature in profile.features { draw(feature, &random) }
     }
@@ -143,8 +147,11 @@ package struct RunConditions: Equatable, Sendable {
             (clients, watchers, thinkMicroseconds, ttlPercent) = (2, 0, 20_000, 30)
             streamBacklogBytes = random.pick([0, 64 << 20])
             writesPerCompaction = random.pick([20, 1000])
-        case .auth: (hasV2Auth, hasBusyLoop) = (random.chance(percent: 15), false)
-        case .cancellations: break
+        case .auth:
+            (hasV2Auth, hasBusyLoop) = (random.chance(percent: 15), false)
+            hasV2Clients = hasV2Auth || random.chance(percent: 75)
+        case .cancellations, .locks: break
+        case .compares: expiryStepCount = random.pick([1, 3])
         case .space:
             (v3QuotaBytes, retentionMilliseconds) = (SpaceLimits.quotaBytes, nil)
             (snapshotEntries, snapshotSlackBytes, snapshotFilesMax) = (10, 32 << 10, 10)

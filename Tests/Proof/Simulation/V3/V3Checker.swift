@@ -16,8 +16,9 @@ final class V3Checker {
     private(set) var isOn = false
     /// nil while auth is off.
     private(set) var authEnabledAt: Int64?
-    /// The most keys that one deletion of a range has removed, by the index of its entry.
-    private(set) var deletedCounts: [UInt64: Int] = [:]
+    /// The work of the longest deletion or compare in an entry, by its index. Deleting one key and
+    /// comparing 16 count as 1.
+    private(set) var workCounts: [UInt64: Int] = [:]
     /// The users after each entry that has changed them, and the size after each v3 entry.
     private var accesses: [(index: UInt64, access: AccessReference)] = []
     private var sizes: [(index: UInt64, bytes: Int)] = [(0, 0)]
@@ -76,6 +77,7 @@ final class V3Checker {
         }
         guard case .success(let response) = result else { return }
         sizes.append((entry.index, reference.v3Keys.quotaBytes))
+        noteCompares(in: request.command, response, at: entry.index)
         noteDeletions(in: response, at: entry.index)
         try noteSuccess(of: request, reference.v3Keys, now: now)
     }
@@ -102,6 +104,17 @@ final class V3Checker {
         return reference.v3Result
     }
 
+    /// Compares that hold have seen all keys of their ranges.
+    private func noteCompares(in command: V3Command, _ result: V3Result, at index: UInt64) {
+        guard case .txn(let request) = command, case .txn(let response) = result, response.succeeded
+        else { return }
+        let before = revisions[revisions.count - 2].revision
+        let keysCount = request.compare.map { model.keys(in: $0.range, at: before).count }.max()
+        guard let keysCount, keysCount >= 32 else { return }
+        coverage.count(.longCompare)
+        workCounts[index] = keysCount / 16
+    }
+
     private func noteDeletions(in result: V3Result, at index: UInt64) {
         let responses: [ResponseOp] =
             switch result {
@@ -110,7 +123,7 @@ final class V3Checker {
             default: []
             }
         for case .deleteRange(let response) in responses where response.deleted > 1 {
-            deletedCounts[index] = max(deletedCounts[index] ?? 0, Int(response.deleted))
+            workCounts[index] = max(workCounts[index] ?? 0, Int(response.deleted))
         }
     }
 

@@ -44,6 +44,7 @@ extension Workload {
 extension Simulator {
     /// Returns the clients of the v2 API.
     func makeV2Workloads() -> [any Workload] {
+        guard conditions.hasV2Clients else { return [] }
         let clients = KeyClients(self)
         return [
             clients, Watchers(self), LongReads(self),
@@ -71,8 +72,11 @@ extension Simulator {
         case .feeds:
             (0..<6).map { FeedClient(self, directory: $0 / 4, isSlow: $0 % 2 == 1) }
         case .auth where conditions.hasV2Auth: [ClosedKeySpace(self)]
-        case .auth: [Administrator(self), UserClients(self, calls)]
+        case .auth where conditions.hasV2Clients: [Administrator(self), UserClients(self, calls)]
+        case .auth: [Administrator(self), UserClients(self, calls), ClosedKeySpace(self)]
         case .cancellations: [ImpatientClients(self)]
+        case .locks: [LockClients(self, calls)]
+        case .compares: [LongCompares(self, calls)]
         case .space: [SpaceLimits(self)]
         case .ceiling: [MemoryCeiling(self)]
         case .divergence: [Divergence(self)]
