@@ -3,15 +3,13 @@ import ProcessSupport
 
 /// The headings, links and commands of a Markdown page.
 struct MarkdownPage {
-    /// The path in the repository.
-    let path: String
     private(set) var headings: [String] = []
     /// The targets of links, each with its line.
     private(set) var links: [(line: Int, target: String)] = []
     private(set) var steps: [PageStep] = []
 
+    /// - Parameter path: in the repository.
     init(_ path: String) throws {
-        self.path = path
         let url = ProcessSupport.packageFolder.appendingPathComponent(path)
         let text = try String(contentsOf: url, encoding: .utf8)
         var blocks = PageStepReader()

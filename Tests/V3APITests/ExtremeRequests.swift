@@ -16,7 +16,6 @@ struct ExtremeRequests {
 
     private static let leaseCount: Int64 = 20
     private static let tiny = KeyRange(prefix: Array("t".utf8))
-    private static let large = KeyRange(prefix: Array("L".utf8))
 
     private let limited: LimitedCluster
     private var random: SplitMix64

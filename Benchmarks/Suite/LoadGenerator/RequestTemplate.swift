@@ -8,7 +8,6 @@
 ///
 /// `ValueKind` determines the rest of a value.
 package struct RequestTemplate: Sendable {
-    package let operation: Operation
     private let bytes: [UInt8]
     /// The position after the key's last digit, and the number of digits.
     private let keyEnd: Int
@@ -25,7 +24,6 @@ package struct RequestTemplate: Sendable {
     package init(_ operation: Operation, _ plan: BenchPlan, host: String) {
         let keyPlaceholder = String(repeating: "0", count: plan.keySizeBytes)
         let path = "/v2/keys/\(plan.prefix)/\(keyPlaceholder)"
-        self.operation = operation
         (valueKind, seed) = (plan.valueKind, plan.seed)
         switch operation {
         case .put:

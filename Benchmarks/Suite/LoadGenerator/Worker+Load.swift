@@ -68,13 +68,9 @@ extension Worker {
         let link = load.link
         if case .connecting = link.phase {
             let now = MonotonicClock.now()
-            if let code = link.finishConnecting(poller, now: now) {
-                if openingError == nil {
-                    openingError = .noConnection(link.endpoint, errnoText(code))
-                }
+            guard finishConnecting(link, now: now) else {
                 return lose(load, .connectionLost, now: now)
             }
-            if link.openCount > 1 { recorder.reconnectCount += 1 }
             return fill(load, now: now)
         }
         guard link.isOpen else { return }
@@ -85,6 +81,16 @@ extension Worker {
             if !link.isBlocked { fill(load, now: MonotonicClock.now()) }
         }
         if event.isReadable { receive(load) }
+    }
+
+    /// Returns whether the link is open.
+    mutating func finishConnecting(_ link: Link, now: Nanoseconds) -> Bool {
+        if let code = link.finishConnecting(poller, now: now) {
+            openingError = openingError ?? .noConnection(link.endpoint, errnoText(code))
+            return false
+        }
+        if link.openCount > 1 { recorder.reconnectCount += 1 }
+        return true
     }
 
     private mutating func receive(_ load: LoadConnection) {

@@ -9,13 +9,7 @@ extension Worker {
         let link = watch.link
         if case .connecting = link.phase {
             let now = MonotonicClock.now()
-            if let code = link.finishConnecting(poller, now: now) {
-                if openingError == nil {
-                    openingError = .noConnection(link.endpoint, errnoText(code))
-                }
-                return lose(watch, now: now)
-            }
-            if link.openCount > 1 { recorder.reconnectCount += 1 }
+            guard finishConnecting(link, now: now) else { return lose(watch, now: now) }
             return ask(watch, now: now)
         }
         guard link.isOpen else { return }

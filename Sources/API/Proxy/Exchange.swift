@@ -74,14 +74,6 @@ struct Exchange {
         }
     }
 
-    /// The endpoint that is being used, until it answers.
-    var endpoint: EndpointURL? {
-        switch phase {
-        case .connecting(let url), .sent(let url, _): url
-        case .idle, .answering, .over: nil
-        }
-    }
-
     var isAnswering: Bool {
         if case .answering = phase { return true }
         return false

@@ -25,7 +25,6 @@ final class ClientServer: RootRoutes {
     let events: EventSender
     let meter = RequestMeter()
     let reads: ReadCounter
-    let log = Logger(label: "etcdhttp")
     let authLog = Logger(label: "auth")
     var gate: AuthGate
     /// Describes the request that was handled last.

@@ -19,8 +19,6 @@ package struct Listener: Sendable {
     package let url: EndpointURL
     private let channel: any Channel
 
-    package var localAddress: SocketAddress? { channel.localAddress }
-
     /// Accepts the connections that wait in the system's queue, and all later ones. A port can so
     /// be bound before the server can respond on it.
     package func startAccepting() -> EventLoopFuture<Void> {

@@ -11,7 +11,6 @@ package enum PasswordHash {
     /// bcrypt's limit. libcrypt refuses a text of 512 bytes or more instead of truncating it.
     static let passwordBytesMax = 72
     package static let usualCost = 10
-    package static let costs = 4...31
     /// The highest cost to verify, unless this member writes a higher one. Such a hash would block
     /// all other checks for seconds.
     private static let costMax = 14

@@ -56,5 +56,4 @@ extension Result where Failure == WireError {
     var error: WireError? {
         if case .failure(let error) = self { error } else { nil }
     }
-    var value: Success? { try? get() }
 }

@@ -7,8 +7,6 @@ import Testing
 
 /// Requests through a proxy, with members that send scripted answers.
 @Suite(.timeLimit(.minutes(3 * Patience.factor))) struct ForwardingTests {
-    private let unreachable = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
-
     @Test func forwardsRequestAndAnswer() async throws {
         let member = try await FakeMember.start { request in
             guard request.hasSuffix("value=1") else { return nil }

@@ -23,10 +23,4 @@ package struct Digest: Sendable {
         }
         add(rest)
     }
-
-    package static func of(_ bytes: [UInt8]) -> UInt64 {
-        var digest = Digest()
-        bytes.withUnsafeBytes { digest.add($0) }
-        return digest.value
-    }
 }

@@ -11,8 +11,6 @@ struct KeptVersions {
 
     private var versions: [(tree: Tree, usedAt: Int64)] = []
 
-    var isEmpty: Bool { versions.isEmpty }
-
     /// Keeps `tree`. If there are too many versions, drops the least recently used one.
     mutating func keep(_ tree: Tree, now: Int64) {
         guard version(tree.index, now: now) == nil else { return }

@@ -101,13 +101,6 @@
         append(decimal: number.magnitude)
     }
 
-    /// Exactly `width` digits, with leading zeros.
-    @inlinable @inline(__always)
-    package mutating func append(padded number: UInt64, width: Int) {
-        reserve(width)
-        appendDigits(number, count: width)
-    }
-
     @inlinable @inline(__always)
     mutating func appendDigits(_ number: UInt64, count digits: Int) {
         var rest = number

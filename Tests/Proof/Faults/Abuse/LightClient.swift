@@ -3,7 +3,6 @@ package import LoadGenerator
 /// A client with a moderate load: four connections with as many writes as reads.
 package struct LightClient {
     package struct Reading: Sendable {
-        package var requestCount = 0
         /// Microseconds.
         package var p99 = 0.0
         package var failures: [String: Int] = [:]
@@ -46,7 +45,6 @@ package struct LightClient {
         let run = try BenchRun(takesSignals: false) { _ in eachSecond() }
         let report = BenchReport(try run(plan))
         var reading = Reading()
-        reading.requestCount = report.requests
         reading.p99 = report.latencyMicroseconds?.p99 ?? .infinity
         reading.failures = report.errors
         reading.unsentCount = report.unsent

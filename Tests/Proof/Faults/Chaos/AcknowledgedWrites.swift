@@ -24,7 +24,6 @@ package final class AcknowledgedWrites: Sendable {
     package init() {}
 
     package var count: Int { acknowledged.withLock { $0.count } }
-    package var all: Set<Write> { acknowledged.withLock { $0 } }
 
     package func of(round: Int) -> Set<Write> {
         acknowledged.withLock { $0.filter { $0.round == round } }
