@@ -183,9 +183,9 @@ let swiftTargets: [Target] = [
         "Sources/API/V3API",
         [
             "Addresses", "CCrypto", "ClientPort", "Cluster", "EtcdFiles", "GRPCServer",
-            "MemberEngine", "Metrics", "Passwords", "Platform", "ProtoWire", "Raft", "RaftModel",
-            "RouteServer", "StateMachine", "TextFormats", "V2Store", "V3Model", "V3Store", deque,
-            log, nioCore, nioHTTP, nioPosix,
+            "MemberEngine", "Metrics", "Monitoring", "Passwords", "Platform", "ProtoWire", "Raft",
+            "RaftModel", "RouteServer", "StateMachine", "TextFormats", "V2Store", "V3Model",
+            "V3Store", deque, log, nioCore, nioHTTP, nioPosix,
         ]),
 
     // Does not use `Metrics`, but packages can alias only modules that a product depends on.
@@ -215,9 +215,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KvctlCommands",
         [
-            "Addresses", "DataDirTools", "EtcdFiles", "KVClient", "Platform", "RaftModel",
-            "ServerSettings", "Sockets", "Storage", "StorageIO", "TextFormats", "V3Model",
-            arguments, nioCore,
+            "Addresses", "Cluster", "DataDirTools", "EtcdFiles", "KVClient", "Platform",
+            "RaftModel", "ServerSettings", "Sockets", "Storage", "StorageIO", "TextFormats",
+            "V3Model", arguments, nioCore,
         ]),
     module(
         "Sources/Programs/ServerSettings",

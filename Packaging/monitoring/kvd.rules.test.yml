@@ -64,6 +64,7 @@ tests:
       - {series: 'etcd_http_received_total{job="kvd", instance="m1", method="PUT"}', values: '0+1000x60'}
       - {series: 'etcd_http_failed_total{job="kvd", instance="m1", method="PUT", code="500"}', values: '0+50x60'}
       - {series: 'kvd_wal_archive_failures_total{job="kvd", instance="m1"}', values: '0x10 1x50'}
+      - {series: 'kvd_wal_archive_lag_seconds{job="kvd", instance="m1"}', values: '0x10 60+60x50'}
       - {series: 'kvd_watch_cleared_total{job="kvd", instance="m1"}', values: '0+5x60'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -72,6 +73,7 @@ tests:
           - {labels: '{alertname="KvdManyElections"}', value: 1}
           - {labels: '{alertname="KvdRequestsFail"}', value: 1}
           - {labels: '{alertname="KvdArchiveFails"}', value: 1}
+          - {labels: '{alertname="KvdArchiveBehind"}', value: 1}
           - {labels: '{alertname="KvdHistoryTooShort"}', value: 1}
 
   - name: watches that end, keys that are not found and refused comparisons are no failures

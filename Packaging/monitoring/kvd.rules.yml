@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Only {{ $value }} members of {{ $labels.job }} answer: there are no writes"
           description: >-
-            Start the other members. If they are lost for good, follow "Lost quorum" in docs/operations.md.
+            Start the other members. If they are lost for good, run kvctl recover as docs/incidents.md shows.
       - alert: KvdNoLeader
         expr: etcd_server_has_leader{job=~"kvd.*"} == 0
         for: 1m
@@ -114,7 +114,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot archive its log"
-          description: See its log, and the space and the rights of the folder of --wal-archive.
+          description: kvctl status says why. Check the folder of --wal-archive, and --wal-archive-command.
+      - alert: KvdArchiveBehind
+        expr: kvd_wal_archive_lag_seconds{job=~"kvd.*"} > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} is {{ $value }} s behind"
+          description: Its target is slow, full or gone. A lost disk would lose these writes.
       - alert: KvdHistoryTooShort
         expr: increase(kvd_watch_cleared_total{job=~"kvd.*"}[1h]) > 10
         labels: {severity: info}

@@ -6,7 +6,9 @@ import Testing
 ///
 /// `PageSession` gives them a folder, free ports and addresses of this machine.
 @Suite(.serialized) struct CommandTests {
-    @Test(arguments: ["README.md", "docs/v3-first-steps.md", "docs/migration.md"])
+    @Test(arguments: [
+        "README.md", "docs/v3-first-steps.md", "docs/migration.md", "docs/incidents.md",
+    ])
     func commandsRun(_ path: String) throws {
         let steps = try MarkdownPage(path).steps
         #expect(steps.count > 3)

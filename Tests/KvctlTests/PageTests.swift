@@ -56,6 +56,7 @@ import Testing
         #expect(steps.count > 20)
         for step in steps {
             let command = step.command.replacing("--after 5", with: "--after \(5 + offset)")
+                .replacing("--to 5", with: "--to \(5 + offset)")
                 .replacing(
                     "http://127.0.0.1:12379", with: "http://127.0.0.1:\(other.clientPorts[0])")
             let result = try kvctl.run("export EDITOR=true; \(command)")

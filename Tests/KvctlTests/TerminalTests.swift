@@ -128,10 +128,10 @@ import Testing
                 .hasPrefix("No quorum: writes fail. 1 of 2 members answers.\n")
         }
         let advice = try kvctl.run("kvctl status --timeout 2").output
-        #expect(advice.contains("start m1 with --force-new-cluster"), "\(advice)")
+        #expect(advice.contains("stop m1 and run kvctl recover"), "\(advice)")
         #expect(!advice.contains("member remove"), "\(advice)")
         try waitUntil("the end of the leadership") {
-            try cluster.client(0).request("GET", "/v2/status").text.contains("force-new-cluster")
+            try cluster.client(0).request("GET", "/v2/status").text.contains("kvctl recover")
         }
         for command in ["member remove m3 --force", "get /a --api 3", "set /a 1"] {
             try kvctl.expect("kvctl \(command) --timeout 1", "", status: 1, errors: "quorum")

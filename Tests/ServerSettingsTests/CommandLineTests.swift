@@ -45,6 +45,13 @@ import Testing
         }
     }
 
+    private static func describe(_ archive: ArchiveSettings?) -> String {
+        guard let archive else { return "none" }
+        let retention = archive.retention?.description ?? "ever"
+        let command = archive.command ?? "no command"
+        return "\(archive.directory), every \(archive.interval), for \(retention), by \(command)"
+    }
+
     /// Returns every field that a fixture may name, as text.
     private static func fields(of configuration: ServerConfiguration) -> [String: String] {
         let proxy = configuration.proxy
@@ -72,7 +79,7 @@ import Testing
             "snapshotLogBytes": "\(configuration.snapshotLogBytes)",
             "verifyEntryCount": "\(configuration.verifyEntryCount)",
             "scrubInterval": configuration.scrubInterval.map { "\($0)" } ?? "never",
-            "walArchive": configuration.walArchiveDirectory ?? "none",
+            "walArchive": describe(configuration.archive),
             "rejoins": "\(configuration.rejoins)",
             "advertisedPeerURLs": joined(configuration.advertisedPeerURLs),
             "advertisedClientURLs": joined(configuration.advertisedClientURLs),

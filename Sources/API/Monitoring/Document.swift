@@ -3,7 +3,7 @@ internal import TextFormats
 
 /// The content of a monitoring endpoint.
 package struct Document: Sendable {
-    package enum Status: Sendable { case ok, forbidden, notImplemented, unavailable }
+    package enum Status: Sendable { case ok, badRequest, forbidden, notImplemented, unavailable }
 
     /// Selects the headers, which differ between etcd's endpoints.
     package enum Format: Sendable {

@@ -6,13 +6,15 @@ package import Metrics
 package import NIOCore
 internal import Platform
 internal import StateMachine
+internal import V3Store
 
 package enum MonitoringEndpoint: Equatable, Sendable {
     case statsSelf, statsStore, statsLeader
     case probe(Probe)
     case status, memberStatuses
+    case times(query: String)
     case metrics, debugVariables
-    case backup
+    case backup, traffic
 }
 
 package enum MonitoringReply: Sendable {
@@ -31,6 +33,8 @@ package final class MemberMonitor {
     /// Each adds the metrics of a protocol.
     package var metricsWriters: [(inout MetricsPage) -> Void] = []
 
+    package var times = WriteTimes()
+
     package var mode: EtcdMode { engine.configuration.mode }
 
     private let engine: Engine
@@ -43,6 +47,7 @@ package final class MemberMonitor {
     private let startedAt = WallClock.unixNanoseconds
     private let backups = Backups()
     private var problems = ProblemBoard()
+    private var growth = GrowthWatch()
     private var problemsCheckedAt: Int64 = 0
     private var heartbeatDelay = HeartbeatDelay()
     private var lateHeartbeats: UInt64 = 0
@@ -59,6 +64,7 @@ package final class MemberMonitor {
     package func tick() {
         let now = MachineClock.monotonicNanoseconds
         checkHeartbeat(now: now)
+        noteTimes()
         // Each problem is reported with its age, so the check also runs without requests.
         guard now - problemsCheckedAt >= 1_000_000_000 else { return }
         problemsCheckedAt = now
@@ -69,6 +75,7 @@ package final class MemberMonitor {
     package func reply(to endpoint: MonitoringEndpoint, requests: RequestCounts) -> MonitoringReply
     {
         let stats = StatsReport(engine: engine)
+        if case .times = endpoint { noteTimes() }
         return switch endpoint {
         case .probe(let probe): reply(to: probe)
         case .statsSelf: .document(stats.member(startedAt: startedAt))
@@ -77,8 +84,12 @@ package final class MemberMonitor {
         case .status: .document(Document(.ok, .jsonWithClusterID, status()))
         case .memberStatuses:
             .document(Document(.ok, .jsonWithClusterID, statusReport().allMembers()))
+        case .times(let query): .document(times.document(query: query))
         case .metrics: .document(metrics(requests))
         case .debugVariables: .document(DebugVariables.document(engine))
+        case .traffic:
+            reporter?.traffic().map { .later($0.map { Document(.ok, .jsonWithClusterID, $0) }) }
+                ?? .document(Document(.notImplemented, .json, message: "calls are not counted"))
         case .backup: backups.begin(by: backupProvider)
         }
     }
@@ -113,9 +124,23 @@ package final class MemberMonitor {
             problems, probes, reporter, lateHeartbeats: lateHeartbeats, startedAt: startedAt)
     }
 
+    /// A member that catches up applies its entries later than they were written.
+    private func noteTimes() {
+        guard engine.standing == .caughtUp, engine.isHealthy, !engine.needsStateTransfer else {
+            return
+        }
+        times.note(
+            storeIndex: engine.state.storeIndex, revision: engine.state.v3.view.keys.revision,
+            now: WallClock.unixNanoseconds / 1_000_000)
+    }
+
     private func checkForProblems() {
         let found = ProblemFinder(engine: engine, connections: connections).problems()
-        let reported = reporter?.problems() ?? []
+        var reported = reporter?.problems() ?? []
+        let quota = growth.problem(
+            engine.state.v3.view, quota: engine.configuration.v3.quotaBytes,
+            now: MachineClock.monotonicNanoseconds)
+        if let quota { reported.append(quota) }
         problems.update(
             found + reported, now: MachineClock.monotonicNanoseconds,
             wall: WallClock.unixNanoseconds)

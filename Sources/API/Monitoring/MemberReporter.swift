@@ -1,4 +1,5 @@
 package import Metrics
+package import NIOCore
 package import RaftModel
 
 /// Figures of disk, snapshots and peers for the reports. Called on the engine's event loop.
@@ -13,11 +14,14 @@ package protocol MemberReporter: AnyObject {
     var syncMilliseconds: Double? { get }
     /// Returns the last status that `member` sent; nil for an etcd, and before the first one.
     func report(of member: MemberID) -> PeerReport?
+    /// Returns the `TrafficReport` of all members as JSON; nil if calls are not counted.
+    func traffic() -> EventLoopFuture<[UInt8]>?
 }
 
 extension MemberReporter {
     package var syncMilliseconds: Double? { nil }
     package func report(of member: MemberID) -> PeerReport? { nil }
+    package func traffic() -> EventLoopFuture<[UInt8]>? { nil }
 }
 
 /// The `/v2/status` of another member.

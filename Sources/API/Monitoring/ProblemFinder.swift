@@ -51,8 +51,7 @@ struct ProblemFinder {
                     "no-leader", "this member knows no leader: writes and quorum reads wait",
                     help: "see that a majority of the \(engine.membership.ids.count) members "
                         + "runs and that they reach each other's peer URLs. If a majority is lost "
-                        + "for good, restart one survivor with --force-new-cluster: see \"Lost "
-                        + "quorum\" in the manual's operations.md"))
+                        + "for good, stop one survivor and run kvctl recover on its data dir"))
         }
         return found
     }

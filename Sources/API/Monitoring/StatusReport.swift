@@ -41,6 +41,7 @@ struct StatusReport {
         body.number(engine.appliedIndex)
         body.raw(",\"storeIndex\":")
         body.number(engine.state.storeIndex)
+        body.raw(",\"logTerm\":\(engine.lastLogTerm),\"logIndex\":\(engine.lastLogIndex)")
         appendFigures(to: &body)
         appendMemory(to: &body)
         appendV3(to: &body)

@@ -63,6 +63,9 @@ extension ClientServer {
             current.kind = .backup
             // A backup contains all keys and the hashes of all passwords.
             return checkRoot(request, ticket: ticket) ?? .report(.backup)
+        case .endpoint(.monitoring(.traffic), _):
+            current.kind = .status
+            return checkRoot(request, ticket: ticket) ?? .report(.traffic)
         case .badTarget: return .answer(badRequest())
         // For unknown paths, too.
         case _ where method == .OPTIONS: return .answer(Answer(.ok, nil))
@@ -98,6 +101,7 @@ extension ClientServer {
         case .invalidAuthPath: .answer(invalidAuthPath())
         case .version: .answer(version(request))
         case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
+        case .times: .report(.times(query: String(decoding: target.query, as: UTF8.self)))
         case .monitoring(let endpoint): .report(endpoint)
         }
     }

@@ -51,6 +51,7 @@ extension Answer {
         let status: Status =
             switch document.status {
             case .ok: .ok
+            case .badRequest: .badRequest
             case .forbidden: .forbidden
             case .notImplemented: .notImplemented
             case .unavailable: .serviceUnavailable

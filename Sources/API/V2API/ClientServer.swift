@@ -29,6 +29,12 @@ final class ClientServer: RootRoutes {
     var gate: AuthGate
     /// Describes the request that was handled last.
     var current = RequestStart()
+    /// The connection whose request is being handled. It is not valid at other times.
+    unowned(unsafe) var caller: V2Connection?
+    let traffic: TrafficMeter?
+    let audit: AuditLog?
+    /// Whether the audit log or `kvctl top` wants more than the count of each write.
+    var isObserved: Bool
 
     // Memory used again for each request; see `ByteWriter`.
     var pathScratch = ByteWriter()
@@ -47,6 +53,8 @@ final class ClientServer: RootRoutes {
         events = EventSender(loop, configuration)
         reads = ReadCounter(loop.engine.local)
         gate = AuthGate(shared.credentials)
+        traffic = configuration.traffic.map { TrafficMeter($0, api: 2) }
+        (audit, isObserved) = (configuration.traffic?.audit, configuration.traffic?.audit != nil)
     }
 
     // MARK: - RootRoutes
@@ -79,6 +87,7 @@ final class ClientServer: RootRoutes {
         body.giveBack()
         events.sharedEvent.giveBackScratch()
         events.limitBacklog()
+        drainTraffic()
     }
 
     // MARK: - Connections

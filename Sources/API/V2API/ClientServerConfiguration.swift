@@ -1,6 +1,7 @@
 import Cluster
 package import HTTPServer
 package import LogOutput
+package import Monitoring
 package import Passwords
 package import RouteServer
 package import WebPage
@@ -35,6 +36,9 @@ package struct ClientServerConfiguration: Sendable {
 
     /// Checks the passwords of v3 users.
     package var v3Passwords = PasswordChecker(waitingMax: 64, cost: PasswordHash.usualCost)
+
+    /// Counts the requests, and has the audit log.
+    package var traffic: TrafficBoard?
 
     /// Set by `/config/local/log`.
     package var logLevels = LogLevels.shared

@@ -56,7 +56,9 @@ extension RequestKind {
         case .monitoring(.statsSelf), .monitoring(.statsStore), .monitoring(.statsLeader):
             self = .stats
         case .probe, .monitoring(.probe): self = .health
-        case .monitoring(.status), .monitoring(.memberStatuses): self = .status
+        case .monitoring(.status), .monitoring(.memberStatuses), .times, .monitoring(.times),
+            .monitoring(.traffic):
+            self = .status
         case .monitoring(.backup): self = .backup
         case .monitoring(.metrics): self = .metrics
         case .monitoring(.debugVariables): self = .debug

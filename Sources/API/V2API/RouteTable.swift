@@ -35,7 +35,7 @@ enum Endpoint: Equatable, Sendable {
     case keys
     case members, machines
     case auth(ClientServer.AuthPage), invalidAuthPath
-    case version, logLevel, probe
+    case version, logLevel, probe, times
     case monitoring(MonitoringEndpoint)
     case webPage(ClientServer.WebPageRoute)
 
@@ -44,7 +44,7 @@ enum Endpoint: Equatable, Sendable {
         switch self {
         case .keys, .members, .machines, .auth, .invalidAuthPath: true
         case .monitoring(let page): [.statsSelf, .statsStore, .statsLeader].contains(page)
-        case .version, .logLevel, .probe, .webPage: false
+        case .version, .logLevel, .probe, .times, .webPage: false
         }
     }
 }
@@ -153,7 +153,9 @@ enum RouteTable {
         Route("/readyz/", .child, .get, "GET", .probe),
         Route("/v2/status", .exact, .get, "GET", .monitoring(.status)),
         Route("/v2/status/members", .exact, .get, "GET", .monitoring(.memberStatuses)),
+        Route("/v2/status/times", .exact, .get, "GET", .times),
         Route("/v2/admin/backup", .exact, .get, "GET", .monitoring(.backup)),
+        Route("/v2/admin/top", .exact, .get, "GET", .monitoring(.traffic)),
         Route("/metrics", .exact, .all, "", .monitoring(.metrics)),
         Route("/debug/vars", .exact, .get, "GET", .monitoring(.debugVariables)),
         Route("/config/local/log", .exact, .put, "PUT", .logLevel),

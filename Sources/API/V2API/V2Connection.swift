@@ -29,6 +29,7 @@ final class V2Connection: ConnectionRoutes {
     var authChange: (number: UInt32, change: PendingAuthChange)?
     /// `ClientConnection.hasWatch` says whether it is set.
     var watch: Watch?
+    var traffic = ConnectionTraffic()
 
     init(_ server: ClientServer, _ http: ClientConnection) {
         (self.server, self.http) = (server, http)
@@ -39,7 +40,9 @@ final class V2Connection: ConnectionRoutes {
     func start(_ request: ClientRequest, number: UInt32, now: Int64) {
         server.current = RequestStart(at: now)
         let ticket = Ticket(connection: http.slot, request: number)
+        server.caller = self
         let handling = server.handle(request, ticket: ticket, isReadable: false)
+        if server.isObserved { observe(request, handling, number) }
         http.note(RequestNote(server.current), of: number)
         if case .answer(let answer) = handling { return sendUnlessTooLarge(answer, number) }
         carryOut(handling, request, number)
@@ -62,12 +65,14 @@ final class V2Connection: ConnectionRoutes {
     func connectionClosed() {
         cancelWatch()
         (paused, authChange) = (nil, nil)
+        if server.isObserved { observeEnd() }
     }
 
     func receive(_ outcome: Outcome, request number: UInt32) {
         guard http.isWaiting(number) else { return }
         var outcome = outcome
         if let end = http.inputEnd { outcome = http.outcome(after: end, outcome, of: number) }
+        if server.isObserved { observe(outcome, number) }
         if authChange?.number == number {
             proceed { server.proceed(&$0, outcome, ticket: $1) }
         } else if !pagesAfterWrite.isEmpty,
@@ -153,8 +158,10 @@ final class V2Connection: ConnectionRoutes {
         server.loop.resumeRequest()
         // A client thread's view can be later than the outcome.
         let isReadable = paused.mayReadAfter && !server.engine.view.lacksKeys
+        server.caller = self
         let handling = server.handle(
             paused.request, ticket: http.ticket(paused.number), isReadable: isReadable)
+        if server.isObserved { observe(paused.request, handling, paused.number) }
         carryOut(handling, paused.request, paused.number)
     }
 
@@ -164,6 +171,7 @@ final class V2Connection: ConnectionRoutes {
     func send(_ answer: Answer, _ number: UInt32) {
         guard let note = http.send(answer, body: server.body.bytes, number) else { return }
         server.meter.countAnswered(RequestStart(note), answer.status)
+        if server.isObserved { observe(answer, note, number) }
     }
 
     /// Sends a report that the request `number` asked for. Returns false if the client is gone.

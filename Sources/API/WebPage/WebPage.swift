@@ -4,6 +4,7 @@
 ///     index.html ─▶ style.css, icon.svg
 ///                └▶ app.js ─┬▶ members.js ─▶ verdict.js    GET /v2/status/members
 ///                           ├▶ plots.js                    GET /metrics
+///                           ├▶ top.js                      GET /v2/admin/top
 ///                           ├▶ survey.js                   search and sizes, in either key space
 ///                           ├▶ v2.js ─▶ tree.js            the open keys and their watch
 ///                           │            └▶ folder.js ─▶ key.js ─▶ history.js
@@ -11,6 +12,7 @@
 ///                                    └▶ leases.js          all by gateway.js: POST /v3/…
 ///
 ///     value.js, json.js, pane.js, forms.js    the open key of either key space
+///     kubernetes.js                           its objects as text
 ///     http.js, dom.js, keys.js, text.js       requests, elements and names, for all of them
 ///
 /// Everything comes from the member that serves the page. Values are inserted as text, and the
@@ -40,6 +42,7 @@ package enum WebPage {
         File(name: "json.js", contentType: script, bytes: PackageResources.json_js),
         File(name: "key.js", contentType: script, bytes: PackageResources.key_js),
         File(name: "keys.js", contentType: script, bytes: PackageResources.keys_js),
+        File(name: "kubernetes.js", contentType: script, bytes: PackageResources.kubernetes_js),
         File(name: "leases.js", contentType: script, bytes: PackageResources.leases_js),
         File(name: "listing.js", contentType: script, bytes: PackageResources.listing_js),
         File(name: "members.js", contentType: script, bytes: PackageResources.members_js),
@@ -48,6 +51,7 @@ package enum WebPage {
         File(name: "revision.js", contentType: script, bytes: PackageResources.revision_js),
         File(name: "survey.js", contentType: script, bytes: PackageResources.survey_js),
         File(name: "text.js", contentType: script, bytes: PackageResources.text_js),
+        File(name: "top.js", contentType: script, bytes: PackageResources.top_js),
         File(name: "tree.js", contentType: script, bytes: PackageResources.tree_js),
         File(name: "v2.js", contentType: script, bytes: PackageResources.v2_js),
         File(name: "v3.js", contentType: script, bytes: PackageResources.v3_js),

@@ -167,7 +167,7 @@ struct EventStream {
         }
     }
 
-    private static func change(_ line: [UInt8]) -> KeysResponse? {
+    static func change(_ line: [UInt8]) -> KeysResponse? {
         guard let body = KeysBody(line) else { return nil }
         return KeysResponse(
             action: body.action, node: body.node, previousNode: body.prevNode,

@@ -21,6 +21,9 @@ extension KVClient {
         public let term: UInt64
         public let raftIndex: UInt64
         public let storeIndex: UInt64
+        /// The last entry of the log, committed or not; nil for a kvd that does not report it.
+        package let logTerm: UInt64?
+        package let logIndex: UInt64?
         /// Empty if the member reports no problems.
         public let problems: [Problem]
         /// nil for a kvd that does not report them.

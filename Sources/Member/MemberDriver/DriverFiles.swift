@@ -16,8 +16,6 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     package let identity: WALMetadata
     /// Sets the speed of the snapshot that `save` writes.
     let urgency = SnapshotUrgency()
-    /// `--wal-archive`
-    let archivePath: String?
     /// 0 keeps all.
     private let snapshotsMax: Int
     private let pacing: SnapshotPacing
@@ -25,10 +23,10 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     package init(
         _ directory: DataDirectory<Disk>, identity: WALMetadata, snapshotsMax: Int,
-        archivePath: String? = nil, pacing: SnapshotPacing = SnapshotPacing()
+        pacing: SnapshotPacing = SnapshotPacing()
     ) {
         (self.directory, self.identity) = (directory, identity)
-        (self.snapshotsMax, self.archivePath, self.pacing) = (snapshotsMax, archivePath, pacing)
+        (self.snapshotsMax, self.pacing) = (snapshotsMax, pacing)
         snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         incoming = IncomingSnapshots(snapshots, identity.clusterID)
     }

@@ -51,7 +51,6 @@ extension MemberDriver {
             engine.snapshotSaved(index: index, stateBytes: saved.stateBytes)
             allowRelease(after: saved)
             volume.hasSnapshotFailed = false
-            archiveSnapshot()
             send(waiting)
         case .failure where files.isStopping:
             log.info("the snapshot at index \(index) is broken off, because this member stops")
@@ -72,23 +71,6 @@ extension MemberDriver {
         let bytes = LogHolds.allowance(stateBytes: saved.stateBytes, freeBytes: saved.freeLogBytes)
         holds.allowRelease(through: oldest, allowance: bytes)
         releaseLog()
-    }
-
-    /// See `SnapshotDirectory.archive(at:to:)`.
-    func archiveSnapshot(at index: UInt64? = nil) {
-        guard let path = files.archivePath, index != nil || archivingCount == 0 else { return }
-        archivingCount += 1
-        io.run(.upkeep) { [snapshots = files.snapshots] in
-            Result { try snapshots.archive(at: index, to: path) }
-        } then: { [weak self] result in
-            guard let self else { return }
-            archivingCount -= 1
-            switch result {
-            case .success(let copy?): log.info("archived a snapshot as \(copy)")
-            case .success(nil): break
-            case .failure(let error): log.error("a snapshot was not archived: \(error)")
-            }
-        }
     }
 
     /// The snapshot did not fit. Tries again, because other programs may free some space.

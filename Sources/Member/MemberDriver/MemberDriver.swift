@@ -54,8 +54,6 @@ package final class MemberDriver<IO: MemberIO> {
     var feeds = DiskFeeds<IO.Disk>()
     var holds = LogHolds()
     var volume = VolumeWatch()
-    /// The copies of snapshots to the archive that are under way.
-    var archivingCount = 0
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
 
@@ -104,7 +102,6 @@ package final class MemberDriver<IO: MemberIO> {
         // Further members may follow as the end of the log is applied.
         peersChanged()
         recoverPartialSnapshot()
-        archiveSnapshot()
         sweepVolume()
         needsTurn()
     }
@@ -140,7 +137,6 @@ package final class MemberDriver<IO: MemberIO> {
         if let restoring = restoringSequence, restoring <= sequence {
             restoringSequence = nil
             change(.stateIsVoid, isSet: false)
-            archiveSnapshot(at: engine.snapshotIndex)
         }
         needsTurn()
     }

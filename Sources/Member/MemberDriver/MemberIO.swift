@@ -92,7 +92,7 @@ package enum FileJob: Sendable {
     case writeNote
     /// Can run before earlier jobs of other kinds.
     case noteAppliedIndex
-    /// Sweeps the volume or archives a snapshot. Can run beside any other job.
+    /// Sweeps the volume. Can run beside any other job.
     case upkeep
     /// Reads entries for a follower. Can run before earlier jobs of other kinds.
     case readLog

@@ -36,6 +36,7 @@ extension Engine {
     package var firstLogIndex: UInt64 { raft.firstIndex }
     /// The last entry of the log in memory, durable or not.
     package var lastLogIndex: UInt64 { raft.lastIndex }
+    package var lastLogTerm: UInt64 { raft.term(at: raft.lastIndex) ?? 0 }
     /// The size of the log in memory, and of its entries that are not applied.
     package var logBytes: Int { raft.logBytes }
     package var unappliedBytes: Int { raft.unappliedBytes }

@@ -19,6 +19,8 @@ package struct CallMetadata: Equatable, Sendable {
     package var requiresLeader: Bool
     /// The common name in the client's certificate, if the port has verified one.
     package var commonName: String?
+    /// The client's IP address, or `local` on a unix socket.
+    package var address = ""
 
     package init(token: String? = nil, requiresLeader: Bool = false, commonName: String? = nil) {
         (self.token, self.requiresLeader, self.commonName) = (token, requiresLeader, commonName)
@@ -54,6 +56,9 @@ package protocol Call: AnyObject {
 
     /// Ends the call after the messages that were sent. Does nothing on an ended call.
     func finish(_ status: CallStatus)
+
+    /// Ends the observation with the call.
+    func observe(_ observation: CallObservation)
 }
 
 /// The service's side of a streaming call.

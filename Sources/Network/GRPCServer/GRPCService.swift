@@ -41,6 +41,7 @@ package final class GRPCService {
             isSecure: isSecure,
             commonName: isSecure ? settings.commonName?(channel) : nil,
             routes: routes.map { .init(service: $0, channel: channel, isSecure: isSecure) })
+        session.address = channel.callerAddress
         try channel.pipeline.syncOperations.addHandler(
             GRPCConnection(loop, session, isSecure: isSecure))
     }

@@ -46,6 +46,8 @@ package final class GRPCSession {
 
     private let methods: MethodTable
     private let commonName: String?
+    /// See `CallMetadata.address`.
+    var address = ""
     private var calls: [ServerCall] = []
     /// The streams that have sent their share of this round.
     private var yielded: [any TurnTaker] = []
@@ -261,8 +263,9 @@ package final class GRPCSession {
             return http2.respond(id, httpStatus: refusal.httpStatus, refusal.status)
         }
         guard let method = headers.method else { return http2.reset(id, .internalError) }
-        let metadata = CallMetadata(
+        var metadata = CallMetadata(
             token: headers.token, requiresLeader: headers.requiresLeader, commonName: commonName)
+        metadata.address = address
         let deadline = headers.timeout.map { now + $0 } ?? .max
         let call = ServerCall(id, self, metadata, deadline: deadline, isGzip: headers.isGzip)
         call.index = calls.count

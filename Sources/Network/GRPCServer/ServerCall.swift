@@ -33,6 +33,7 @@ final class ServerCall: Call, TurnTaker {
     private var session: GRPCSession?
     /// nil after the call has ended.
     private var counter: CallCounter?
+    private var observation: CallObservation?
     /// In monotonic nanoseconds.
     private var startedAt: Int64 = 0
     private var chargedBytes = 0
@@ -335,7 +336,10 @@ final class ServerCall: Call, TurnTaker {
         end()
     }
 
+    func observe(_ observation: CallObservation) { self.observation = observation }
+
     private func end() {
+        observation.take()?.end()
         // A call without a status was cancelled.
         counter.take()?.countEnd(
             code: status?.code ?? 1, nanoseconds: MachineClock.monotonicNanoseconds - startedAt)

@@ -45,6 +45,11 @@ package struct PeerClient: Sendable {
         return promise.futureResult
     }
 
+    /// Returns the body of a peer's answer, which an etcd and a kvd before 0.4 give with a 404.
+    package func fetchTraffic(of peer: Peer, in cluster: ClusterID) -> EventLoopFuture<[UInt8]> {
+        getFirst("/raft/traffic?\(cluster)", from: peer.urls, timeout: .seconds(1)) { $0.body }
+    }
+
     /// Each peer's versions, from the first of its URLs that answers; nil if none does. Never
     /// fails.
     ///

@@ -25,6 +25,8 @@ extension PeerServerConnection {
             return planStream(head, path, rules, standing)
         case "/raft/probing":
             return planGet(head, .probing(wantsStatus: head.uri.hasSuffix("?status")))
+        case "/raft/traffic" where head.uri.hasSuffix("?\(rules.cluster)"):
+            return planGet(head, .traffic)
         case "/members": return planGet(head, .members)
         case "/version": return planGet(head, .version)
         default: return .refuse(.error(.notFound, "404 page not found"))

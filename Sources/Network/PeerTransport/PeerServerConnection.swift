@@ -48,6 +48,7 @@ enum PeerServerConnection: ~Copyable {
         case probing(wantsStatus: Bool)
         case members
         case version
+        case traffic
         case refuse(PeerResponse)
         /// Refuses a stream to a member that is unknown here.
         case refuseUnknown(PeerCaller, PeerResponse)
@@ -103,6 +104,7 @@ enum PeerServerConnection: ~Copyable {
         case answerProbe(Answer, wantsStatus: Bool)
         case answerMembers(Answer)
         case answerVersion(Answer)
+        case answerTraffic(Answer)
         case answerSnapshotOffset(Answer, identity: String)
     }
 
@@ -251,6 +253,7 @@ enum PeerServerConnection: ~Copyable {
             return .answerProbe(answer, wantsStatus: wantsStatus)
         case .members: return .answerMembers(answer)
         case .version: return .answerVersion(answer)
+        case .traffic: return .answerTraffic(answer)
         case .snapshotOffset(let identity):
             return .answerSnapshotOffset(answer, identity: identity)
         case .refuse(let response):

@@ -196,6 +196,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             transport.refusedStream(to: caller)
         case .answerProbe(let answer, let wantsStatus):
             send(transport.fillProbe(answer, wantsStatus: wantsStatus), context)
+        case .answerTraffic(let answer): send(transport.fillTraffic(answer), context)
         case .answerMembers(let answer): send(transport.fillMembers(answer), context)
         case .answerVersion(let answer): send(transport.fillVersion(answer), context)
         case .answerSnapshotOffset(let answer, let identity):

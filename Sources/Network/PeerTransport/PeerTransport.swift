@@ -397,6 +397,10 @@ extension PeerTransport {
         return fill(answer, "text/plain; charset=utf-8", Array(text.utf8) + status)
     }
 
+    func fillTraffic(_ answer: PeerServerConnection.Answer) -> PeerServerConnection.Answer {
+        fill(answer, "application/json", delegate?.traffic ?? [])
+    }
+
     func fillMembers(_ answer: PeerServerConnection.Answer) -> PeerServerConnection.Answer {
         var filled = fill(
             answer, "application/json", MemberJSON.peerList(delegate?.members ?? []))

@@ -41,6 +41,8 @@ package protocol PeerTransportDelegate: AnyObject {
     var clusterVersion: SemanticVersion? { get }
     /// Returns this member's description of itself for the other members, as JSON.
     var status: [UInt8] { get }
+    /// Returns the figures of this member's clients for `kvctl top`, as JSON.
+    var traffic: [UInt8] { get }
 }
 
 extension PeerTransportDelegate {
@@ -53,4 +55,5 @@ extension PeerTransportDelegate {
     package func snapshotOffset(of identity: String) -> Int? { 0 }
 
     package var status: [UInt8] { [] }
+    package var traffic: [UInt8] { [] }
 }

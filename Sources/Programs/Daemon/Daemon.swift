@@ -15,6 +15,10 @@
 ///     ModeKeeper, ProxyMode      learn and remember which etcd this process stands in for
 ///     ClusterProbe               asks other members before the first start
 ///     RunningMember, ServerIO   run a member's `MemberDriver` on an event loop
+///     Archive/                   `--wal-archive`, and the command that sends its files away
+///     LiveTraffic                joins the members' figures for `kvctl top`
+///     TimesFile                  keeps the times of revisions across restarts
+///     OutputChecks               checks the places outside the data dir that a member writes to
 ///     ServerSecurity             certificates of both ports
 ///     StopSignals                SIGTERM, SIGINT and SIGHUP
 ///     ServiceManager,            report to systemd
@@ -93,6 +97,7 @@ package enum Daemon {
                     + "memory. Mount /proc if there is a limit")
         }
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
+        if reason == nil { findings.add(OutputChecks(configuration).findings) }
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
             reservation = reserve(configuration, isProxy: reason != nil)

@@ -2,6 +2,7 @@ import Monitoring
 import Cluster
 import MemberEngine
 import Metrics
+import NIOCore
 import RaftModel
 import StateMachine
 import Storage
@@ -18,6 +19,8 @@ final class LiveMetrics: MemberReporter {
     private let peers: PeerTransport
     /// Set when the integrity checks begin.
     var scrubber: IntegrityChecker?
+    var archive: LiveArchive?
+    var calls: LiveTraffic?
     private var live: LiveProblems
     /// The directories of log and snapshots.
     private let storagePaths: [String]
@@ -64,7 +67,8 @@ final class LiveMetrics: MemberReporter {
             return (id: id, name: name.isEmpty ? "\(id)" : name, statistics: statistics)
         }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
-            + live.peers(named)
+            + live.peers(named) + (archive?.problems ?? [])
+            + [calls?.board.audit?.problem].compactMap(\.self)
     }
 
     var syncMilliseconds: Double? {
@@ -76,12 +80,18 @@ final class LiveMetrics: MemberReporter {
         peers.statistics(of: member)?.status.map { PeerReport(json: $0.json, age: $0.age) }
     }
 
+    func traffic() -> EventLoopFuture<[UInt8]>? { calls?.ofAllMembers() }
+
     func write(into page: inout MetricsPage) {
         turns.write(into: &page)
         writeLog(&page)
+        writeArchive(&page)
         writeSnapshots(&page)
         if let scrubber { write(scrubber.statistics, &page) }
         writePeers(&page)
+        guard let audit = calls?.board.audit else { return }
+        page.counter(
+            "kvd_audit_dropped_total", "Lines that the audit log lost.", audit.droppedCount)
     }
 
     private func writeLog(_ page: inout MetricsPage) {
@@ -119,10 +129,18 @@ final class LiveMetrics: MemberReporter {
             "kvd_wal_segments_recycled_total", "Segments released to be used again.",
             log.recycledCount)
         page.counter("kvd_wal_segments_removed_total", "Segments removed.", log.removedCount)
-        page.counter("kvd_wal_segments_archived_total", "Segments archived.", log.archivedCount)
+    }
+
+    private func writeArchive(_ page: inout MetricsPage) {
         page.counter(
-            "kvd_wal_archive_failures_total", "Failed tries at archiving.",
-            log.archiveFailureCount)
+            "kvd_wal_segments_archived_total", "Files written to the archive.",
+            archive?.archiver.progress.fileCount ?? 0)
+        page.counter(
+            "kvd_wal_archive_failures_total", "Failed tries at archiving, and failed commands.",
+            archive?.archiver.failureCount ?? 0)
+        page.gauge(
+            "kvd_wal_archive_lag_seconds", "Age of the oldest write that is not archived or sent.",
+            archive?.lagSeconds ?? 0)
     }
 
     private func writeDiskUsage(_ page: inout MetricsPage) {

@@ -17,9 +17,8 @@ extension RunningMember {
                 """)
         case .segmentRemoved(let name): wal.info("purged file \(name) successfully")
         case .segmentRecycled(let name): wal.debug("segment \(name) will be used again")
-        case .segmentArchived(let name, let bytes):
-            wal.info("archived segment \(name) in \(bytes) bytes")
-        case .archiveFailed(let problem): wal.error("\(problem)")
+        // These are for programs that use the library.
+        case .segmentArchived, .archiveFailed: break
         case .segmentNotPrepared(let error):
             wal.error(
                 """

@@ -19,6 +19,7 @@ final class RunningMember {
     let eventLoop: any EventLoop
     private var ticker: RepeatedTask?
     private var scrubTicker: RepeatedTask?
+    private var archiveTicker: RepeatedTask?
     private var whenPublished: (() -> Void)?
     private let report: ServiceReport?
     private let onStop: @Sendable (StopReason) -> Void
@@ -33,7 +34,7 @@ final class RunningMember {
         (self.eventLoop, self.report, self.onStop) = (eventLoop, report, onStop)
         files = DriverFiles(
             start.directory, identity: start.identity, snapshotsMax: snapshotFilesMax,
-            archivePath: start.wal.archiveDirectory, pacing: workers.pacing)
+            pacing: workers.pacing)
         io = ServerIO(eventLoop: eventLoop, workers: workers, onStop: onStop)
         driver = MemberDriver(start, engine: engine, files: files, io: io)
         io.driver = driver
@@ -59,6 +60,11 @@ final class RunningMember {
         ticker = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             bound.value.tick()
         }
+        guard parts.archive != nil else { return }
+        // The archive's delay must not depend on the heartbeat interval.
+        archiveTicker = eventLoop.scheduleRepeatedTask(
+            initialDelay: .zero, delay: .milliseconds(100)
+        ) { _ in bound.value.io.parts?.archive?.tick() }
     }
 
     private func tick() {
@@ -108,6 +114,7 @@ final class RunningMember {
         report?.stopping()
         ticker?.cancel()
         scrubTicker?.cancel()
+        archiveTicker?.cancel()
         driver.stop(reason)
         io.parts = nil
     }
@@ -142,6 +149,7 @@ extension RunningMember: PeerTransportDelegate {
     var members: [Member] { engine.membership.listed }
     var clusterVersion: SemanticVersion? { engine.clusterVersion }
     var status: [UInt8] { io.parts?.monitor.status() ?? [] }
+    var traffic: [UInt8] { io.parts?.metrics.calls?.board.report(largestIn: nil).json() ?? [] }
 
     // MARK: Snapshots
 

@@ -54,10 +54,16 @@ final class Server: Sendable {
         let node: RunningMember
         let parts: ServerIO.Parts
         let metricsPort: MetricsPort
+        let times: TimesFile
         var listeners: [Listener] = []
 
-        init(_ node: RunningMember, _ parts: ServerIO.Parts, _ metricsPort: MetricsPort) {
-            (self.node, self.parts, self.metricsPort) = (node, parts, metricsPort)
+        init(
+            _ node: RunningMember, _ parts: ServerIO.Parts, _ metricsPort: MetricsPort,
+            _ times: TimesFile
+        ) {
+            (self.node, self.parts, self.metricsPort, self.times) = (
+                node, parts, metricsPort, times
+            )
         }
     }
 
@@ -85,7 +91,8 @@ final class Server: Sendable {
         let seed = Seed(
             configuration: configuration, start: start, hosts: startup.hosts.compactMap(Peer.init),
             manager: manager, security: security,
-            clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [])
+            clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [],
+            traffic: TrafficBoard(audit: configuration.auditLogPath.map(AuditLog.init)))
         do {
             let running = try loop.submit { try makeRunning(seed, loop) }.wait()
             let memory = MemoryWatcher(flag: configuration.memoryBytesMax) { use in
@@ -134,6 +141,7 @@ final class Server: Sendable {
         let manager: ServiceManager?
         let security: ServerSecurity
         let clientLoops: [any EventLoop]
+        let traffic: TrafficBoard
         let ended = EndLatch()
         let workers = SnapshotWorkers()
     }
@@ -170,17 +178,38 @@ final class Server: Sendable {
             engine, writer, node.io.statistics, node.io.turnTimes, peers, problems,
             storagePaths: [start.directory.walPath, start.directory.snapPath])
         monitor.reporter = metrics
+        metrics.calls = LiveTraffic(seed.traffic, engine, peers)
+        metrics.archive = configuration.archive.map {
+            LiveArchive(
+                $0, engine, writer, walPath: start.directory.walPath,
+                continuesFolder: !configuration.forcesNewCluster)
+        }
         let parts = ServerIO.Parts(
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
-            metrics: metrics)
+            metrics: metrics, archive: metrics.archive)
+        let times = keepTimes(of: monitor, in: start.directory.memberPath, loop)
         node.begin(parts, hosts: seed.hosts)
-        return NIOLoopBound(Running(node, parts, metricsPort), eventLoop: loop)
+        return NIOLoopBound(Running(node, parts, metricsPort, times), eventLoop: loop)
+    }
+
+    private static func keepTimes(
+        of monitor: MemberMonitor, in memberPath: String, _ loop: any EventLoop
+    ) -> TimesFile {
+        let (file, bound) = (
+            TimesFile(memberPath: memberPath), NIOLoopBound(monitor, eventLoop: loop)
+        )
+        monitor.times = file.load()
+        loop.scheduleRepeatedTask(initialDelay: .seconds(10), delay: .seconds(10)) { _ in
+            file.save(&bound.value.times)
+        }
+        return file
     }
 
     private static func makeClientPort(
         _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
     ) -> (ClientPort, MemberMonitor, MetricsPort) {
         var settings = seed.configuration.clientPort()
+        settings.traffic = seed.traffic
         settings.v3Passwords = seed.security.authenticator.passwords
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
@@ -199,6 +228,7 @@ final class Server: Sendable {
         _ seed: Seed, _ engine: Engine, _ monitor: MemberMonitor
     ) -> V3Protocol {
         var settings = seed.configuration.v3Settings
+        settings.traffic = seed.traffic
         settings.authenticator = seed.security.authenticator
         let (member, meter) = (V3Member(engine.configuration, settings: settings), CallMeter())
         var transport = seed.configuration.grpcSettings
@@ -345,6 +375,14 @@ final class Server: Sendable {
         if end == .removed { Self.sayRemoved() }
         let running = self.running
         if case .signal = end { retire() }
+        let rest = try? running.eventLoop.submit {
+            let (parts, times) = (running.value.parts, running.value.times)
+            parts.archive?.flush()
+            return (
+                archiver: parts.archive?.archiver, file: times, times: parts.monitor.times,
+                audit: parts.metrics.calls?.board.audit
+            )
+        }.wait()
         let directory = try? running.eventLoop.submit { running.value.node.files.directory }.wait()
         let writer = try? running.eventLoop.flatSubmit {
             Self.stopServing(running.value, end)
@@ -353,6 +391,9 @@ final class Server: Sendable {
         trimmer.stop()
         memory.stop()
         writer?.stop()
+        rest?.archiver?.finish()
+        rest?.audit?.flush()
+        if case .signal = end, let rest { rest.file.finish(with: rest.times) }
         workers.stop()
         if end == .leftToEtcd, let directory { Etcd3DataDirectory.handBack(directory) }
         try? clientGroup?.syncShutdownGracefully()

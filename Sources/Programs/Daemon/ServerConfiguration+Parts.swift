@@ -87,7 +87,6 @@ extension ServerConfiguration {
     var walOptions: WALOptions {
         var options = WALOptions()
         options.segmentFilesMax = walFilesMax
-        options.archiveDirectory = walArchiveDirectory
         return options
     }
 

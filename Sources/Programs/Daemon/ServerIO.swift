@@ -23,6 +23,7 @@ final class ServerIO: MemberIO {
         /// `monitor` has weak references to these two.
         var backups: LiveBackups
         var metrics: LiveMetrics
+        var archive: LiveArchive?
     }
 
     var parts: Parts?
@@ -74,9 +75,15 @@ final class ServerIO: MemberIO {
         polling.submitted(entryCount: batch.entries.count)
     }
 
-    func releaseLog(through index: UInt64) { parts?.writer.release(through: index) }
+    func releaseLog(through index: UInt64) {
+        if let archive = parts?.archive { return archive.releaseLog(through: index) }
+        parts?.writer.release(through: index)
+    }
 
-    func setSpacePressure(_ pressure: SpacePressure) { parts?.writer.setSpacePressure(pressure) }
+    func setSpacePressure(_ pressure: SpacePressure) {
+        parts?.archive?.pressure = pressure
+        parts?.writer.setSpacePressure(pressure)
+    }
 
     func run<Result: Sendable>(
         _ kind: FileJob, _ job: @escaping @Sendable () -> Result, then: @escaping (Result) -> Void

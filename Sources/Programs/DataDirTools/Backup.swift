@@ -11,7 +11,7 @@ import TextFormats
 package struct Backup {
     package var directory = ""
     package var walDirectory: String?
-    /// The directory of compressed closed segments, or nil.
+    /// The directory of `--wal-archive`, or nil.
     package var archive: String?
     package var file = ""
     package var restorePoint = RestorePoint.end

@@ -6,10 +6,15 @@ package enum ByteText {
     package enum Limit: Equatable, Sendable {
         case bytes(Int)
         case full
+        /// As `bytes`, but an object of Kubernetes is named.
+        case names(Int)
     }
 
     /// Returns the value in quotes, with escapes. A value over the limit ends in `…` and its size.
     static func quoted(_ bytes: [UInt8], _ limit: Limit = .full) -> String {
+        if case .names(let max) = limit {
+            return KubernetesValue(bytes).map { "<\($0.summary)>" } ?? quoted(bytes, .bytes(max))
+        }
         guard case .bytes(let max) = limit, bytes.count > max else {
             return "\"\(escaped(bytes))\""
         }

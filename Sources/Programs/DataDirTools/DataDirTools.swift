@@ -7,6 +7,9 @@
 ///     StoreDump        `store`: the store at the end of the committed log, or at a point before
 ///     Backup           `backup`: that store as one snapshot file
 ///     Restoration      `restore`: the data dir of a new cluster's member, from a backup or a log
+///     Survivor         a member's files after the loss of its quorum, for `kvctl recover`
+///     PastKeys         the keys of an earlier time, for `kvctl undo`
+///     Archive/         writes and reads the directory of `--wal-archive`
 ///     EtcdExport       `export`: a data dir that etcd 2.3 opens
 ///
 /// They show both key spaces. On the dir of an etcd 3 they import its v3 data as a start would.

@@ -19,10 +19,10 @@ package import StorageIO
 /// members of the old cluster cannot join the new one. The snapshot is written first: an incomplete
 /// dir has no log, and kvd refuses to start from it.
 package struct Restoration {
-    /// A snapshot file of kvd or etcd, or a member's dir.
+    /// A snapshot file of kvd or etcd, a member's dir, or an archive.
     package var source = ""
     package var walDirectory: String?
-    /// The directory of compressed closed segments, or nil.
+    /// The directory of `--wal-archive`, or nil.
     package var archive: String?
     package var restorePoint = RestorePoint.end
     package var target = ""
@@ -43,34 +43,37 @@ package struct Restoration {
     package func run(
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
-        let members = try newMembers()
+        _ = try newMembers()
         try checkRevisionFlags()
         try checkTarget(storage)
-        guard let own = members.first(where: { $0.name == name }) else {
-            throw .usage(
-                "--name \(name) is not in --initial-cluster, which has "
-                    + "\(members.map(\.name).joined(separator: ", ")).")
-        }
         let (state, notes) = try load(storage, progress)
+        let summary = try write(state, storage, progress)
+        progress.end()
+        for note in notes + state.etcdReplay.takeDoubts().map(\.description) {
+            output.line("\(source): \(note)")
+        }
+        output.line("\(target): \(summary)")
+        return true
+    }
+
+    /// Makes the data dir from the source's state, which it changes. Returns a description.
+    func write(
+        _ state: MemberState, _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> String {
         guard state.appliedIndex > 0 else {
             throw DumpError(
                 "\(source): nothing is committed by then, so there is nothing to restore.")
         }
+        let (members, own) = try newMembers()
         var image = try Self.image(of: state, with: members)
         image.v3 = try v3(of: image.v3)
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
         try write(image, header, mode(hasV3: state.v3.isOn, storage), storage, progress)
-        progress.end()
-        for note in notes + state.etcdReplay.takeDoubts().map(\.description) {
-            output.line("\(source): \(note)")
-        }
-        output.line(
-            "\(target): member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
-                + "(term \(image.term)), \(image.nodeCount) nodes, hash "
-                + ByteText.hex(image.contentHash, digits: 16) + V3Summary(image.v3).suffix)
-        return true
+        return "member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
+            + "(term \(image.term)), \(image.nodeCount) nodes, hash "
+            + ByteText.hex(image.contentHash, digits: 16) + V3Summary(image.v3).suffix
     }
 
     private func checkRevisionFlags() throws(DumpError) {
@@ -89,7 +92,7 @@ package struct Restoration {
         return view.isOn && !dropsV3 ? V3View(keys: view.keys, users: view.users) : .off
     }
 
-    private func newMembers() throws(DumpError) -> [Member] {
+    private func newMembers() throws(DumpError) -> (all: [Member], own: Member) {
         let cluster: InitialCluster
         do throws(EndpointURLError) { cluster = try InitialCluster(initialCluster) } catch {
             throw .usage("--initial-cluster: \(error)")
@@ -100,7 +103,13 @@ package struct Restoration {
         if let url = cluster.duplicateURLs.first {
             throw .usage("--initial-cluster has \(url) more than once. Give each member its own.")
         }
-        return cluster.makeMembers(token: token)
+        let members = cluster.makeMembers(token: token)
+        guard let own = members.first(where: { $0.name == name }) else {
+            throw .usage(
+                "--name \(name) is not in --initial-cluster, which has "
+                    + "\(members.map(\.name).joined(separator: ", ")).")
+        }
+        return (members, own)
     }
 
     private func checkTarget(_ storage: some FileStorage) throws(DumpError) {
@@ -117,11 +126,12 @@ package struct Restoration {
     // MARK: The store
 
     /// Returns the state, and sentences for the operator.
-    private func load(
+    func load(
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> (MemberState, notes: [String]) {
         let kind = try storage.lookUp(source)
-        if kind != .file, restorePoint == .end {
+        let isArchive = source == archive || Archive.exists(at: source, storage)
+        if kind != .file, restorePoint == .end, !isArchive {
             let saved = try SavedState.load(
                 source, wal: walDirectory, archive: archive, importsEtcdData: !dropsV3, storage,
                 progress)
@@ -143,8 +153,8 @@ package struct Restoration {
             if case .revision(let revision) = restorePoint { revision } else { nil }
         guard restorePoint == .end || revision != nil, archive == nil else {
             throw .usage(
-                "\(source) is one snapshot, of one moment. For --at-index, --at-time and --archive "
-                    + "give the data dir as the source.")
+                "\(source) is one snapshot, of one moment. For --at-index and --at-time give the "
+                    + "data dir as the source, or --archive without a source.")
         }
         let snapshot = try progress.readSnapshot(source, storage)
         let state = MemberState()

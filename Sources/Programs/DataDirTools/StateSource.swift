@@ -25,21 +25,26 @@ struct StateSource {
     }
 
     /// - Parameters:
-    ///   - path: see `MemberFiles.find`, also for `wal`.
-    ///   - archive: the directory of compressed closed segments, or nil.
+    ///   - path: an archive, or see `MemberFiles.find`, also for `wal`.
+    ///   - archive: for the points that the member's own files do not have, or nil.
     static func load(
         _ path: String, wal: String?, archive: String? = nil, _ options: Options = Options(),
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
+        if path == archive || Archive.exists(at: path, storage) {
+            return try Archive(path, storage).load(options, progress)
+        }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
         guard let archive else { return try load(files, options, storage, progress) }
-        guard try storage.lookUp(archive) == .directory else {
-            throw DumpError("\(archive) is no directory. Give --archive what --wal-archive was.")
-        }
+        let folders = try Archive(archive, storage)
         let archived = ArchivedLog(files.walPath, archive: archive, storage: storage)
         var options = options
         options.archive = archive
-        return try load(files, options, archived, progress)
+        do throws(DumpError) { return try load(files, options, archived, progress) } catch {
+            // The end of an archive may be earlier than that of a damaged log.
+            guard options.target != .end, !folders.stretches.isEmpty else { throw error }
+            return try folders.load(options, progress)
+        }
     }
 
     static func load(
@@ -120,6 +125,9 @@ struct StateSource {
         switch target {
         case .end, .revision: return true
         case .index(let index): return name.index <= index
+        case .storeIndex(let index):
+            guard name.format == .kvd, let reader = try? directory.open(name) else { return false }
+            return reader.header.storeIndex <= index
         case .time(let time):
             // etcd's snapshots have no time.
             guard name.format == .kvd, let reader = try? directory.open(name) else { return false }
@@ -175,6 +183,9 @@ struct StateSource {
         if case .time(let time) = target { try checkTime(time, follower, files) }
         try checkV3(target, follower.state, files)
         guard !follower.isDone else { return }
+        if case .storeIndex(let index) = target {
+            throw DumpError("\(files.walPath): the log does not lead to v2's index \(index).")
+        }
         if case .index(let index) = target {
             throw DumpError(
                 "\(files.walPath): index \(index) is not known to be committed: the log is up to "

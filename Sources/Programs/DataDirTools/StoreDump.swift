@@ -21,6 +21,7 @@ package struct StoreDump {
     /// A client's path, or a path in the store, where `/1` is the clients' `/`. For v3 a prefix.
     package var path = ""
     package var showsValues = false
+    package var display = ValueDisplay.bytes
     package var isJSON = false
 
     package init() {}
@@ -83,7 +84,7 @@ package struct StoreDump {
             PrefixSizes(view.keys, below: prefix, depth: sizesDepth).write(
                 isJSON: isJSON, to: output)
         } else {
-            KeyListing(prefix: prefix, showsValues: showsValues, isJSON: isJSON)
+            KeyListing(prefix: prefix, showsValues: showsValues, isJSON: isJSON, display: display)
                 .write(view.keys, to: output)
         }
     }

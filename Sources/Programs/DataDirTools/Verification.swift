@@ -19,10 +19,13 @@ package struct Verification<IO: FileStorage> {
 
     /// Returns false if something is damaged.
     ///
-    /// - Parameter path: a member's dir, or one snapshot file.
+    /// - Parameter path: a member's dir, an archive, or one snapshot file.
     package static func run(
         _ path: String, wal: String? = nil, _ storage: IO, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
+        if Archive.exists(at: path, storage) {
+            return try Archive(path, storage).verify(output, progress)
+        }
         var verification = Verification(storage, output, progress)
         if try storage.lookUp(path) == .file {
             try verification.file(path)

@@ -25,6 +25,7 @@ struct Kvctl: AsyncParsableCommand {
                     Edit.self,
                     Remove.self, Watch.self, ExecWatch.self, Lock.self,
                 ]),
+            CommandGroup(name: "The past", subcommands: [History.self, Undo.self]),
             CommandGroup(
                 name: "Directories",
                 subcommands: [
@@ -39,8 +40,8 @@ struct Kvctl: AsyncParsableCommand {
             CommandGroup(
                 name: "Cluster",
                 subcommands: [
-                    StatusCommand.self, Ping.self, MemberGroup.self, UserGroup.self,
-                    RoleGroup.self, AuthGroup.self, Check.self,
+                    StatusCommand.self, Top.self, Ping.self, MemberGroup.self, UserGroup.self,
+                    RoleGroup.self, AuthGroup.self, Check.self, Recover.self,
                 ]),
             CommandGroup(name: "Help", subcommands: [Completion.self, Manual.self]),
         ])

@@ -10,6 +10,7 @@ import Platform
 ///     V3/          what the commands do in v3
 ///     Lock/        the locks of `lock`, and the process group of its command
 ///     Import/      the format of `export`, and `import`
+///     Past/        `history` and `undo`
 ///     Status/      the state of members and cluster
 ///     Shell/       the interactive shell and its line editor
 ///     Mirror/      `kvctl mirror`, which copies keys to another cluster and follows their changes

@@ -273,7 +273,20 @@ struct FlagTable: Sendable {
         "Seconds between re-readings of all closed files of the data dir; 0: never.")
     let walArchive = Flag(
         "wal-archive", .optionalText, .own, since: "kvd 0.1",
-        "A directory that keeps every closed log segment, compressed, for restores in time.")
+        "A directory for a continuous backup, from which any time or revision can be restored.")
+    let walArchiveInterval = Flag(
+        "wal-archive-interval", .duration(default: ArchiveSettings.defaultInterval), .own,
+        since: "kvd 0.4", "How often new writes are added to it.")
+    let walArchiveRetention = Flag(
+        "wal-archive-retention", .duration, .own, since: "kvd 0.4",
+        "How far back it reaches, such as 168h. Without it, no file is removed.")
+    let walArchiveCommand = Flag(
+        "wal-archive-command", .optionalText, .own, since: "kvd 0.4",
+        "Copies each of its files off the machine, without a shell: %p is the file's path, and %f "
+            + "its name in the archive.")
+    let auditLog = Flag(
+        "audit-log", .optionalText, .own, since: "kvd 0.4",
+        "A file that gets a line of JSON for each change and each refusal, without values.")
     let rejoin = Flag(
         "rejoin", .boolean, .own, since: "kvd 0.1",
         "Starts a member whose log is damaged: what is intact is kept, the rest fetched from "

@@ -63,7 +63,8 @@ extension ServerConfiguration {
         snapshotLogBytes = values.snapshotBytes
         verifyEntryCount = values.verifyEvery
         scrubInterval = values.scrubInterval
-        walArchiveDirectory = values.walArchive
+        archive = ArchiveSettings(values)
+        auditLogPath = values.auditLog
         rejoins = values.rejoin
 
         advertisedPeerURLs = values.initialAdvertisePeerUrls

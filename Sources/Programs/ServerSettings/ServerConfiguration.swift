@@ -68,8 +68,8 @@ package struct ServerConfiguration: Equatable, Sendable {
     package var verifyEntryCount: UInt64
     /// nil to disable scrubbing.
     package var scrubInterval: Duration?
-    /// nil to delete closed segments instead of archiving them.
-    package var walArchiveDirectory: String?
+    package var archive: ArchiveSettings?
+    package var auditLogPath: String?
     package var rejoins: Bool
 
     package var advertisedPeerURLs: [EndpointURL]

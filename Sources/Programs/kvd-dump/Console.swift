@@ -7,6 +7,8 @@ internal import StorageIO
 enum Console {
     private static var isTerminal: Bool { isatty(STDERR_FILENO) == 1 }
 
+    static var printsToTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
+
     static let storage = PosixStorage()
 
     static func note(_ text: String) { put(Array("kvd-dump: \(text)\n".utf8), to: STDERR_FILENO) }

@@ -7,14 +7,23 @@ struct VerifyCommand: ParsableCommand {
         discussion: """
             A line a file: the log's segments, snapshots (their keys hashed anew), the vote record \
             and the mark. Exit status 1: something is damaged. INCOMPLETE marks the traces that \
-            copying the dir of a running member leaves; they alone end with 0.
+            copying the dir of a running member leaves; they alone end with 0. An archive \
+            is restored from its first snapshot to its end, and each state is compared.
             """)
     @OptionGroup var files: SourceArguments
+    @Option(help: "What --wal-archive was, in place of a source.", completion: .directory)
+    var archive: String?
+
+    func validate() throws {
+        guard archive == nil || (try? files.path()) == nil else {
+            throw ValidationError("Give a source or --archive, not both.")
+        }
+    }
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             try Verification.run(
-                files.directory, wal: files.walDir, Console.storage, output, progress)
+                files.path(or: archive), wal: files.walDir, Console.storage, output, progress)
         }
     }
 }
@@ -30,7 +39,7 @@ struct StatCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             try MemberReport.run(
-                files.directory, wal: files.walDir, isJSON: json, Console.storage, output, progress)
+                files.path(), wal: files.walDir, isJSON: json, Console.storage, output, progress)
         }
     }
 }

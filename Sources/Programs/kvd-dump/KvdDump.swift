@@ -63,12 +63,15 @@ struct LogCommand: ParsableCommand {
 
     func run() throws {
         var dump = LogDump()
-        (dump.directory, dump.walDirectory) = (files.directory, files.walDir)
         (dump.fromIndex, dump.toIndex) = (fromIndex, toIndex)
         (dump.types, dump.text, dump.values) = (type, grep, values)
+        if case .bytes(let count) = values, !json, Console.printsToTerminal {
+            dump.values = .names(count)
+        }
         (dump.isJSON, dump.showsHex, dump.showsOnlySummary) = (json, hex, summary)
         try Console.run { output, progress throws(DumpError) in
-            try dump.run(Console.storage, output, progress)
+            (dump.directory, dump.walDirectory) = (try files.path(), files.walDir)
+            return try dump.run(Console.storage, output, progress)
         }
     }
 }
@@ -88,7 +91,7 @@ extension ByteText.Limit: ExpressibleByArgument {
 
     public var defaultValueDescription: String {
         switch self {
-        case .bytes(let count): "\(count)"
+        case .bytes(let count), .names(let count): "\(count)"
         case .full: "full"
         }
     }

@@ -1,11 +1,13 @@
 internal import ArgumentParser
+internal import DataDirTools
 
 /// The files that a command reads. Every command takes them as its one argument.
 struct SourceArguments: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
             "A data dir, its member dir or its wal dir. For verify, snap and restore also a "
-                + "snapshot or backup file.", valueName: "source"), completion: .file())
+                + "snapshot or backup file. For verify, store, backup and restore also an archive.",
+            valueName: "source"), completion: .file())
     private var argument: String?
     /// Scripts for kvd 0.1 name the source with these options.
     @Option(name: [.customLong("data-dir"), .customLong("from")], help: .hidden)
@@ -13,12 +15,15 @@ struct SourceArguments: ParsableArguments {
     @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
     var walDir: String?
 
-    var directory: String { argument ?? options.last ?? "" }
+    /// - Parameter archive: is the source if there is no other.
+    func path(or archive: String? = nil) throws(DumpError) -> String {
+        guard let path = argument ?? options.last ?? archive, !path.isEmpty else {
+            throw .usage("Give the data dir, or the file, to read.")
+        }
+        return path
+    }
 
     func validate() throws {
-        guard !directory.isEmpty else {
-            throw ValidationError("Give the data dir, or the file, to read.")
-        }
         guard argument == nil || options.isEmpty else {
             throw ValidationError("The source is given twice. The target is given with --to.")
         }

@@ -14,7 +14,7 @@ struct SnapshotCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             try SnapshotDump.run(
-                files.directory, keys: keys, sizesDepth: sizes.value, isJSON: json, Console.storage,
+                files.path(), keys: keys, sizesDepth: sizes.value, isJSON: json, Console.storage,
                 output, progress)
         }
     }
@@ -41,15 +41,23 @@ struct StoreCommand: ParsableCommand {
     @OptionGroup var sizes: SizeOptions
     @Flag(help: "Values too.")
     var values = false
+    @Flag(help: "Values, with objects of Kubernetes as text. A terminal gets that with --values.")
+    var decode = false
+    @Flag(help: "The same, with the data of Secrets.")
+    var showSecrets = false
     @Flag(help: "One JSON object a line.")
     var json = false
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var dump = StoreDump()
-            (dump.directory, dump.walDirectory) = (files.directory, files.walDir)
+            (dump.directory, dump.walDirectory) = (try files.path(or: point.archive), files.walDir)
             (dump.restorePoint, dump.archive) = (try point.value(), point.archive)
-            (dump.path, dump.showsValues, dump.isJSON) = (path, values, json)
+            (dump.path, dump.showsValues, dump.isJSON) = (
+                path, values || decode || showSecrets, json
+            )
+            dump.display = ValueDisplay(
+                isTerminal: Console.printsToTerminal, decodes: decode, showsSecrets: showSecrets)
             (dump.keySpace, dump.sizesDepth) = (api, sizes.value)
             return try dump.run(Console.storage, output, progress)
         }
@@ -88,7 +96,9 @@ struct BackupCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var backup = Backup()
-            (backup.directory, backup.walDirectory) = (files.directory, files.walDir)
+            (backup.directory, backup.walDirectory) = (
+                try files.path(or: point.archive), files.walDir
+            )
             backup.file = target.path
             (backup.archive, backup.restorePoint) = (point.archive, try point.value())
             backup.isJSON = json
@@ -129,7 +139,9 @@ struct RestoreCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var restoration = Restoration()
-            (restoration.source, restoration.walDirectory) = (files.directory, files.walDir)
+            (restoration.source, restoration.walDirectory) = (
+                try files.path(or: point.archive), files.walDir
+            )
             (restoration.archive, restoration.restorePoint) = (point.archive, try point.value())
             (restoration.target, restoration.name) = (target.path, name)
             restoration.initialCluster = initialCluster
@@ -144,11 +156,11 @@ struct RestoreCommand: ParsableCommand {
 struct RestorePointOptions: ParsableArguments {
     @Option(help: "As of this entry of the log.")
     var atIndex: UInt64?
-    @Option(help: "As of this time: RFC 3339, or Unix seconds.")
+    @Option(help: "As of this time: RFC 3339, Unix seconds, or '10 minutes ago'.")
     var atTime: String?
     @Option(help: "As of this revision of the v3 store.")
     var atRevision: Int64?
-    @Option(help: "What --wal-archive was: closed segments of the log.")
+    @Option(help: "What --wal-archive was. It needs no other source.")
     var archive: String?
 
     func value() throws(DumpError) -> RestorePoint {
@@ -171,7 +183,7 @@ struct ExportCommand: ParsableCommand {
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
             var export = EtcdExport()
-            (export.directory, export.walDirectory) = (files.directory, files.walDir)
+            (export.directory, export.walDirectory) = (try files.path(), files.walDir)
             (export.target, export.dropsV3) = (target.path, dropsV3)
             return try export.run(Console.storage, output, progress)
         }

@@ -29,6 +29,8 @@ struct AuthGate {
     var waiting: [CredentialCache.Fingerprint: [Ticket]] = [:]
     /// The access of the watch that was checked last.
     var watchAccess: WatchAccess?
+    /// The user of the request that was checked last; nil for a guest, and while auth is off.
+    var user: [UInt8]?
 
     /// - Parameter cache: shares its key with those of the other event loops.
     init(_ cache: CredentialCache) { self.cache = cache }

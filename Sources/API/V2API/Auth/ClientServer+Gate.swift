@@ -70,7 +70,7 @@ extension ClientServer {
         _ request: ClientRequest, _ ticket: Ticket,
         _ allows: (AuthDirectory.Identity) throws(AuthError) -> Bool
     ) throws(AuthRefusal) -> Handling? {
-        gate.watchAccess = nil
+        (gate.watchAccess, gate.user) = (nil, nil)
         // After a restart, the entry that enabled auth may not be applied yet.
         guard engine.isReadable() else { return waitForStore(ticket) }
         // A write would wait for the next leader, whose log may have other users.
@@ -88,6 +88,7 @@ extension ClientServer {
         case .on: break
         }
         guard let identity = try identify(request, ticket) else { return .waitsForCheck }
+        if case .user(let name, _) = identity { gate.user = name }
         let isAllowed: Bool
         do throws(AuthError) { isAllowed = try allows(identity) } catch {
             throw .unreadable(error)

@@ -28,6 +28,7 @@ extension ClientServer {
                 {
                     return instead
                 }
+                if !isReadable { countTraffic(keys, key: target.keysPath) }
                 return handle(keys, target, ticket: ticket, isReadable: isReadable)
             }
         } catch {

@@ -24,6 +24,7 @@ struct Watch {
     let id: WatchID
     /// The request that the watch answers.
     let number: UInt32
+    let path: [UInt8]
     let access: WatchAccess?
     /// nil for a long poll.
     let stream: EventStream?
@@ -48,7 +49,7 @@ extension V2Connection {
         var query = query
         query.feed = stream?.feed.id
         watch = Watch(
-            id: id, number: number, access: access, stream: stream,
+            id: id, number: number, path: query.path, access: access, stream: stream,
             isUnchunked: framing.isUnchunked,
             phase: .asked(query))
         http.hasWatch = true

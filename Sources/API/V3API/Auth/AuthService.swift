@@ -41,7 +41,9 @@ final class AuthService: V3Service {
         .unary { [unowned v3] call, bytes in
             call.attempt { () throws(V3Error) in
                 try v3.admit(call)
-                LoginCall(v3: v3, call: call, request: try v3.decode(bytes)).start()
+                let request: AuthenticateRequest = try v3.decode(bytes)
+                (call as? AuditedCall)?.describe(request, by: .success(Caller()))
+                LoginCall(v3: v3, call: call, request: request).start()
             }
         }
     }

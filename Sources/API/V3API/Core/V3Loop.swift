@@ -2,6 +2,7 @@ package import ClientPort
 import Cluster
 package import GRPCServer
 import MemberEngine
+import Monitoring
 import NIOCore
 import NIOPosix
 import Platform
@@ -35,6 +36,8 @@ package final class V3Loop {
     /// By their paths, such as `/etcdserverpb.KV/Put`.
     package private(set) var methods: [String: Method] = [:]
     let engine: EngineAccess
+    let traffic: V3Traffic?
+    let audit: AuditLog?
     private var services: [any V3Service] = []
     private let waiters: Waiters
     private(set) lazy var callers = Callers(self)
@@ -45,10 +48,14 @@ package final class V3Loop {
     init(_ loop: ClientLoop, _ member: V3Member) {
         (self.loop, self.member, engine) = (loop, member, loop.engine)
         waiters = Waiters(on: loop)
+        (traffic, audit) = (
+            member.settings.traffic.map(V3Traffic.init), member.settings.traffic?.audit
+        )
         services = Self.serviceTypes.map { $0.init(self) }
         for service in services { methods.merge(service.methods) { first, _ in first } }
         methods = V2RootGuard(v3: self).guarding(methods)
         methods = CallGate(v3: self).guarding(methods)
+        if let audit { methods = AuditedCall.wrapping(methods, audit) }
         let (bound, interval) = (NIOLoopBound(self, eventLoop: loop.eventLoop), Self.tickInterval)
         ticker = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             bound.value.tick()
@@ -87,9 +94,10 @@ package final class V3Loop {
                 try admit(call, onLearner: onLearner)
                 let request: Request = try decode(bytes)
                 guard !isAnonymous(call) else { return try body(call, request, Caller()) }
-                identify(call) { caller in
+                identify(call) { [audit] caller in
                     // A deadline may have passed meanwhile. Its code says that nothing was written.
                     guard call.isOpen else { return }
+                    if audit != nil { (call as? AuditedCall)?.describe(request, by: caller) }
                     call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
                 }
             } catch {
@@ -136,7 +144,10 @@ package final class V3Loop {
         submit(V3Entry(command, by: caller), for: .result(call, then))
     }
 
-    private func submit(_ entry: V3Entry, for waiter: Waiter) {
+    private func submit(_ entry: V3Entry, for plain: Waiter) {
+        let waiter =
+            audit.map { Waiter.audited(plain, AuditedWrite(entry, plain.call as? AuditedCall, $0)) }
+            ?? plain
         let proposal = Proposal(.v3(entry))
         guard proposal.v3BytesCount <= member.settings.requestBytesMax else {
             return waiter.receive(.failure(.requestTooLarge))

@@ -41,5 +41,8 @@ package final class V3LoopService: LoopService {
     package func willDeliver(_ answers: [(Ticket, Outcome)]) {}
     package func deliver(_ changes: StateChanges) { v3.deliver(changes) }
     package func willStop() { v3.stopTicking() }
-    package func releaseUnusedMemory() { grpc.releaseUnusedMemory() }
+    package func releaseUnusedMemory() {
+        grpc.releaseUnusedMemory()
+        v3.traffic?.drain()
+    }
 }

@@ -1,5 +1,6 @@
 package import ClientPort
 internal import Cluster
+package import Monitoring
 
 /// The flags that concern the v3 API.
 package struct V3Settings: Sendable {
@@ -19,6 +20,8 @@ package struct V3Settings: Sendable {
     package var authenticator = Authenticator()
     /// Pays for long transactions and large responses.
     package var requestMemory = Budget.requestMemory
+    /// Counts the calls, and has the audit log.
+    package var traffic: TrafficBoard?
 
     package init() {}
 }

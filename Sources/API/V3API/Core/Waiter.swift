@@ -14,17 +14,23 @@ enum Waiter {
     case result((any Call)?, (Result<V3Result, V3Error>) -> Void)
     /// Any error ends the call.
     case write(any Call, Answer)
+    indirect case audited(Waiter, AuditedWrite)
 
     var call: (any Call)? {
         switch self {
         case .outcome: nil
         case .result(let call, _): call
         case .write(let call, _): call
+        case .audited(let waiter, _): waiter.call
         }
     }
 
     func receive(_ outcome: Outcome) {
         if case .outcome(let then) = self { return then(outcome) }
+        if case .audited(let waiter, let write) = self {
+            write.finish(outcome)
+            return waiter.receive(outcome)
+        }
         call?.presence.answered()
         switch outcome {
         case .applied(.v3(let result), _): receive(result)
@@ -42,6 +48,9 @@ enum Waiter {
         switch self {
         case .outcome: assertionFailure("it waits for no command")
         case .result(_, let then): then(result)
+        case .audited(let waiter, let write):
+            write.finish(result)
+            waiter.receive(result)
         case .write(let call, let answer):
             call.attempt { () throws(V3Error) in try answer(call, .ready(result.get())) }
         }

@@ -46,6 +46,7 @@ final class GatewayCall: Call, MountedResponder {
     private let memory: Budget.Share
     /// The method may keep the requests for as long as the call is open.
     private var requestBytes = 0
+    private var observation: CallObservation?
     private var copiedBytes = 0
 
     init(
@@ -143,7 +144,10 @@ final class GatewayCall: Call, MountedResponder {
         if queue.isEmpty { writer.finish(status) } else { self.status = status }
     }
 
+    func observe(_ observation: CallObservation) { self.observation = observation }
+
     private func close() {
+        observation.take()?.end()
         (isOpen, requests) = (false, nil)
         presence.callEnded()
         handler.take()?.ended()

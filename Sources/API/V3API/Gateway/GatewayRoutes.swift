@@ -70,10 +70,12 @@ final class GatewayRoutes: MountedRoutes {
     /// The gateway runs within the member, so unlike etcd's it can vouch for a certificate's name.
     private func metadata(of request: MountedRequest) -> CallMetadata {
         let headers = request.headers
-        return CallMetadata(
+        var metadata = CallMetadata(
             token: headers.first(name: "Grpc-Metadata-Token")
                 ?? headers.first(name: "Authorization"),
             requiresLeader: headers.first(name: "Grpc-Metadata-Hasleader") == "true",
             commonName: request.secureChannel.flatMap { gateway.commonName?($0) })
+        metadata.address = request.address
+        return metadata
     }
 }

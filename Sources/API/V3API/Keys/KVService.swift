@@ -36,6 +36,7 @@ final class KVService: V3Service {
     {
         if !request.serializable, v3.isLearner { throw .notForLearner }
         try RequestCheck.check(request)
+        v3.traffic?.count(call, caller, key: request.key, value: nil)
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: request.range, by: caller)
             let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
@@ -94,6 +95,7 @@ final class KVService: V3Service {
 
     private func put(_ call: any Call, _ request: PutRequest, _ caller: Caller) throws(V3Error) {
         try RequestCheck.check(request)
+        v3.traffic?.count(call, caller, key: request.key, value: request.value.count)
         write(.put(request), by: caller, for: call)
     }
 
@@ -101,11 +103,13 @@ final class KVService: V3Service {
         _ call: any Call, _ request: DeleteRangeRequest, _ caller: Caller
     ) throws(V3Error) {
         try RequestCheck.check(request)
+        v3.traffic?.count(call, caller, key: request.key, value: 0)
         write(.deleteRange(request), by: caller, for: call)
     }
 
     private func txn(_ call: any Call, _ request: TxnRequest, _ caller: Caller) throws(V3Error) {
         try RequestCheck.check(request, operationsMax: v3.member.settings.operationsMax)
+        v3.traffic?.count(call, caller, request)
         guard !request.isReadOnly else { return try read(request, by: caller, for: call) }
         guard !request.isShort else {
             return write(.txn(request), by: caller, for: call)

@@ -19,7 +19,7 @@ final class WatchStream: CallHandler, WatchReceiver {
     private let call: any Call
     private let v3: V3Loop
     private let hub: WatchHub
-    private var watchers: [Int64: Watcher] = [:]
+    private(set) var watchers: [Int64: Watcher] = [:]
     /// Watchers that have lost their history. They keep their ID until the client cancels them.
     private var lostCount = 0
     private var nextID: Int64 = 0
@@ -54,6 +54,7 @@ final class WatchStream: CallHandler, WatchReceiver {
     func ended() {
         for watcher in watchers.values { release(watcher) }
         (watchers, requests) = ([:], [])
+        v3.traffic?.remove(self)
         noticeTimer.take()?.cancel()
     }
 
@@ -94,7 +95,11 @@ final class WatchStream: CallHandler, WatchReceiver {
             let span = try admit(request, by: caller, of: view.users)
             response.watchID = request.watchID == 0 ? takeID() : request.watchID
             add(request, as: response.watchID, span: span, storeRevision: revision)
+            if watchers.count == 1 {
+                v3.traffic?.add(self, of: call, (try? caller.get()) ?? Caller())
+            }
         } catch {
+            (call as? AuditedCall)?.refuse(request, by: caller, reason: error.reason)
             (response.watchID, response.canceled) = (Self.noID, true)
             response.cancelReason = error.reason
         }

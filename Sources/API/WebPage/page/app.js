@@ -6,6 +6,7 @@ import { showMembers } from './members.js';
 import { closePane } from './pane.js';
 import { showPlots } from './plots.js';
 import { closeSurvey, search, sizes } from './survey.js';
+import { offerTop } from './top.js';
 import { v2 } from './v2.js';
 import { v3 } from './v3.js';
 
@@ -171,4 +172,5 @@ addEventListener('hashchange', async () => {
 });
 showMembers();
 showPlots();
+offerTop(() => space?.name);
 start();

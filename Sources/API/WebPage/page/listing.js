@@ -7,6 +7,7 @@ import { button, element, pause, visible } from './dom.js';
 import {
   addressOf, call, clipped, decoded, groupOf, range, rangeRequest, spanOf, spanOfKey,
 } from './gateway.js';
+import { kubernetes } from './kubernetes.js';
 import { closePane, openPane } from './pane.js';
 import { RevisionView } from './revision.js';
 import { counted, marked, size, toText } from './text.js';
@@ -21,6 +22,8 @@ const previewLengthMax = 200;
 
 /** A binary value has no use in one line. */
 function preview(value) {
+  const object = kubernetes(value);
+  if (object) return object.summary;
   const start = value.slice(0, 4 * previewLengthMax);
   if (start.includes('\0')) return `(${size(value.length)} of binary data)`;
   return toText(start).slice(0, previewLengthMax);

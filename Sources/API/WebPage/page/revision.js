@@ -3,11 +3,13 @@
 import { button, countDown, element } from './dom.js';
 import { actionForm, isText, lineEnd, valueField } from './forms.js';
 import { addressOf, call, get, leaseName, unlessChanged } from './gateway.js';
+import { kubernetes } from './kubernetes.js';
 import { exactText, marked, size, toBytes, toText } from './text.js';
-import { ValueView } from './value.js';
+import { objectLines, ValueView } from './value.js';
 
 const historyPageSize = 10;
 const historyBytesMax = 1000;
+const historyLinesMax = 300;
 /** A lease is renewed without a new revision, so its time is read again after this. */
 const leaseMilliseconds = 2000;
 
@@ -74,7 +76,8 @@ export class RevisionView {
     this.note.textContent = '';
     this.changes.hidden = past !== undefined;
     this.value.show(kv.value);
-    this.editButton.hidden = this.value.text === null || !isText(this.value.text);
+    this.editButton.hidden = this.value.text === null || !isText(this.value.text)
+      || Boolean(this.value.object);
     const facts = [
       ['Changed', `at revision ${kv.changed}`], ['Created', `at revision ${kv.created}`],
       ['Version', kv.version], ['Size', size(kv.value.length)],
@@ -168,10 +171,14 @@ export class RevisionView {
 }
 
 function version({ changed, value, version: number }) {
-  const text = marked(toText(value.slice(0, historyBytesMax)), 'block');
+  const lines = kubernetes(value)?.lines(false).map(([depth, name, text]) =>
+    [depth, name, text?.slice(0, historyBytesMax)]);
+  const text = lines
+    ? objectLines(lines.slice(0, historyLinesMax))
+    : marked(toText(value.slice(0, historyBytesMax)), 'block');
+  const isCut = lines ? lines.length > historyLinesMax : value.length > historyBytesMax;
   return element(
     'li', {},
     element('span', { className: 'facts' }, `${changed} ${number === 1 ? 'created' : 'changed'}`),
-    element(
-      'pre', { className: value ? '' : 'empty' }, text, value.length > historyBytesMax && '…'));
+    element('pre', { className: value ? '' : 'empty' }, text, isCut && '…'));
 }

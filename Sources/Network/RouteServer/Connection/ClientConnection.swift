@@ -68,6 +68,8 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
         return service.settings.commonName?(channel).map { Array($0.utf8) }
     }()
 
+    package private(set) lazy var address = channel?.callerAddress ?? ""
+
     init(_ service: RouteService, _ leftover: DecoderLeftover, isSecure: Bool) {
         (self.service, loop) = (service, service.loop)
         self.isSecure = isSecure

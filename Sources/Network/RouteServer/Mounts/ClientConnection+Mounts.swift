@@ -14,7 +14,7 @@ extension ClientConnection {
                 path: path, headers: request.head.headers,
                 body: request.isBodyTooLarge ? nil : request.body ?? ByteBuffer(),
                 isBodyRefused: request.isBodyRefused,
-                secureChannel: isSecure && !request.isForwarded ? channel : nil),
+                secureChannel: isSecure && !request.isForwarded ? channel : nil, address: address),
             response)
         if order.hasInputEnded { endMountedWithInput() }
     }

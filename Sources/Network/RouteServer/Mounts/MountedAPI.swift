@@ -31,6 +31,8 @@ package struct MountedRequest {
     package var isBodyRefused: Bool
     /// The caller's own connection, if it has TLS. nil behind a proxy.
     package var secureChannel: (any Channel)?
+    /// See `Channel.callerAddress`.
+    package var address: String
 }
 
 /// The source of a response that is not complete at once.

@@ -7,6 +7,7 @@ struct KeyListing {
     var prefix: [UInt8] = []
     var showsValues = false
     var isJSON = false
+    var display = ValueDisplay.bytes
 
     func write(_ keys: RevisionView, to output: Output) {
         var cursor = keys.keys(in: KeyRange(prefix: prefix), at: keys.revision)
@@ -20,8 +21,11 @@ struct KeyListing {
         text += " created=\(kv.createRevision) modified=\(kv.modRevision) version=\(kv.version)"
         text += " bytes=\(kv.value.count)"
         if kv.lease != 0 { text += " lease=\(ByteText.lease(kv.lease))" }
-        if showsValues { text += " \(ByteText.quoted(Array(kv.value)))" }
-        return text
+        guard showsValues else { return text }
+        guard let lines = display.lines(Array(kv.value)) else {
+            return "\(text) \(ByteText.quoted(Array(kv.value)))"
+        }
+        return ([text] + lines).joined(separator: "\n    ")
     }
 
     private func json(_ kv: KeyValue) -> JSONObject {

@@ -50,7 +50,7 @@ extension Kvctl {
                 then start kvd with that --name and --data-dir. TTLs go on from the moment of the \
                 backup.
                 """)
-        @Argument(help: "The backup.", completion: .file())
+        @Argument(help: "The backup, or the directory of --wal-archive.", completion: .file())
         var file: String
         @Option(help: "The new data dir; it must not be there yet.", completion: .directory)
         var dataDir: String

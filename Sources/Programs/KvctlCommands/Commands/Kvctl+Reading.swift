@@ -9,9 +9,12 @@ extension Kvctl {
         @OptionGroup var arguments: KeyArguments
         @Flag(help: "The latest value, also if this member is a moment behind.")
         var quorum = false
+        @OptionGroup var display: ValueOptions
 
         func run() async throws {
-            if connection.isV3 { return try await V3Reading(connection).get(ByteString(key)) }
+            if connection.isV3 {
+                return try await V3Reading(connection).get(ByteString(key), display)
+            }
             let node = try await connection.client().get(key, quorum: quorum).node
             guard !node.isDirectory else {
                 throw CommandError("\(node.key) is a directory. List it with kvctl ls \(node.key)")

@@ -53,7 +53,7 @@ extension Kvctl {
         }
 
         /// One word, such as `1.5MB`, so that a script can split the row at spaces.
-        private static func size(_ bytes: Int?) -> String {
+        static func size(_ bytes: Int?) -> String {
             bytes.map { ByteText.size($0).replacing(" ", with: "") } ?? "-"
         }
     }

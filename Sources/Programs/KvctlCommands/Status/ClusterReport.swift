@@ -45,9 +45,8 @@ struct ClusterReport {
         }
         let newest = answering.max { $0.raftIndex ?? 0 < $1.raftIndex ?? 0 }?.name
         return "Members cannot be removed without a quorum. Start the missing ones. If they are "
-            + "lost for good, stop the others, start \(newest ?? "the one with the longest log") "
-            + "with --force-new-cluster, and add the others anew: see \"Lost quorum\" in the "
-            + "manual's operations.md."
+            + "lost for good, stop \(newest ?? "the one with the longest log") and run kvctl "
+            + "recover on its data dir."
     }
 
     /// A sentence if a member refuses the cluster's first v3 write. It is no problem of a cluster
@@ -65,7 +64,9 @@ struct ClusterReport {
         // The members that run know whether an unstarted one counts for the quorum.
         let all = (members.filter(\.answers) + members.filter { !$0.answers }).flatMap(\.problems)
         return all.filter { problem in
-            let isCommon = problem.kind == "not-started" || problem.kind.hasPrefix("alarm-")
+            let isCommon =
+                ["not-started", "quota-soon"].contains(problem.kind)
+                || problem.kind.hasPrefix("alarm-")
             return !followUps.contains(problem.name)
                 && (!isCommon || listed.insert(problem.name).inserted)
         }.sorted { Self.rank($0) < Self.rank($1) }

@@ -64,6 +64,12 @@ struct MemberReport: Encodable, Sendable {
                 await ask(endpoint, client, isHealthy: health.status == 200)
                 return
             } catch {
+                // The health check waits for a quorum, and the status does not.
+                if error.kind == .timedOut, (try? await client.status(of: endpoint)) != nil {
+                    url = endpoint
+                    await ask(endpoint, client, isHealthy: false)
+                    return
+                }
                 reasons.append("\(endpoint): \(error)")
             }
         }

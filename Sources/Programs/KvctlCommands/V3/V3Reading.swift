@@ -9,14 +9,14 @@ struct V3Reading {
         (space, self.connection) = (try connection.v3(), connection)
     }
 
-    func get(_ key: ByteString) async throws {
+    func get(_ key: ByteString, _ display: ValueOptions) async throws {
         guard let kv = try await space.get(key) else {
             guard await space.hasAny(key) else { throw KeyNotFound(key: key) }
             throw CommandError(
                 "\(key) is no key, but has keys below it. List them with kvctl ls --api 3 \(key)")
         }
         guard connection.output == .plain else { return try await showJSON(kv) }
-        Console.write(kv.value.bytes + [UInt8(ascii: "\n")])
+        display.print(kv.value)
     }
 
     func list(_ directory: ByteString, isRecursive: Bool, isLong: Bool) async throws {

@@ -1,0 +1,142 @@
+import Glibc
+import Logging
+import Platform
+import TextFormats
+
+/// A change that a client has asked for, or a call that was refused. It has no place for a value or
+/// a password.
+package struct AuditRecord: Sendable {
+    package let api: Int
+    package var user: String?
+    package var commonName: String?
+    package let address: String
+    package var action: String
+    package var key: [UInt8]?
+    /// The end of a range of v3.
+    package var rangeEnd: [UInt8] = []
+    /// The user, role, lease or path that a call without a key concerns.
+    package var target: String?
+    /// The revision of v3 or the index of v2 after the change.
+    package var number: UInt64?
+    /// The number of keys that a deletion of v3 has removed.
+    package var deleted: Int64?
+
+    package init(api: Int, user: String?, commonName: String?, address: String, action: String) {
+        (self.api, self.user, self.commonName) = (api, user, commonName)
+        (self.address, self.action) = (address, action)
+    }
+
+    fileprivate func line(result: String) -> [UInt8] {
+        var line = JSONObject()
+        func add(_ name: String, _ bytes: [UInt8]) {
+            if let text = String(validating: bytes, as: UTF8.self) {
+                return line.string(name, text)
+            }
+            line.string(
+                "\(name)Hex", bytes.map { String(0x100 + Int($0), radix: 16).dropFirst() }.joined())
+        }
+        line.string("time", CivilTime.now.rfc3339)
+        line.number("api", api)
+        if let user, !user.isEmpty { line.string("user", user) }
+        if let commonName { line.string("certificate", commonName) }
+        line.string("address", address)
+        line.string("action", action)
+        if let key { add("key", key) }
+        if !rangeEnd.isEmpty { add("rangeEnd", rangeEnd) }
+        if let target { line.string("target", target) }
+        if let deleted { line.number("deleted", deleted) }
+        if let number { line.number(api == 3 ? "revision" : "index", number) }
+        line.string("result", result)
+        return line.bytes + [UInt8(ascii: "\n")]
+    }
+}
+
+/// `--audit-log`: a line of JSON for each record. A thread of its own writes the file, so a slow or
+/// full disk stops no client. Lines are dropped and counted when too many wait.
+package final class AuditLog: Sendable {
+    private struct State {
+        var waiting: [UInt8] = []
+        /// The size of the lines that the thread has taken and not written.
+        var takenBytes = 0
+        var droppedCount: UInt64 = 0
+        var droppedAt = Int64.min / 2
+        var failure: String?
+    }
+
+    private let path: String
+    private let state = SleepingLock(State())
+
+    private static let waitingBytesMax = 16 << 20
+
+    package init(_ path: String) {
+        self.path = path
+        WorkerThread(named: "kvd-audit") { [self] in run() }.detach()
+    }
+
+    /// - Parameter result: `ok`, or the error that the client has got.
+    package func write(_ record: AuditRecord, result: String) {
+        let line = record.line(result: result)
+        state.withLockAndWake { state in
+            guard state.waiting.count + state.takenBytes < Self.waitingBytesMax else {
+                state.droppedCount += 1
+                state.droppedAt = MachineClock.monotonicNanoseconds
+                return
+            }
+            state.waiting += line
+        }
+    }
+
+    /// Waits up to two seconds until all lines are in the file.
+    package func flush() {
+        for _ in 0..<400 {
+            if state.withLock({ $0.waiting.count + $0.takenBytes == 0 || $0.failure != nil }) {
+                return
+            }
+            MachineClock.sleep(nanoseconds: 5_000_000)
+        }
+    }
+
+    package var droppedCount: UInt64 { state.withLock { $0.droppedCount } }
+
+    package var problem: Problem? {
+        let (failure, droppedAt) = state.withLock { ($0.failure, $0.droppedAt) }
+        let hasDropped = MachineClock.monotonicNanoseconds - droppedAt < 60_000_000_000
+        guard failure != nil || hasDropped else { return nil }
+        return Problem(
+            "audit-log",
+            "the audit log \(hasDropped ? "has lost lines" : "cannot be written"): "
+                + (failure ?? "its disk is too slow"),
+            help: "check the disk and the rights of --audit-log. Writes go on")
+    }
+
+    private func run() {
+        while true {
+            var lines: ArraySlice<UInt8> = state.wait(upTo: nil, orElse: []) { state in
+                guard !state.waiting.isEmpty else { return nil }
+                state.takenBytes = state.waiting.count
+                return exchange(&state.waiting, with: [])[...]
+            }
+            while let failure = append(&lines) {
+                let last = state.withLock { exchange(&$0.failure, with: failure) }
+                if last == nil { Logger(label: "audit").error("\(path): \(failure)") }
+                MachineClock.sleep(nanoseconds: 1_000_000_000)
+            }
+            state.withLock { ($0.takenBytes, $0.failure) = (0, nil) }
+            // Lines gather meanwhile, and wake no thread.
+            MachineClock.sleep(nanoseconds: 50_000_000)
+        }
+    }
+
+    /// Opens the file each time, so it can be rotated by renaming. Returns why bytes are left.
+    private func append(_ lines: inout ArraySlice<UInt8>) -> String? {
+        let file = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0o600)
+        guard file >= 0 else { return String(cString: strerror(errno)) }
+        defer { close(file) }
+        while !lines.isEmpty {
+            let count = lines.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
+            guard count > 0 || errno == EINTR else { return String(cString: strerror(errno)) }
+            lines = lines.dropFirst(max(0, count))
+        }
+        return nil
+    }
+}

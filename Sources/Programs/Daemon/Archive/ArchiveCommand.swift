@@ -1,0 +1,154 @@
+import DataDirTools
+import Glibc
+import Platform
+import Synchronization
+
+/// `--wal-archive-command`. No shell runs it, so a name is never more than an argument.
+final class ArchiveCommand: Sendable {
+    let words: [String]
+    /// The process group of the running command, and whether `stop` was called.
+    private let running = Mutex<(group: pid_t?, isStopping: Bool)>((nil, false))
+
+    /// The end of the command's output that an error quotes.
+    private static let quotedBytesMax = 300
+
+    /// Splits the text at blanks outside quotes. Returns nil if it has no word, or an open quote.
+    init?(_ text: String) {
+        var (words, word, quote) = ([String](), String?.none, Character?.none)
+        for character in text + " " {
+            if character == quote {
+                quote = nil
+            } else if quote == nil, character == "'" || character == "\"" {
+                (quote, word) = (character, word ?? "")
+            } else if quote == nil, character.isWhitespace {
+                if let whole = word.take() { words.append(whole) }
+            } else {
+                word = (word ?? "") + String(character)
+            }
+        }
+        guard quote == nil, !words.isEmpty else { return nil }
+        self.words = words
+    }
+
+    /// Whether the program is where the system would look for it.
+    var isInstalled: Bool {
+        guard !words[0].contains("/") else { return access(words[0], X_OK) == 0 }
+        let folders = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
+        return folders.split(separator: ":").contains { access("\($0)/\(words[0])", X_OK) == 0 }
+    }
+
+    /// `%p` is the file's path, and `%f` its name within the archive. Without either, both follow
+    /// as the last two arguments.
+    private func arguments(path: String, name: String) -> [String] {
+        let filled = words.map { word in
+            word.split(separator: "%p", omittingEmptySubsequences: false)
+                .map { String($0).replacing("%f", with: name) }.joined(separator: path)
+        }
+        return filled == words ? words + [path, name] : filled
+    }
+
+    /// Runs the command. It has a minute, and four more seconds for each megabyte.
+    func run(path: String, name: String, bytes: Int) throws(DumpError) {
+        var ends: [Int32] = [-1, -1]
+        guard pipe(&ends) == 0 else { throw Self.failure("cannot start", errno) }
+        defer { close(ends[0]) }
+        let (process, code) = spawn(arguments(path: path, name: name), output: ends[1])
+        close(ends[1])
+        guard code == 0 else { throw Self.failure("cannot start \(words[0])", code) }
+        let seconds = 60 + Int64(bytes >> 18)
+        let deadline = MachineClock.monotonicNanoseconds + seconds * 1_000_000_000
+        var (output, status, isLate) = ([UInt8](), Int32(0), false)
+        while !hasEnded(process, &status) {
+            if !Self.read(ends[0], into: &output, milliseconds: 50) {
+                MachineClock.sleep(nanoseconds: 1_000_000)
+            }
+            isLate = MachineClock.monotonicNanoseconds > deadline
+            if isLate { kill(-process, SIGKILL) }
+        }
+        guard status != 0 else { return }
+        _ = Self.read(ends[0], into: &output, milliseconds: 0)
+        let signal = status & 0x7f
+        let end =
+            isLate
+            ? "did not end within \(seconds) s"
+            : signal == 0 ? "ended with \(status >> 8 & 0xff)" : "was ended by signal \(signal)"
+        let said = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+        throw DumpError(
+            "--wal-archive-command \(end) for \(name)" + (said.isEmpty ? "" : ": ")
+                + said.joined(separator: " "))
+    }
+
+    /// Kills the running command, and starts no other.
+    func stop() {
+        running.withLock { running in
+            running.isStopping = true
+            if let group = running.group { kill(-group, SIGKILL) }
+        }
+    }
+
+    private static func failure(_ text: String, _ code: Int32) -> DumpError {
+        DumpError("--wal-archive-command \(text): \(String(cString: strerror(code)))")
+    }
+
+    /// The lock keeps `stop` from killing another process that has got the same id.
+    private func hasEnded(_ process: pid_t, _ status: inout Int32) -> Bool {
+        let ended: Int32? = running.withLock { running in
+            // An end that cannot be learnt counts as a failure.
+            var status: Int32 = 1 << 8
+            guard waitpid(process, &status, WNOHANG) != 0 else { return nil }
+            running.group = nil
+            return status
+        }
+        status = ended ?? status
+        return ended != nil
+    }
+
+    /// Returns false at the end of the output.
+    private static func read(_ pipe: Int32, into output: inout [UInt8], milliseconds: Int32) -> Bool
+    {
+        var request = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+        guard poll(&request, 1, milliseconds) > 0 else { return true }
+        var piece = [UInt8](repeating: 0, count: 64 << 10)
+        let count = Glibc.read(pipe, &piece, 64 << 10)
+        output = Array((output + piece.prefix(max(0, count))).suffix(quotedBytesMax))
+        return count > 0
+    }
+
+    /// The child gets a process group, the usual signals, and none of the server's sockets.
+    private func spawn(_ arguments: [String], output: Int32) -> (process: pid_t, errno: Int32) {
+        var (attributes, actions) = (posix_spawnattr_t(), posix_spawn_file_actions_t())
+        posix_spawnattr_init(&attributes)
+        posix_spawn_file_actions_init(&actions)
+        let pointers = arguments.map { strdup($0) } + [nil]
+        defer {
+            for pointer in pointers { free(pointer) }
+            posix_spawn_file_actions_destroy(&actions)
+            posix_spawnattr_destroy(&attributes)
+        }
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        posix_spawnattr_setsigmask(&attributes, &signals)
+        sigfillset(&signals)
+        posix_spawnattr_setsigdefault(&attributes, &signals)
+        let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP
+        posix_spawnattr_setflags(&attributes, Int16(flags))
+        posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO)
+        posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO)
+        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
+        // Swift does not import this extension of glibc.
+        typealias CloseFrom = @convention(c) (UnsafeMutableRawPointer, Int32) -> Int32
+        if let symbol = dlsym(nil, "posix_spawn_file_actions_addclosefrom_np") {
+            _ = withUnsafeMutablePointer(to: &actions) {
+                unsafeBitCast(symbol, to: CloseFrom.self)(UnsafeMutableRawPointer($0), 3)
+            }
+        }
+        var process = pid_t()
+        guard !running.withLock({ $0.isStopping }) else { return (0, ECANCELED) }
+        let code = posix_spawnp(&process, arguments[0], &actions, &attributes, pointers, environ)
+        running.withLock { [process] running in
+            running.group = code == 0 ? process : nil
+            if code == 0, running.isStopping { kill(-process, SIGKILL) }
+        }
+        return (process, code)
+    }
+}

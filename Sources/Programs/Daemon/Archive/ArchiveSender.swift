@@ -1,0 +1,134 @@
+import DataDirTools
+import Logging
+import Platform
+import Storage
+import StorageIO
+import Synchronization
+
+/// A thread that gives the member's archived files of one kind to `--wal-archive-command`, in their
+/// order. It repeats a file until the command succeeds.
+final class ArchiveSender: Sendable {
+    private struct Item: Sendable {
+        let folder: ArchiveFolder<PosixStorage>
+        let file: ArchiveFile
+
+        var name: String { "\(folder.name)/\(file)" }
+    }
+
+    private struct Queue {
+        var items: [Item] = []
+        /// Whether the archive may have unsent files that are not in `items`.
+        var needsListing = true
+        var waitingSince: Int64?
+        var failure: String?
+        var failureCount: UInt64 = 0
+        var isStopping = false
+    }
+
+    private let kind: ArchiveFile.Kind
+    private let archive: String
+    private let owner: WALMetadata
+    private let command: ArchiveCommand
+    private let queue = SleepingLock(Queue())
+    private let log = Logger(label: "archive")
+
+    private static let itemsMax = 1000
+
+    init(_ kind: ArchiveFile.Kind, in archive: String, of owner: WALMetadata, by: ArchiveCommand) {
+        (self.kind, self.archive, self.owner, command) = (kind, archive, owner, by)
+        WorkerThread(named: "kvd-send-\(kind.rawValue)") { [self] in run() }.detach()
+    }
+
+    var failure: String? { queue.withLock { $0.failure } }
+    var failureCount: UInt64 { queue.withLock { $0.failureCount } }
+    /// Monotonic nanoseconds since which the oldest unsent file has waited; nil if there is none.
+    var waitingSince: Int64? { queue.withLock { $0.waitingSince } }
+    /// Whether files wait for a command that works.
+    var isSending: Bool { queue.withLock { $0.waitingSince != nil && $0.failure == nil } }
+
+    func send(_ file: ArchiveFile, in folder: ArchiveFolder<PosixStorage>) {
+        queue.withLockAndWake { queue in
+            queue.waitingSince = queue.waitingSince ?? MachineClock.monotonicNanoseconds
+            if queue.items.count >= Self.itemsMax { queue.needsListing = true }
+            if !queue.needsListing { queue.items.append(Item(folder: folder, file: file)) }
+        }
+    }
+
+    func stop() {
+        queue.withLockAndWake { $0.isStopping = true }
+        command.stop()
+    }
+
+    private func run() {
+        var pause = Duration.zero
+        while hasWork() {
+            do throws(DumpError) {
+                try step()
+                pause = .zero
+                if queue.withLock({ $0.failure.take() }) != nil {
+                    log.notice("--wal-archive-command works again")
+                }
+            } catch {
+                let isFirst = queue.withLock { queue in
+                    queue.failureCount += 1
+                    return exchange(&queue.failure, with: "\(error)") == nil && !queue.isStopping
+                }
+                if isFirst { log.error("\(error). It is tried again") }
+                pause = min(.seconds(10), max(.milliseconds(250), pause * 2))
+                _ = queue.wait(upTo: pause, orElse: false) { $0.isStopping ? true : nil }
+            }
+        }
+    }
+
+    /// Waits. Returns false at the stop.
+    private func hasWork() -> Bool {
+        queue.wait(upTo: nil, orElse: false) { queue in
+            queue.isStopping ? false : queue.needsListing || !queue.items.isEmpty ? true : nil
+        }
+    }
+
+    private func step() throws(DumpError) {
+        guard let item = queue.withLock({ $0.items.first }) else { return try list() }
+        let path = item.folder.path(of: item.file)
+        guard let bytes = try? PosixStorage().open(path, for: .reading).sizeBytes() else {
+            // The directory is gone or was replaced.
+            MachineClock.sleep(nanoseconds: 1_000_000_000)
+            return queue.withLock { ($0.items, $0.needsListing) = ([], true) }
+        }
+        try command.run(path: path, name: item.name, bytes: bytes)
+        try item.folder.noteSent(item.file)
+        queue.withLock { queue in
+            queue.items.removeFirst()
+            guard queue.items.isEmpty, !queue.needsListing else { return }
+            queue.waitingSince = nil
+        }
+    }
+
+    /// Finds the unsent files, also those of earlier runs.
+    private func list() throws(DumpError) {
+        queue.withLock { $0.needsListing = false }
+        var found: [Item] = []
+        do throws(DumpError) {
+            // The first round makes the directory.
+            let exists = (try? PosixStorage().kind(of: archive)) != nil || waitingSince != nil
+            let folders = exists ? try ArchiveFolder.all(in: archive, PosixStorage()) : []
+            for folder in folders where folder.isOf(owner) && found.count <= Self.itemsMax {
+                let sent = folder.sentIndex(kind)
+                found += try folder.files().filter { $0.kind == kind && $0.end.index > sent }
+                    .prefix(Self.itemsMax + 1).map { Item(folder: folder, file: $0) }
+            }
+        } catch {
+            queue.withLock { ($0.items, $0.needsListing) = ([], true) }
+            throw error
+        }
+        let names = Set(found.map(\.name))
+        queue.withLock { queue in
+            let isCut = found.count > Self.itemsMax
+            // Files that came during the listing are later than all others.
+            queue.items = found + (isCut ? [] : queue.items.filter { !names.contains($0.name) })
+            queue.needsListing = queue.needsListing || isCut
+            let since = queue.waitingSince ?? MachineClock.monotonicNanoseconds
+            queue.waitingSince = queue.items.isEmpty ? nil : since
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import StateMachine
+package import StorageIO
+import V2Store
+import V3Model
+import V3Store
+
+/// A key, or a directory of v2, at one time.
+package struct KeyVersion: Equatable, Sendable {
+    /// nil for a directory.
+    package var value: [UInt8]?
+    /// The revision or index of its last write.
+    package var modified: UInt64
+    /// The lease of a v3 key, or 0.
+    package var lease: Int64
+    /// The wall time at which a v2 key expires, in Unix nanoseconds, or nil.
+    package var expiration: Int64?
+
+    package init(value: [UInt8]?, modified: UInt64, lease: Int64 = 0, expiration: Int64? = nil) {
+        (self.value, self.modified) = (value, modified)
+        (self.lease, self.expiration) = (lease, expiration)
+    }
+}
+
+/// The clients' keys of one API at an earlier point, from a data dir, an archive or a backup.
+package struct PastKeys: Sendable {
+    package var keys: [[UInt8]: KeyVersion]
+    /// The revision of v3, or the index of v2.
+    package var number: UInt64
+    /// Sentences for the operator.
+    package var notes: [String] = []
+
+    package init(keys: [[UInt8]: KeyVersion], number: UInt64) {
+        (self.keys, self.number) = (keys, number)
+    }
+
+    package init(
+        from path: String, wal: String?, at point: RestorePoint, isV3: Bool,
+        storage: some FileStorage, where isWanted: ([UInt8]) -> Bool
+    ) throws(DumpError) {
+        if try storage.lookUp(path) == .file, point != .end {
+            guard case .revision = point else {
+                throw .usage("\(path) is a backup of one moment. Leave --to out.")
+            }
+        }
+        var restoration = Restoration()
+        (restoration.source, restoration.walDirectory, restoration.restorePoint) = (
+            path, wal, point
+        )
+        let (state, notes) = try restoration.load(storage, Progress(nil))
+        (keys, self.notes) = ([:], notes)
+        let view = state.v3.view.keys
+        number = isV3 ? UInt64(clamping: view.revision) : state.storeIndex
+        if isV3 { add(view, isWanted) } else { add(state, isWanted) }
+    }
+
+    private mutating func add(_ view: RevisionView, _ isWanted: ([UInt8]) -> Bool) {
+        var cursor = view.keys(in: .all, at: view.revision)
+        while let kv = cursor.next() {
+            let key = Array(kv.key)
+            guard isWanted(key) else { continue }
+            keys[key] = KeyVersion(
+                value: Array(kv.value), modified: UInt64(clamping: kv.modRevision), lease: kv.lease)
+        }
+    }
+
+    private mutating func add(_ state: MemberState, _ isWanted: ([UInt8]) -> Bool) {
+        var paths = NodePaths(state.v2Store.image)
+        while let (path, node) = paths.next() {
+            let key = Array(path.dropFirst(2))
+            guard path.starts(with: "/1/".utf8), isWanted(key) else { continue }
+            let end = TimeToLive.shifted(node.expiration, by: state.clock.wallOffset)
+            keys[key] = KeyVersion(
+                value: node.isDirectory ? nil : node.withValue { Array($0) },
+                modified: node.modifiedIndex, expiration: node.expiration == 0 ? nil : end)
+        }
+    }
+}

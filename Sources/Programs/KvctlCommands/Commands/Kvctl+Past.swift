@@ -1,0 +1,234 @@
+import ArgumentParser
+import DataDirTools
+import KVClient
+import StorageIO
+import TextFormats
+
+extension Kvctl {
+    struct History: GroupedKeyCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the versions of a key with their times, also of one that is deleted.",
+            discussion: """
+                The newest is last. It reaches back to the compaction in v3, and as far as \
+                --history-events in v2. A time with < is only an upper bound.
+                """)
+        @OptionGroup var arguments: KeyArguments
+        @Flag(name: .shortAndLong, help: "Whole values in place of their first line.")
+        var values = false
+        @OptionGroup var display: ValueOptions
+
+        private struct Line: Encodable {
+            var action: String
+            var revision, index: UInt64?
+            var time, earliest, value, valueBase64: String?
+        }
+
+        func run() async throws {
+            guard !key.isEmpty else { throw CommandError.usage("the key is empty") }
+            let clock = WriteClock(client: try connection.client(), isV3: connection.isV3)
+            let history =
+                clock.isV3
+                ? try await KeyHistory(v3: ByteString(key), clock.client.v3)
+                : try await KeyHistory(v2: key, clock.client)
+            if let first = history.firstKnown {
+                Console.note("kvctl: the history begins at \(clock.unit) \(first).")
+            }
+            guard !history.changes.isEmpty else { throw KeyNotFound(key: ByteString(key)) }
+            let spans = try await clock.spans(of: history.changes.map(\.number))
+            var table = Table(clock.unit.uppercased(), "TIME", "ACTION", "VALUE")
+            for change in history.changes {
+                let span = spans[change.number]
+                let (number, time) = ("\(change.number)", span?.text ?? "-")
+                if connection.output == .json {
+                    try JSONOutput.show(line(change, span))
+                } else if values || display.decode || display.showSecrets {
+                    Console.print("# \(clock.unit) \(number), \(time), \(change.action)")
+                    if let value = change.value {
+                        display.print(value)
+                    }
+                } else {
+                    table.add(number, time, change.action, change.value.map(Self.preview) ?? "-")
+                }
+            }
+            if !table.isEmpty { table.show() }
+        }
+
+        private func line(_ change: KeyHistory.Change, _ span: KVClient.WriteSpan?) -> Line {
+            func text(_ milliseconds: Int64?) -> String? {
+                guard let milliseconds, (1..<9_000_000_000_000).contains(milliseconds) else {
+                    return nil
+                }
+                return CivilTime(unixNanoseconds: milliseconds * 1_000_000).rfc3339
+            }
+            var line = Line(action: change.action, time: text(span?.to), earliest: text(span?.from))
+            if connection.isV3 { line.revision = change.number } else { line.index = change.number }
+            if let value = change.value { (line.value, line.valueBase64) = value.jsonFields }
+            return line
+        }
+
+        private static func preview(_ value: ByteString) -> String {
+            if let object = KubernetesValue(value.bytes) { return object.summary }
+            guard let text = value.text else { return "(\(value.bytes.count) bytes)" }
+            let first = text.prefix { !$0.isNewline }.prefix(60)
+            return first + (first.utf8.count < value.bytes.count ? "…" : "")
+        }
+    }
+
+    struct Undo: KeyCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Write the earlier values of a key, or of all keys in a directory, back.",
+            discussion: """
+                It shows its plan and asks. A key that changes meanwhile is not overwritten, and \
+                the exit code is then 1. Keys that were made since stay, and keys whose lease or \
+                TTL has ended are left out. A key whose lease is alive gets it again.
+                """)
+        @OptionGroup var connection: ConnectionOptions
+        @Argument(help: "The key or the directory.", completion: KeyCompletion.kind)
+        var key: String
+        @Option(
+            help: ArgumentHelp(
+                "'10 minutes ago', a time in RFC 3339, or a revision of v3 or an index of v2.",
+                valueName: "point"))
+        var to: String?
+        @Option(
+            help: ArgumentHelp(
+                "Take the values from a data dir, an archive or a backup, and not from the "
+                    + "cluster's history. Without --to, those at its end.", valueName: "path"),
+            completion: .file())
+        var from: String?
+        @Option(help: "For --from: where the log is, if --wal-dir put it elsewhere.")
+        var walDir: String?
+        @Flag(help: "Remove the keys that were made since.")
+        var prune = false
+        @Option(
+            help: ArgumentHelp(
+                "Restore the keys whose lease or TTL has ended, too, for so long.",
+                valueName: "seconds"))
+        var revive: Int64?
+        @OptionGroup var confirmation: Confirmation
+
+        private static let shownStepsMax = 40
+
+        private struct Line: Encodable {
+            var action: UndoPlan.Action
+            var key, keyBase64: String?
+        }
+
+        func validate() throws {
+            guard to != nil || from != nil else { throw ValidationError("Give --to or --from.") }
+            guard revive ?? 1 > 0 else { throw ValidationError("--revive counts from 1 on.") }
+        }
+
+        func run() async throws {
+            let clock = WriteClock(client: try connection.client(), isV3: connection.isV3)
+            let point = try point()
+            let target: any UndoTarget =
+                clock.isV3
+                ? V3UndoTarget(client: clock.client.v3, directory: ByteString(key))
+                : V2UndoTarget(clock.client, directory: key)
+            let stored = try from.map { try read(from: $0, at: point, target) }
+            // The present is read last, so that it is not older than the point.
+            let number = stored == nil ? try await number(of: point, clock) : 0
+            let present = try await target.present()
+            guard number <= present.number else {
+                throw CommandError("the store is only at \(clock.unit) \(present.number).")
+            }
+            let past =
+                if let stored { stored } else {
+                    try await target.past(at: number, present: present)
+                }
+            let plan = UndoPlan(
+                past: past, present: present, ended: try await target.ended(among: past),
+                prunes: prune, revives: revive != nil)
+            try show(plan, "\(clock.unit) \(past.number)")
+            guard !plan.writes.isEmpty, try confirmation.ask("Make these changes?") else { return }
+            // This comes first, so that it is also there after an interruption.
+            say(
+                "To take this back: kvctl undo \(CurlLine.quoted(key)) --api \(clock.isV3 ? 3 : 2) "
+                    + "--to \(present.number) --prune")
+            let missed = try await target.write(plan.writes, ttl: revive)
+            say("Changed \(plan.writes.count - missed.count) of \(plan.writes.count).")
+            for key in missed {
+                Console.note(
+                    "kvctl: \(ByteString(key)) has changed meanwhile, and is left as it is.")
+            }
+            if !missed.isEmpty { throw Exit(1) }
+        }
+
+        private func point() throws -> RestorePoint {
+            guard let to else { return .end }
+            if let number = Int64(to), number > 0 {
+                return connection.isV3 ? .revision(number) : .storeIndex(UInt64(number))
+            }
+            guard let time = RestorePoint.moment(to, now: Console.unixNanoseconds) else {
+                throw CommandError.usage(
+                    "--to \(to) is no point. Give '10 minutes ago', 2026-11-27T10:00:00Z, or a "
+                        + "number that kvctl history shows.")
+            }
+            return .time(time)
+        }
+
+        private func number(of point: RestorePoint, _ clock: WriteClock) async throws -> UInt64 {
+            switch point {
+            case .revision(let revision): UInt64(revision)
+            case .index(let index), .storeIndex(let index): index
+            case .time(let time): try await clock.number(at: time)
+            case .end: .max
+            }
+        }
+
+        private func read(
+            from path: String, at point: RestorePoint, _ target: any UndoTarget
+        ) throws -> PastKeys {
+            do throws(DumpError) {
+                let past = try PastKeys(
+                    from: path, wal: walDir, at: point, isV3: connection.isV3,
+                    storage: PosixStorage(), where: target.covers)
+                for note in past.notes { Console.note("kvctl: \(note)") }
+                return past
+            } catch {
+                throw CommandError(error)
+            }
+        }
+
+        /// JSON leaves standard output to the plan.
+        private func say(_ text: String) {
+            if connection.output == .json { Console.note(text) } else { Console.print(text) }
+        }
+
+        private func show(_ plan: UndoPlan, _ point: String) throws {
+            let isWhole = confirmation.dryRun || connection.output == .json
+            let shown = plan.steps.prefix(isWhole ? .max : Self.shownStepsMax)
+            for step in shown {
+                var line = Line(action: step.action)
+                (line.key, line.keyBase64) = ByteString(step.key).jsonFields
+                guard connection.output == .plain else {
+                    try JSONOutput.show(line)
+                    continue
+                }
+                let word = (step.action.rawValue + "     ").prefix(9)
+                let slash = (step.old ?? step.present)?.value == nil ? [ByteString.slash] : []
+                Console.print(lines: [Array(word.utf8) + step.key + slash])
+            }
+            if shown.count < plan.steps.count {
+                say("and \(plan.steps.count - shown.count) more, which --dry-run lists")
+            }
+            let meanings: [(UndoPlan.Action, String)] = [
+                (.restore, "to restore"), (.revert, "to revert"),
+                (.revive, "to revive for \(revive ?? 0) s"), (.remove, "made since, to remove"),
+                (.keep, "made since and kept (--prune removes them)"),
+                (.skip, "left out as their lease or TTL has ended (--revive restores them)"),
+            ]
+            let counts = meanings.filter { plan.count($0.0) > 0 }
+                .map { "\(plan.count($0.0)) \($0.1)" }.joined(separator: ", ")
+            say("Back to \(point): \(counts.isEmpty ? "nothing differs" : counts).")
+        }
+    }
+}
+
+extension CommandError {
+    init(_ error: DumpError) {
+        self.init(error.description)
+        isUsage = error.isUsage
+    }
+}

@@ -1,0 +1,96 @@
+import ArgumentParser
+import Cluster
+import DataDirTools
+import KVClient
+import RaftModel
+import Storage
+import StorageIO
+
+extension Kvctl {
+    struct Recover: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Make a new cluster from a survivor of one that has lost its quorum.",
+            discussion: """
+                Stop this machine's member, and leave the other survivors running: their logs are \
+                compared with its own. It says which writes may be missing, asks, keeps the old \
+                files, and prints how to add the other members. It refuses if a quorum is left.
+                """)
+        @OptionGroup var connection: ConnectionOptions
+        @Argument(help: "The data dir of this machine's member.", completion: .directory)
+        var dataDir: String
+        @Argument(
+            help: "Data dirs of other survivors, or the archive. The longest log is taken.",
+            completion: .directory)
+        var others: [String] = []
+        @Option(help: "Where this member's log is, if --wal-dir put it elsewhere.")
+        var walDir: String?
+        @Option(help: "Raise the v3 revision by this, so that watchers and caches read anew.")
+        var bumpRevision: Int64 = 1_000_000_000
+        @OptionGroup var confirmation: Confirmation
+
+        private static let shownWritesMax = 20
+
+        func validate() throws {
+            guard bumpRevision >= 0 else { throw ValidationError("--bump-revision is negative.") }
+        }
+
+        func run() async throws {
+            do { try await recover() } catch let error as DumpError { throw CommandError(error) }
+        }
+
+        private func recover() async throws {
+            let locks = try lock()
+            defer { withExtendedLifetime(locks) {} }
+            let own = try Survivor(dataDir, wal: walDir)
+            var best = own
+            var rows = [SurvivorRow(own)]
+            for path in others {
+                let other = try Survivor(path)
+                guard other.cluster == own.cluster else {
+                    throw CommandError(
+                        "\(path) is of cluster \(other.cluster), not \(own.cluster).")
+                }
+                rows.append(SurvivorRow(other))
+                if other.end > best.end { best = other }
+            }
+            guard let member = own.membership.enrolled(own.member), !member.name.isEmpty else {
+                throw CommandError(
+                    "\(dataDir) is of no started member. Name another survivor's, or use kvd-dump "
+                        + "restore.")
+            }
+            let running = try await SurvivorRow.ask(best.membership, but: own.member, connection)
+            let report = SurvivorReport(best, rows + running)
+            report.table.show()
+            try report.checkQuorumIsLost(own: own.member)
+            Console.print("\n\(report.loss)")
+            let doubtful = best.doubtfulWrites
+            if !doubtful.isEmpty {
+                Console.print(
+                    "These \(doubtful.count) writes are kept, though they may have failed:")
+                Console.print(
+                    lines: doubtful.prefix(Self.shownWritesMax).map { Array("  \($0)".utf8) })
+            }
+            if let revision = best.revision, bumpRevision > 0 {
+                Console.print("The revision rises from \(revision) by \(bumpRevision).")
+            }
+            let question = "Make \(member.name) the only member of a new cluster?"
+            guard try confirmation.ask(question) else { return }
+            let kept = try best.replace(
+                dataDir, wal: walDir, as: member, revisionBump: bumpRevision,
+                now: Console.unixNanoseconds)
+            Console.print("The old files are in \(kept).\n\n\(report.nextSteps(from: member))")
+        }
+
+        private func lock() throws -> DataDirectoryReservation<PosixStorage> {
+            guard try PosixStorage().kind(of: "\(dataDir)/member") == .directory else {
+                throw CommandError("\(dataDir) has no member. Give what kvd has as --data-dir.")
+            }
+            do {
+                return try DataDirectoryReservation(
+                    dataDir, storage: PosixStorage(), walPath: walDir)
+            } catch {
+                throw CommandError("stop this member first. \(error)")
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+import Foundation
+import Platform
+import ProcessSupport
+import TestSupport
+import Testing
+
+/// `--wal-archive` and its command, with real members.
+@Suite struct ArchiveTests {
+    private let dump = ProcessSupport.executable("kvd-dump").path
+
+    /// Members and the target fail at random. Each put has its revision as its value.
+    @Test func eachRestoreEqualsTheStateAtItsRevision() throws {
+        let place = try TemporaryDirectory()
+        let (remote, away) = (place.path("remote"), place.path("away"))
+        try FileManager.default.createDirectory(atPath: remote, withIntermediateDirectories: false)
+        let send = #"sh -c 'cd "$0" && install -D "$1" "$2.part" && mv "$2.part" "$2"'"#
+        let (cluster, kvctl) = try KvctlSession.started(
+            size: 3,
+            extra: MemberSetup.fastTiming + [
+                "--wal-archive", place.path("a $(b); c"), "--wal-archive-interval", "100ms",
+                "--wal-archive-command", "\(send) \(remote)",
+            ])
+        var (random, states, keys) = (SplitMix64(seed: 42), [Int: [String]](), [String: String]())
+        func write() throws {
+            let (key, value) = ("/k\(random.next() % 5)", "\(states.count)")
+            let json = #"{"key":"\#(base64(key))","value":"\#(base64(value))"}"#
+            // A put that is repeated has the same effect.
+            let revision = try waitFor("a put") { () -> Int? in
+                let answer = try cluster.client(0).request("POST", "/v3/kv/put", form: json)
+                return answer.text.firstMatch(of: /"revision":"(\d+)"/).flatMap { Int($0.1) }
+            }
+            keys[key] = value
+            states[revision] = keys.map { "\($0)=\($1)" }.sorted()
+        }
+        try waitUntil("a snapshot of each member") {
+            try kvctl.run("ls \(remote)/*/*.ksnap | wc -l").output == "3\n"
+        }
+        for round in 0..<3 {
+            if round == 1 { try FileManager.default.moveItem(atPath: remote, toPath: away) }
+            for _ in 0..<5 { try write() }
+            if round == 1 {
+                try waitUntil("the problem") {
+                    try kvctl.run("kvctl status").output.contains(
+                        "--wal-archive-command ended with")
+                }
+                let metrics = try cluster.client(0).request("GET", "/metrics").text
+                #expect(metrics.contains("kvd_wal_archive_lag_seconds"))
+            }
+            try cluster.restart(Int(random.next() % 3))
+            if round == 1 { try FileManager.default.moveItem(atPath: away, toPath: remote) }
+        }
+        try write()
+        func restored(_ revision: Int) throws -> [String] {
+            try kvctl.run(
+                "\(dump) store --archive \(remote) --api 3 --values --at-revision \(revision)"
+            ).output.matches(of: /"(\/k\d)" .* "(\d+)"/).map { "\($0.1)=\($0.2)" }
+        }
+        let last = try #require(states.keys.max())
+        try waitUntil("the last write at the target") { try restored(last) == states[last] }
+        for member in 0..<3 { cluster.killNine(member) }
+        for (revision, state) in states { #expect(try restored(revision) == state, "\(revision)") }
+        let report = try kvctl.run("\(dump) verify \(remote)")
+        #expect(report.status == 0, "\(report.output)\(report.errors)")
+    }
+
+    private func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
+
+    @Test func anArchiveThatIsGoneStopsNoWriteAndCatchesUp() throws {
+        let place = try TemporaryDirectory()
+        let (archive, away) = (place.path("archive"), place.path("away"))
+        let (cluster, kvctl) = try KvctlSession.started(
+            extra: MemberSetup.fastTiming + [
+                "--wal-archive", archive, "--wal-archive-interval=50ms",
+            ])
+        try cluster.members[0]?.waitForLog("archived a snapshot")
+        try FileManager.default.moveItem(atPath: archive, toPath: away)
+        try kvctl.expect("kvctl set /a 1 && kvctl set /a 2", "")
+        try waitUntil("the problem") {
+            try kvctl.run("kvctl status").output.contains("m1: the archive is")
+        }
+        let metrics = try cluster.client(0).request("GET", "/metrics").text
+        #expect(!metrics.contains("kvd_wal_archive_failures_total 0\n"))
+        try FileManager.default.moveItem(atPath: away, toPath: archive)
+        try cluster.members[0]?.waitForLog("the archive can be written again")
+        // A clean stop archives the rest.
+        try kvctl.expect("kvctl set /a 3", "")
+        cluster.members[0]?.stop(SIGTERM)
+        try kvctl.expect("\(dump) store \(archive) --path /a --values | grep -o '\"3\"'", "\"3\"\n")
+    }
+
+    @Test func checkRefusesWhatCannotWork() throws {
+        let kvctl = try KvctlSession(try KvdCluster(size: 1))
+        let check = "\(ProcessSupport.executable("kvd").path) --check"
+        let cases = [
+            "--wal-archive /dev/null/x": "cannot write in \"/dev/null\"",
+            "--wal-archive a --wal-archive-command 'no-such %p'": "which is no program here",
+            "--wal-archive a --wal-archive-command \"cp 'x\"": "a quote that does not end",
+            "--wal-archive-command cp": "there is no archive",
+        ]
+        for (flags, error) in cases {
+            try kvctl.expect("\(check) \(flags)", "", status: 1, errors: error)
+        }
+        #expect(try kvctl.run("\(check) --wal-archive a/b --wal-archive-command cp").status == 0)
+    }
+}

@@ -1,0 +1,59 @@
+import Foundation
+import ProcessSupport
+import TestSupport
+import Testing
+
+/// `kvctl recover`
+@Suite struct RecoverTests {
+    @Test func theLongestLogBecomesANewCluster() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 5, extra: MemberSetup.fastTiming)
+        let dirs = (1...5).map { cluster.folder.path("m\($0).etcd") }
+        let recover = "kvctl recover \(dirs[0])"
+        try kvctl.expect("kvctl set --api 3 /a early", "")
+        try kvctl.expect(recover, "", status: 1, errors: "stop this member first")
+        cluster.members[0]?.stop(SIGTERM)
+        cluster.killNine(0)
+        #expect(try kvctl.run(recover).errors.contains("the quorum is not lost"))
+        // With only a quorum left, the second member has the write.
+        cluster.killNine(4)
+        try cluster.waitReady()
+        try kvctl.expect("kvctl set --api 3 /a late", "")
+        for member in [2, 3] { cluster.killNine(member) }
+        #expect(
+            try kvctl.run("\(recover) -y").errors.contains("m2 has writes that these files lack"))
+
+        cluster.killNine(1)
+        let all = try kvctl.run("\(recover) \(dirs[1]) \(dirs[4]) --dry-run").output
+        #expect(all.contains("No acknowledged write is missing."), "\(all)")
+        let result = try kvctl.run("\(recover) \(dirs[1]) --yes")
+        #expect(result.output.contains("if only these members had them: m3, m4, m5."), "\(result)")
+        try cluster.startAndWait(0)
+        try kvctl.expect("kvctl get --api 3 /a; kvctl member list | wc -l", "late\n2\n")
+        let status = try cluster.client(0).request("GET", "/v2/status").text
+        #expect(status.contains(#""revision":1000000003"#), "\(status)")
+        let dump = ProcessSupport.executable("kvd-dump").path
+        try kvctl.expect("\(dump) verify \(dirs[0])/before-recovery-* >/dev/null", "")
+
+        // The printed lines add the next member.
+        let add = try #require(result.output.firstMatch(of: /kvctl -e .* member add m2 .*/)).0
+        let flags = try #require(result.output.firstMatch(of: /kvd (--name m2 .*?) +#/)).1
+        #expect(try kvctl.run("rm -r \(dirs[1]); \(add)").status == 0)
+        try cluster.startAndWait(1, adding: flags.split(separator: " ").map(String.init))
+        try kvctl.expect("kvctl get --api 3 /a -e 127.0.0.1:\(cluster.clientPorts[1])", "late\n")
+    }
+
+    @Test func aLogInAnotherDirectoryIsReplacedThere() throws {
+        let cluster = try KvdCluster(size: 2)
+        let wal = "--wal-dir=\(cluster.folder.path("log"))"
+        try cluster.start(1)
+        try cluster.startAndWait(0, adding: [wal])
+        let kvctl = try KvctlSession(cluster)
+        try kvctl.expect("kvctl set /a 1", "")
+        for member in 0..<2 { cluster.killNine(member) }
+        let result = try kvctl.run("kvctl recover \(cluster.folder.path("m1.etcd")) \(wal) -y")
+        let old = try #require(result.output.firstMatch(of: /The old files are in (.*)\./)).1
+        try cluster.startAndWait(0, adding: [wal])
+        try kvctl.expect(
+            "kvctl set /a 2; kvctl undo /a -y --from \(old) >/dev/null; kvctl get /a", "1\n")
+    }
+}
