@@ -202,6 +202,40 @@ struct BrowserTests {
         #expect(browser.complaints == [])
     }
 
+    @Test func objectsOfKubernetesAndTheirWriterAreShown() throws {
+        let cluster = try KvdCluster(size: 1).started()
+        let folder = ProcessSupport.packageFolder.appending(path: "Fixtures/kubernetes")
+        for name in ["secret", "deployment", "encrypted"] {
+            let value = try Data(contentsOf: folder.appending(path: "\(name).bin"))
+            let key = Data("/registry/shop/\(name)".utf8).base64EncodedString()
+            let json = #"{"key":"\#(key)","value":"\#(value.base64EncodedString())"}"#
+            #expect(try cluster.client(0).request("POST", "/v3/kv/put", form: json).status == 200)
+        }
+        let browser = try browser()
+        try browser.resize(width: 1400, height: 900)
+        try browser.open("http://127.0.0.1:\(cluster.clientPorts[0])/ui/#v3:/registry/shop/")
+        for text in ["Deployment (apps/v1)", "encrypted by Kubernetes with aescbc"] {
+            try wait(for: text, in: "#keys", browser)
+        }
+        try browser.click("secret")
+        try browser.click("History")
+        try wait(for: "password: (hidden, 7 B)", in: ".history", browser)
+        try wait(for: "namespace: shop", in: ".key pre", browser)
+        let hidden = try browser.text()
+        #expect(!hidden.contains("hunter2") && !hidden.contains("aHVudGVyMg"))
+        try browser.click("Show the data")
+        try wait(for: "password: hunter2", in: ".key pre", browser)
+
+        try browser.click("Who calls")
+        try wait(for: "v3, by 127.0.0.1", in: "#top", browser)
+        let overflowing = """
+            [...document.querySelectorAll('html, aside section, #top')]
+              .filter((one) => one.scrollWidth > one.clientWidth).length
+            """
+        #expect(try browser.value(overflowing) as? Int == 0)
+        #expect(browser.complaints.isEmpty, "\(browser.complaints)")
+    }
+
     @Test func v3UsersSeeWhatTheyMay() throws {
         let cluster = try KvdCluster(size: 1)
         try cluster.startAndWait(0, adding: ["--bcrypt-cost", "4"])

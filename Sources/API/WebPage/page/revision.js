@@ -106,9 +106,10 @@ export class RevisionView {
   }
 
   showHistory() {
-    if (!this.kv) return;
     this.historyButton.hidden = true;
     this.history.hidden = false;
+    // `take` fills it if the value has not arrived yet.
+    if (!this.kv) return;
     this.oldest = this.kv;
     this.versions.replaceChildren(version(this.kv));
     this.loadHistory();
