@@ -101,6 +101,7 @@ struct Kvctl: AsyncParsableCommand {
             let code = exitCode(for: error)
             var message = fullMessage(for: error)
                 .replacing(ConnectionOptions.usage, with: "[options]")
+                .replacing(/\[?<options>\]?/, with: "[options]")
             guard code != .success else {
                 Console.print(message)
                 return 0
