@@ -103,13 +103,13 @@ public struct WireReader {
     }
 
     /// Returns the bytes of `field`, whose tag was just read, as a slice of the input.
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func bytes(of field: Field) throws(WireError) -> UnsafeRawBufferPointer {
         guard field.wireType == 2 else { throw wrongType(field) }
         return try lengthDelimited()
     }
 
-    @inlinable
+    @inlinable @inline(__always)
     mutating func lengthDelimited() throws(WireError) -> UnsafeRawBufferPointer {
         let before = cursor
         let length = try varint()
@@ -169,10 +169,10 @@ public struct WireReader {
 }
 
 extension WireReader {
-    /// Reads a varint of any length. Loads eight bytes at once if ten are left.
+    /// Reads a varint of any length. Loads eight bytes at once if as many are left.
     @usableFromInline @inline(never)
     mutating func longVarint() throws(WireError) -> UInt64 {
-        guard leftCount >= 10 else { return try varintByByte() }
+        guard leftCount >= 8 else { return try varintByByte() }
         let word = UInt64(littleEndian: cursor.loadUnaligned(as: UInt64.self))
         // The last byte of a varint is the first one without its top bit.
         let last = ~word & 0x8080_8080_8080_8080
@@ -181,12 +181,14 @@ extension WireReader {
             // Keeps the bytes up to and including that one.
             return Self.gathered(word & (last ^ (last &- 1)))
         }
+        guard leftCount > 8 else { return try varintByByte() }
         let low = Self.gathered(word)
         let ninth = UInt64(cursor.load(fromByteOffset: 8, as: UInt8.self))
         if ninth < 0x80 {
             cursor += 9
             return low | ninth << 56
         }
+        guard leftCount > 9 else { return try varintByByte() }
         let tenth = UInt64(cursor.load(fromByteOffset: 9, as: UInt8.self))
         // The tenth byte has room for one bit only.
         guard tenth <= 1 else { throw WireError(.varintTooLong, at: offset) }

@@ -143,3 +143,19 @@ public struct WireWriter {
         claim(8).storeBytes(of: value.littleEndian, as: UInt64.self)
     }
 }
+
+extension [UInt8] {
+    /// Makes an array of the `size` bytes that `write` writes.
+    ///
+    /// It fills them with zeros first, because `init(unsafeUninitializedCapacity:)` looks up a type
+    /// at each call, which takes ten times as long for a usual entry.
+    @inlinable @inline(__always)
+    package init(size: Int, write: (inout WireWriter) -> Void) {
+        self.init(repeating: 0, count: size)
+        withUnsafeMutableBytes { memory in
+            var writer = WireWriter(memory)
+            write(&writer)
+            precondition(writer.count == size, "encodedSize was too large")
+        }
+    }
+}

@@ -19,6 +19,16 @@ struct EntryChunks: Sendable {
         var entries: [Entry] = []
         /// The value of `totalBytes` before each entry was appended.
         var starts: [Int] = []
+
+        mutating func append(_ new: ArraySlice<Entry>, totalBytes: inout Int) {
+            entries += new
+            // A span borrows its elements. Iterating over the slice would retain each entry's data.
+            let new = new.span
+            for i in new.indices {
+                starts.append(totalBytes)
+                totalBytes += new[i].costBytes
+            }
+        }
     }
 
     private var chunks = Deque<Chunk>()
@@ -63,11 +73,7 @@ struct EntryChunks: Sendable {
             let lastChunk = chunks.count - 1
             let room = Self.chunkEntries - chunks[lastChunk].entries.count
             let end = min(entries.count, next + room)
-            chunks[lastChunk].entries += entries[next..<end]
-            for i in next..<end {
-                chunks[lastChunk].starts.append(totalBytes)
-                totalBytes += entries[i].costBytes
-            }
+            chunks[lastChunk].append(entries[next..<end], totalBytes: &totalBytes)
             next = end
         }
         count += entries.count

@@ -56,8 +56,6 @@ struct RaftLog: Sendable {
         return index == offset ? offsetTerm : entries[position(index)].term
     }
 
-    private func costBytes(atPosition position: Int) -> Int { entries[position].costBytes }
-
     private func position(_ index: UInt64) -> Int {
         assert(index > offset && index <= lastIndex + 1)
         return Int(index - firstIndex)
@@ -115,13 +113,16 @@ struct RaftLog: Sendable {
             return (lastSlice.entries, lastSlice.bytes)
         }
         let start = position(first)
-        var (end, bytes) = (start + 1, costBytes(atPosition: start))
-        while end < start + wanted {
-            let cost = costBytes(atPosition: end)
-            if bytes + cost > bytesMax { break }
-            bytes += cost
-            end += 1
+        var (end, limit) = (start + 1, start + wanted)
+        while end < limit {
+            let middle = (end + limit + 1) / 2
+            if entries.bytes(start..<middle) <= bytesMax {
+                end = middle
+            } else {
+                limit = middle - 1
+            }
         }
+        let bytes = entries.bytes(start..<end)
         lastSlice = Slice(first: first, bytes: bytes, entries: entries.array(start..<end))
         return (lastSlice.entries, bytes)
     }

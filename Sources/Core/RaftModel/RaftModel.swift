@@ -40,13 +40,7 @@ extension WireCodable {
 
     /// Returns the encoding in a new array: for tests, tools and cold paths.
     public func encoded(_ dialect: WireDialect = .etcd23) -> [UInt8] {
-        let size = encodedSize(dialect)
-        return [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            encode(into: &writer, dialect)
-            precondition(writer.count == size, "encodedSize disagrees with encode")
-            count = size
-        }
+        [UInt8](size: encodedSize(dialect)) { encode(into: &$0, dialect) }
     }
 
     public static func decode(_ bytes: [UInt8]) throws(WireError) -> Self {

@@ -122,25 +122,23 @@ extension RequestView {
     /// Returns the data of an entry, with one allocation and one copy of path and value.
     public func encoded() -> [UInt8] {
         precondition(method != .unknown, "a command of an unknown method is never written")
-        let size = encodedSize
-        return [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            encode(into: &writer)
-            precondition(writer.count == size, "encodedSize disagrees with encode")
-            count = size
-        }
+        return [UInt8](size: encodedSize) { encode(into: &$0) }
     }
 
     /// Reads a command in place. The view is valid only while `bytes` are.
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> RequestView {
         var view = RequestView()
         var reader = WireReader(bytes)
+        var hasOptions = false
         while let field = try reader.nextField() {
+            if field.number > 4 { hasOptions = true }
             switch field.number {
             case 1: view.id = try reader.varint(of: field)
             case 2: view.method = Method(try reader.bytes(of: field))
             case 3: view.path = try reader.bytes(of: field)
-            case 4: view.value = try reader.bytes(of: field)
+            case 4:
+                view.value = try reader.bytes(of: field)
+                if !hasOptions, endsWithoutOptions(bytes, at: reader.offset) { return view }
             case 5: view.isDirectory = try reader.bool(of: field)
             case 6: view.previousValue = try reader.bytes(of: field)
             case 7: view.previousIndex = try reader.varint(of: field)
@@ -158,5 +156,15 @@ extension RequestView {
             }
         }
         return view
+    }
+
+    /// Whether the rest is the fields 5 to 16 with zeros, as in most requests. They take three
+    /// quarters of the time otherwise.
+    private static func endsWithoutOptions(_ bytes: UnsafeRawBufferPointer, at start: Int) -> Bool {
+        func word(_ offset: Int) -> UInt64 {
+            UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: start + offset, as: UInt64.self))
+        }
+        return bytes.count - start == 23 && word(0) == 0x2800_3200_3800_4800
+            && word(8) == 0x5000_5800_6000_6800 && word(15) == 0x0070_0078_0080_0100
     }
 }

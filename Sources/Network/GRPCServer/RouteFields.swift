@@ -13,10 +13,16 @@ struct RouteFields {
     /// The memory beyond the usual.
     var extraBytes: Int { max(0, bytes.capacity - Self.keptBytesMax) }
 
+    /// Each call of gRPC has four fields before its content type, so this is one write.
     mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
-        bytes.writeMultipleIntegers(UInt32(name.count), UInt32(value.count))
-        bytes.writeBytes(name)
-        bytes.writeBytes(value)
+        let (valueStart, end) = (8 + name.count, 8 + name.count + value.count)
+        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: end) { room in
+            room.storeBytes(of: UInt32(name.count).bigEndian, as: UInt32.self)
+            room.storeBytes(of: UInt32(value.count).bigEndian, toByteOffset: 4, as: UInt32.self)
+            UnsafeMutableRawBufferPointer(rebasing: room[8..<valueStart]).copyMemory(from: name)
+            UnsafeMutableRawBufferPointer(rebasing: room[valueStart..<end]).copyMemory(from: value)
+            return end
+        }
     }
 
     mutating func removeAll() {

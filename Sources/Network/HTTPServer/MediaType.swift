@@ -13,6 +13,7 @@ package struct MediaType: Equatable {
     /// The media type of a request without the header.
     package static let absent = MediaType(isForm: false)
     private static let form = "application/x-www-form-urlencoded"
+    private static let formBytes = Array(form.utf8)
     private static let json = "application/json"
 
     package init(isForm: Bool, isJSON: Bool = false, problem: String? = nil) {
@@ -21,7 +22,7 @@ package struct MediaType: Equatable {
 
     init(_ text: UnsafeRawBufferPointer) {
         // The text that nearly all clients send.
-        if text.elementsEqual(Self.form.utf8) {
+        if text.count == Self.formBytes.count, Self.formBytes.elementsEqual(text) {
             self = MediaType(isForm: true)
         } else {
             self.init(String(decoding: text, as: UTF8.self))

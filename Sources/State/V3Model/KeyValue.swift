@@ -56,11 +56,7 @@ package struct KeyValue: WireMessage {
     }
 
     package init(_ fields: Fields) {
-        let size = fields.encodedSize
-        bytes = [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-            fields.encode(into: UnsafeMutableRawBufferPointer(memory))
-            count = size
-        }
+        bytes = [UInt8](size: fields.encodedSize) { fields.encode(to: &$0) }
     }
 
     /// Decodes `encoded` into `memory`, which should have the same size. So one thread can allocate
@@ -74,7 +70,10 @@ package struct KeyValue: WireMessage {
             self = KeyValue(fields)
             return
         }
-        memory.withUnsafeMutableBytes(fields.encode)
+        memory.withUnsafeMutableBytes {
+            var writer = WireWriter($0)
+            fields.encode(to: &writer)
+        }
         self = KeyValue(encoded: memory)
     }
 
@@ -173,8 +172,7 @@ package struct KeyValue: WireMessage {
         }
 
         @inline(__always)
-        fileprivate func encode(into memory: UnsafeMutableRawBufferPointer) {
-            var writer = WireWriter(memory)
+        fileprivate func encode(to writer: inout WireWriter) {
             if !key.isEmpty { writer.bytesField(1, key) }
             if createRevision != 0 { writer.varintField(2, createRevision.varint) }
             if modRevision != 0 { writer.varintField(3, modRevision.varint) }

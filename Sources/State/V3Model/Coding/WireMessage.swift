@@ -55,14 +55,7 @@ extension WireMessage {
     /// The writer must have room for `encodedSize` bytes.
     package func encode(to writer: inout WireWriter) { FieldCoder.write(self, to: &writer) }
 
-    package func encoded() -> [UInt8] {
-        let size = encodedSize
-        return [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            encode(to: &writer)
-            count = size
-        }
-    }
+    package func encoded() -> [UInt8] { [UInt8](size: encodedSize) { encode(to: &$0) } }
 
     package static var schema: MessageSchema { FieldCoder.schema(of: Self()) }
 }
