@@ -268,7 +268,11 @@ let swiftTargets: [Target] = [
 
     module(
         "Benchmarks/Suite/BenchSuite",
-        ["CEpoll", "LoadGenerator", "Platform", "TestSupport", arguments, histogram]),
+        [
+            "Addresses", "CEpoll", "Cluster", "LoadGenerator", "PeerTransport", "Platform", "Raft",
+            "RaftModel", "Sockets", "Storage", "StorageIO", "TestSupport", arguments, histogram,
+            log, nioCore, nioPosix,
+        ]),
     module(
         "Benchmarks/Suite/LoadGenerator",
         [

@@ -8,6 +8,7 @@ import LoadGenerator
 ///
 /// `ServerComparison`, `SnapshotComparison` and `TLSComparison` are shorter runs for one question
 /// each. `RestartTrials`, `CatchUpTrials` and `DistanceTrials` run alone or as parts of the suite.
+/// `ThreadTrials` and `ReplicationTrial` show what a host with more cores could do.
 /// `MachineFloor` and `TestGenerator` measure the machine and the generator, which bound all
 /// other figures. `Commands/` has the command line of `kvd-bench`.
 package enum BenchSuite {

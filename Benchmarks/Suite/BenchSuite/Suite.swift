@@ -196,6 +196,9 @@ final class Suite {
         result.restarts = try settings.restarts.run(servers, on: testbed, report: report)
         result.catchUps = try settings.catchUps.run(servers, on: testbed, report: report)
         result.distances = try settings.distances.run(servers, on: testbed, report: report)
+        let kvd = Array(servers.prefix(1))
+        result.threads = try settings.threads?.run(kvd, on: testbed, report: report)
+        result.replications = try (settings.replication?.run()).map { [$0] }
     }
 
     private func addSize(of cluster: ServerCluster, keys: Int) {

@@ -33,6 +33,8 @@ struct SuiteReport {
             ("restart", "Restart", result.restarts.map(RestartTrials.table)),
             ("catch-up", "Catching up", result.catchUps.map(CatchUpTrials.table)),
             ("distance", "Distant members", result.distances.map(DistanceTrials.table)),
+            ("threads", "The ceiling of a larger host", result.threads.map(ThreadTrials.table)),
+            ("replication", "Replication alone", result.replications.map(ReplicationTrial.table)),
         ]
         return all.compactMap { name, title, table in table.map { (name, title, $0) } }
     }

@@ -75,6 +75,8 @@ struct SuiteResult: Codable, Sendable {
     var restarts: [RestartTrials.Row]?
     var catchUps: [CatchUpTrials.Row]?
     var distances: [DistanceTrials.Row]?
+    var threads: [ThreadTrials.Row]?
+    var replications: [ReplicationTrial.Row]?
 
     /// The measurements of one cell of the comparison, in the order of their rounds.
     func rounds(

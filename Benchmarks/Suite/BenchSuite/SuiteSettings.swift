@@ -27,10 +27,13 @@ struct SuiteSettings: Sendable {
     var distances: DistanceTrials
     /// How many of the servers take those three trials. Each start of a cluster costs seconds.
     var trialServersMax = Int.max
+    /// These two measure kvd alone.
+    var threads: ThreadTrials?
+    var replication: ReplicationTrial?
 
     /// Fifteen to twenty minutes.
     static let full = SuiteSettings(
-        expectedSeconds: 1080, roundCount: 8, roundLoad: .milliseconds(600),
+        expectedSeconds: 1140, roundCount: 8, roundLoad: .milliseconds(600),
         load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
         ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateRoundCount: 3,
@@ -42,7 +45,10 @@ struct SuiteSettings: Sendable {
             StoreSize(keys: 100_000, valueSizeBytes: 4096),
         ]),
         catchUps: CatchUpTrials(size: StoreSize(keys: 100_000), gaps: [10_000, 200_000]),
-        distances: DistanceTrials(connectionCounts: [1, 64, 256], load: .seconds(1), roundCount: 3))
+        distances: DistanceTrials(
+            connectionCounts: [1, 64, 256], load: .seconds(1), roundCount: 3),
+        threads: ThreadTrials(duration: .seconds(2), roundCount: 3),
+        replication: ReplicationTrial(load: .seconds(2)))
 
     /// About three minutes: enough to see a large change.
     static let quick = SuiteSettings(
@@ -54,7 +60,9 @@ struct SuiteSettings: Sendable {
         restarts: RestartTrials(sizes: [StoreSize(keys: 10_000), StoreSize(keys: 50_000)]),
         catchUps: CatchUpTrials(size: StoreSize(keys: 10_000), gaps: [20_000]),
         distances: DistanceTrials(
-            connectionCounts: [1, 64], load: .milliseconds(600), roundCount: 1))
+            connectionCounts: [1, 64], load: .milliseconds(600), roundCount: 1),
+        threads: ThreadTrials(loads: [.v3Put], duration: .seconds(1), roundCount: 1),
+        replication: ReplicationTrial(load: .seconds(1)))
 
     /// Takes each kind of measurement once. It shows that the suite works, also with debug builds.
     static let smoke = SuiteSettings(

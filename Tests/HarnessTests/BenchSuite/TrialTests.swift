@@ -24,6 +24,21 @@ import Testing
         #expect(CatchUpTrials.table([catchUp]).hasSuffix("| 8 | 2.00 s | 4 | 4.0 MiB | 0 MiB |"))
     }
 
+    @Test func theCeilingIsThatOfTheBusiestThreadThatCannotBeMultiplied() {
+        let row = ThreadTrials.Row(
+            server: "a", load: .v3Put, leader: ["kvd-engine": 2, "kvd-client": 9, "kvd-wal": 1],
+            follower: ["kvd-engine": 1, "kvd-idle": 4, "kvd-memory": 0.5])
+        let lines = ThreadTrials.table([row]).split(separator: "\n")
+        #expect(lines[2].hasSuffix("| leader | 2.0 µs | 9.0 µs | 1.0 µs | 0.0 µs | 250000/s |"))
+        #expect(lines[3].hasSuffix("| follower | 1.0 µs | 0.0 µs | 0.0 µs | 4.5 µs |  |"))
+    }
+
+    @Test func replicationAloneCommitsOnAllMembers() throws {
+        let row = try ReplicationTrial(inFlightCount: 64, load: .milliseconds(500)).run()
+        #expect(row.entriesPerSecond > 0)
+        #expect(row.leaderMicroseconds > 0 && row.followerMicroseconds > 0)
+    }
+
     @Test func theV3TableComparesMediansAndShowsEveryFault() {
         var results = V3Results(servers: ["a", "b"], largeStore: StoreSize(keys: 9))
         for (rate, faults) in [(100.0, 2), (900, 0), (400, 0)] {

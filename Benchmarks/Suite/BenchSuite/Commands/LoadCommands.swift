@@ -16,7 +16,7 @@ struct KvdBench: ParsableCommand {
             Put.self, Get.self, QuorumGet.self, Mixed.self, Watch.self, Trivial.self,
             Compared.self, RunSuite.self, Report.self, Compare.self, Snapshot.self, TLS.self,
             Restart.self, CatchUp.self, Distance.self, TestGenerator.self, LoadV3.self,
-            CompareV3.self,
+            CompareV3.self, Threads.self, Replication.self,
         ])
 }
 

@@ -105,3 +105,61 @@ struct Distance: ParsableCommand {
         }
     }
 }
+
+extension ThreadTrials.Load: ExpressibleByArgument {}
+
+struct Threads: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Measure each thread's CPU time for a write, and the ceiling that follows.",
+        discussion: "A peer must be another kvd, of version 0.3.0 or later.")
+    @Option(parsing: .upToNextOption, help: "The loads.")
+    var loads = ThreadTrials.Load.allCases
+    @Option(help: "Measured seconds of each load.")
+    var seconds = 3.0
+    @Option(help: "How often everything is measured. The medians count.")
+    var rounds = 3
+    @OptionGroup var trial: TrialOptions
+
+    func validate() throws { try validateLoads(rounds: rounds, seconds: seconds) }
+
+    func run() throws {
+        let trials = ThreadTrials(loads: loads, duration: .seconds(seconds), roundCount: rounds)
+        let chosen = loads == ThreadTrials.Load.allCases ? [] : ["--loads"] + loads.map(\.rawValue)
+        try trial.run(["threads", "--seconds", "\(seconds)", "--rounds", "\(rounds)"] + chosen) {
+            ThreadTrials.table(try trials.run($0, on: $1, report: Console.note))
+        }
+    }
+}
+
+struct Replication: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Measure Raft, the log and the peer streams of three members, without a store.")
+    @Option(help: "Bytes of an entry.")
+    var entrySize = 16
+    @Option(help: "Numbers of entries that are not committed yet.")
+    var inFlight = NumberList([512, 4096])
+    @Option(help: "Measured seconds of each load. The logs grow by up to 500 MB in each.")
+    var seconds = 2.0
+    @OptionGroup var results: ResultOptions
+
+    func validate() throws {
+        try validateLoads(rounds: 1, seconds: seconds)
+        guard (1...65_536).contains(entrySize),
+            inFlight.numbers.allSatisfy({ $0 <= (64 << 20) / (entrySize + 32) })
+        else {
+            throw ValidationError("--entry-size takes 1 to 65536, and 64 MiB may be in flight.")
+        }
+    }
+
+    func run() throws {
+        let rows = try inFlight.numbers.map {
+            try ReplicationTrial(entryBytes: entrySize, inFlightCount: $0, load: .seconds(seconds))
+                .run()
+        }
+        let command = "Scripts/bench replication --seconds \(seconds)"
+        let origin = MachineFacts(folder: try Testbed().folder).origin(command: command)
+        let text = "\(origin)\n\n\(ReplicationTrial.table(rows))"
+        print(text)
+        try results.fillPage("replication", with: text)
+    }
+}

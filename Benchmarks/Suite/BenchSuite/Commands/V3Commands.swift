@@ -9,7 +9,8 @@ struct LoadV3: ParsableCommand {
         commandName: "v3", abstract: "Load the v3 API by gRPC.",
         discussion: """
             The keys are below /bench/. get is linearizable, range asks for one of all keys, watch \
-            times each put until its event, and kubernetes has the calls of its API server.
+            times each put until its event, kubernetes has the calls of its API server, and update \
+            only its transaction.
             """)
     @Argument(help: "The load.")
     var kind: V3Plan.Kind

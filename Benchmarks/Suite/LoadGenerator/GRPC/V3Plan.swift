@@ -10,6 +10,8 @@ package struct V3Plan: Sendable {
         case watch
         /// The calls of Kubernetes' API server, and its watch. See `V3Workload`.
         case kubernetes
+        /// Only the transaction by which Kubernetes updates a key.
+        case update
     }
 
     package var kind: Kind
@@ -40,6 +42,7 @@ package struct V3Plan: Sendable {
     /// Whether the load expects its keys to exist.
     package var readsKeys: Bool { kind != .put && kind != .watch }
 
+    var comparesRevisions: Bool { kind == .kubernetes || kind == .update }
     var hasWatches: Bool { kind == .watch || kind == .kubernetes }
 
     func validate() throws(BenchError) {

@@ -28,14 +28,14 @@ struct V3Workload {
     private let plan: V3Plan
     private let filler: [UInt8]
     private var random: SplitMix64
-    /// For Kubernetes' mix: each key's last known revision, 0 if it is missing, or -1.
+    /// For transactions: each key's last known revision, 0 if it is missing, or -1.
     private var revisions: [Int64]
 
     init(_ plan: V3Plan) {
         self.plan = plan
         filler = plan.valueKind.filler(count: plan.valueSizeBytes, seed: plan.seed)
         random = SplitMix64(seed: plan.seed)
-        revisions = Array(repeating: -1, count: plan.kind == .kubernetes ? plan.keyCount : 0)
+        revisions = Array(repeating: -1, count: plan.comparesRevisions ? plan.keyCount : 0)
     }
 
     mutating func next() -> Step {
@@ -44,6 +44,7 @@ struct V3Workload {
         case .put, .watch: return Step(operation: .put, key: key)
         case .get: return Step(operation: .get, key: key)
         case .range: return Step(operation: .range, key: key)
+        case .update: return Step(operation: .update, key: key)
         case .kubernetes: return Step(operation: nextOfKubernetes(key), key: key)
         }
     }
@@ -92,7 +93,7 @@ struct V3Workload {
     /// nil if a read of existing keys found none.
     mutating func record(_ call: LoadCall) -> Int? {
         let (operation, key) = (call.step.operation, call.step.key)
-        guard plan.kind == .kubernetes else {
+        guard plan.comparesRevisions else {
             // A response without a key has only its header, and decoding would cost time.
             return operation == .put ? 1 : Self.hasKey(call.unread) ? 0 : nil
         }
