@@ -107,7 +107,7 @@ import V3Store
         try member.makeSnapshot()
         let view = try restore { $0.restorePoint = point }
         #expect(view.keys.revision == 3 && view.keys.lease(16)?.ttl == 500)
-        #expect(view.users.users.isEmpty && view.takesWrites)
+        #expect(view.users.users.isEmpty && view.isOn && !view.awaitsAdoption)
     }
 
     @Test func aSnapshotOfEtcdIsRestoredWholeOrToARevision() throws {
@@ -135,7 +135,8 @@ import V3Store
         try Fixture.unpack("v3.4.23-v3-auth", into: member.directory)
         let path = "\(member.directory.path)/v3.4.23-v3-auth"
         let view = try restore(path)
-        #expect(view.keys.keyCount == 1 && view.users.isEnabled && view.takesWrites)
+        #expect(
+            view.keys.keyCount == 1 && view.users.isEnabled && view.isOn && !view.awaitsAdoption)
         let earlier = try restore(path) { $0.restorePoint = .revision(view.keys.revision - 1) }
         #expect(earlier.keys.keyCount > 1)
         #expect(throws: DumpError.self) { try restore(path) { $0.restorePoint = .index(3) } }

@@ -198,6 +198,7 @@ final class SingleNodeLoop {
         var isDone = false
         while !isDone {
             advance()
+            port.willPump()
             engine.pump(into: &effects)
             isDone = effects.persist.isEmpty && !effects.wantsVersions
             for batch in effects.persist { engine.persisted(through: batch.sequence) }

@@ -4,31 +4,86 @@ import NIOEmbedded
 import Testing
 
 @testable import ClientPort
+@testable import StateMachine
 @testable import V2API
 
 @Suite struct StatePublicationTests {
-    /// The copies stand for the client threads that one client asks in turn.
-    @Test func noCopyIsOlderThanOneThatWasReadBefore() {
-        let node = SingleNodeLoop(EmbeddedEventLoop(), port: 1, ClientServerConfiguration())
-        let first = PublishedState(node.engine)
-        let publication = StatePublication(first)
-        let versionsCount: UInt64 = 500_000
+    private let node = SingleNodeLoop(EmbeddedEventLoop(), port: 1, ClientServerConfiguration())
+    private var first: PublishedState { PublishedState(node.engine) }
+
+    /// The keys carry the version's number, so that a reader can compare the two.
+    private static func publish(
+        _ version: UInt64, _ state: PublishedState, _ keys: ReadView,
+        in publication: StatePublication
+    ) {
+        var state = state
+        state.appliedAt.raftIndex = version
+        publication.publish(state, keys: keys.numbered(version))
+    }
+
+    /// The copies stand for the client threads that one client asks in turn. Time runs so fast that
+    /// the keys are withdrawn whenever no reader has just taken them.
+    @Test(arguments: [false, true]) func noCopyIsOlderThanOneThatWasReadBefore(readsKeys: Bool) {
+        let (first, keys) = (first, node.engine.state.readView.numbered(0))
+        let publication = StatePublication(first, keys: keys)
+        let versionsCount: UInt64 = 100_000
         Thread.detachNewThread {
-            var state = first
             for version in 1...versionsCount {
-                state.appliedAt.raftIndex = version
-                publication.publish(state)
+                publication.withdrawUnreadKeys(now: Int64(version) * StatePublication.readersPause)
+                Self.publish(version, first, keys, in: publication)
             }
         }
-        var states = [first, first]
-        var numbers: [UInt64] = [0, 0]
-        var (newest, stepsBack, copy) = (UInt64(0), 0, 0)
+        var copies = [StatePublication.Copy(first), StatePublication.Copy(first)]
+        var (newest, stepsBack, mixedCount, turn) = (UInt64(0), 0, 0, 0)
         while newest < versionsCount {
-            publication.refresh(&states[copy], &numbers[copy])
-            if states[copy].appliedAt.raftIndex < newest { stepsBack += 1 }
-            newest = max(newest, states[copy].appliedAt.raftIndex)
-            copy = 1 - copy
+            publication.refresh(&copies[turn])
+            let keysVersion = readsKeys ? publication.loadKeys(&copies[turn]).authRevision : nil
+            let version = copies[turn].state.appliedAt.raftIndex
+            if version < newest { stepsBack += 1 }
+            if let keysVersion, keysVersion != version { mixedCount += 1 }
+            (newest, turn) = (max(newest, version), 1 - turn)
         }
-        #expect(stepsBack == 0)
+        #expect(stepsBack == 0 && mixedCount == 0)
+    }
+
+    @Test func keysThatWereReadStayAndOthersAreAwaited() {
+        let (first, keys) = (first, node.engine.state.readView.numbered(0))
+        let publication = StatePublication(first, keys: keys)
+        var copy = StatePublication.Copy(first)
+        _ = publication.loadKeys(&copy)
+        // Were they withdrawn, this thread would wait for itself.
+        for now in [0, StatePublication.readersPause - 1] {
+            publication.withdrawUnreadKeys(now: now)
+        }
+        copy = StatePublication.Copy(first)
+        #expect(publication.loadKeys(&copy).authRevision == 0)
+        for now in [1, 2] { publication.withdrawUnreadKeys(now: Int64(now) << 40) }
+        Thread.detachNewThread { Self.publish(1, first, keys, in: publication) }
+        copy = StatePublication.Copy(first)
+        #expect(publication.loadKeys(&copy).authRevision == 1)
+    }
+
+    @Test func theV3HistoryWakesOnlyAThreadThatFollowsIt() {
+        let (box, bounds) = (DeliveryBox(), node.engine.state.historyBounds)
+        func wakes() -> Bool {
+            var delivery = ClientDelivery()
+            delivery.changes.v3Histories = [node.engine.state.v3.outline.history]
+            return box.put(delivery, bounds, always: false).needsWake
+        }
+        #expect(!wakes() && !wakes())
+        #expect(box.addFollower(), "a version waits for it")
+        #expect(box.takeAll().flatMap(\.changes.v3Histories).count == 1)
+        #expect(wakes())
+        #expect(!wakes(), "it is awake")
+        _ = box.takeAll()
+        box.removeFollower()
+        #expect(!wakes())
+        #expect(box.put(ClientDelivery(), bounds, always: true).needsWake)
+    }
+}
+
+extension ReadView {
+    fileprivate func numbered(_ number: UInt64) -> ReadView {
+        ReadView(v2Tree: v2Tree, v3: v3, authRevision: number, isV2Used: false, lacksKeys: false)
     }
 }

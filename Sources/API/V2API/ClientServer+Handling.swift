@@ -38,6 +38,7 @@ extension ClientServer {
     func handle(_ request: ClientRequest, ticket: Ticket, isReadable: Bool) -> Handling {
         body.removeAll()
         if request.isBodyRefused { return .answer(refusalForMemory()) }
+        if !request.isWrite { engine.loadKeys() }
         if let router {
             return handle(request, by: router, ticket: ticket, isReadable: isReadable)
         }

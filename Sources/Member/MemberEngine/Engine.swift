@@ -40,6 +40,7 @@ package final class Engine {
     private var expirySteps: ExpirySteps
     /// Committed entries that wait for the next turn, because the first has used up this one's.
     private var unapplied: ArraySlice<Entry> = []
+    private var lookAhead = LookAhead()
     private(set) var snapshots: Snapshots
     package private(set) var snapshotWaits: SnapshotWaits
     private var trimmer: LogTrimmer
@@ -338,10 +339,15 @@ extension Engine {
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
         let demand: MemoryDemand?
-        do throws(Refusal) { demand = try memory.judge(proposal, in: state, proposals) } catch {
+        do throws(Refusal) { demand = try memory.judge(proposal, in: state, &proposals) } catch {
             return refuseWrite(ticket, error)
         }
-        if let refusal = v3.refusal(of: proposal, state) { return refuse(ticket, refusal) }
+        assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
+        if proposal.switchesV3On || proposal.hasByteNames,
+            let refusal = v3.refusal(of: proposal, state)
+        {
+            return refuse(ticket, refusal)
+        }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuseWrite(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }
@@ -786,10 +792,13 @@ extension Engine {
 
     private func apply(_ entries: ArraySlice<Entry>) {
         applying: for position in entries.indices {
+            if (position - entries.startIndex) % LookAhead.groupCount == 0 {
+                lookAhead.prepare(state, for: entries[position...])
+            }
             let entry = entries[position]
             let applied = state.apply(entry, monotonic: now, wall: wallNow)
             // The next entry would free it on this thread.
-            if let garbage = state.collectGarbage() { effects.garbage.append(garbage) }
+            if state.hasGarbage, let old = state.collectGarbage() { effects.garbage.append(old) }
             switch applied {
             case .nothing: break
             case .unfinished:

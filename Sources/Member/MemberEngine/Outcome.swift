@@ -141,14 +141,14 @@ package enum MemberChangeError: Error, Equatable, Sendable {
     case unreachable([Member], of: Int)
 }
 
-/// The result of a request that had to wait.
+/// The result of a request that had to wait. Rare ones are indirect, so that the others are small.
 package enum Outcome {
     /// The command was applied. The store has carried it out or refused it.
     case applied(CommandResult, AppliedAt)
     /// The command was not applied, as far as this member knows.
-    case refused(Refusal)
+    indirect case refused(Refusal)
     /// The result of a conf change.
-    case memberChange(ConfChange.Kind, Result<Membership.Effect, MemberChangeError>)
+    indirect case memberChange(ConfChange.Kind, Result<Membership.Effect, MemberChangeError>)
     /// The client can now read the store.
     case readable
     /// The answer to a `LeaderQuestion`.

@@ -67,7 +67,7 @@ final class StreamedReplay {
 
     private func apply(_ piece: EntryPiece) {
         var replayed = replayed
-        piece.forEach { entry, isKept in
+        piece.forEach(preparing: state) { entry, isKept in
             if isKept || !replayed.apply(entry, to: state, monotonic: monotonic, wall: wall) {
                 // A copy of its own size, because the piece reuses the entry's memory.
                 let data = entry.data.withUnsafeBytes { [UInt8]($0) }
@@ -117,15 +117,22 @@ private struct EntryPiece: Sendable {
         data.removeAll(keepingCapacity: data.count <= 2 * Self.fullBytes)
     }
 
-    func forEach(_ body: (Entry, _ isKept: Bool) -> Void) {
-        var (entry, start) = (Entry(), 0)
+    func forEach(preparing state: MemberState, _ body: (Entry, _ isKept: Bool) -> Void) {
+        var (entry, lookAhead) = (Entry(), LookAhead())
         data.withUnsafeBytes { data in
-            for head in heads {
+            func bytes(at position: Int) -> UnsafeRawBufferPointer {
+                let start = position == 0 ? 0 : heads[position - 1].dataEnd
+                return UnsafeRawBufferPointer(rebasing: data[start..<heads[position].dataEnd])
+            }
+            for (position, head) in heads.enumerated() {
+                if position % LookAhead.groupCount == 0 {
+                    lookAhead.prepare(state, count: heads.count - position) {
+                        bytes(at: position + $0)
+                    }
+                }
                 (entry.kind, entry.term, entry.index) = (head.kind, head.term, head.index)
                 entry.data.removeAll(keepingCapacity: true)
-                entry.data.append(
-                    contentsOf: UnsafeRawBufferPointer(rebasing: data[start..<head.dataEnd]))
-                start = head.dataEnd
+                entry.data.append(contentsOf: bytes(at: position))
                 body(entry, head.isKept)
             }
         }

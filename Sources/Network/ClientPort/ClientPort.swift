@@ -112,6 +112,9 @@ package final class ClientPort {
         localLoop?.tick()
     }
 
+    /// Withdraws keys that are not being read, for the next pump. `deliver` must follow it.
+    package func willPump() { threads?.willPump() }
+
     /// Delivers the result of a pump. Must be called after each, also if the result is empty.
     package func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
         eventLoop.assertInEventLoop()

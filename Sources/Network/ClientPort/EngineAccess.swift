@@ -39,10 +39,22 @@ package final class EngineAccess {
 
     // MARK: - State
 
+    /// The keys. Writes and watchers do without them, because they slow the engine down. The first
+    /// use after a refresh can bring a later version of everything: see `StatePublication`.
     package var view: ReadView {
         switch location {
         case .local(let engine): engine.state.readView
-        case .remote(let remote): remote.state.view
+        case .remote(let remote): remote.view
+        }
+    }
+
+    /// Makes sure that `view` is of the same version as the checks that come before it.
+    package func loadKeys() { if case .remote(let remote) = location { remote.loadKeys() } }
+
+    package var v3Outline: V3Outline {
+        switch location {
+        case .local(let engine): engine.state.v3.outline
+        case .remote(let remote): remote.state.v3
         }
     }
 
@@ -71,9 +83,11 @@ package final class EngineAccess {
     /// Whether plain reads can be answered from a state at or after `storeIndex`.
     package func isReadable(at storeIndex: UInt64 = 0) -> Bool {
         switch location {
-        case .local(let engine): engine.isReadable(at: storeIndex)
+        case .local(let engine): return engine.isReadable(at: storeIndex)
         case .remote(let remote):
-            remote.state.isReadable && remote.state.view.storeIndex >= storeIndex
+            // The keys come first, so that the answer holds for them.
+            remote.loadKeys()
+            return remote.state.isReadable && (storeIndex == 0 || view.storeIndex >= storeIndex)
         }
     }
 
@@ -88,7 +102,7 @@ package final class EngineAccess {
     package var authRevision: UInt64 {
         switch location {
         case .local(let engine): engine.authRevision
-        case .remote(let remote): remote.state.view.authRevision
+        case .remote(let remote): remote.state.authRevision
         }
     }
 
@@ -147,7 +161,7 @@ package final class EngineAccess {
             if proposal.timeToLive != nil { engine.advance(by: clock) }
             engine.propose(proposal, ticket: ticket)
             hasWork = true
-        case .remote(let remote): remote.enqueue(.write(proposal.detached()), ticket)
+        case .remote(let remote): remote.propose(proposal, ticket)
         }
     }
 
@@ -212,6 +226,11 @@ package final class EngineAccess {
     }
 
     // MARK: - For the loop
+
+    /// nil on the engine's event loop.
+    var deliveries: DeliveryBox? {
+        if case .remote(let remote) = location { remote.deliveries } else { nil }
+    }
 
     func beginRequest(now: Int64) {
         switch location {

@@ -55,6 +55,7 @@ final class ServerIO: MemberIO {
     private func turn() {
         guard let driver else { return }
         let start = MachineClock.monotonicNanoseconds
+        parts?.clients.willPump()
         driver.turn()
         turnTimes.record(nanoseconds: MachineClock.monotonicNanoseconds - start)
         let sequence = polling.poll(

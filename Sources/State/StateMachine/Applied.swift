@@ -1,7 +1,7 @@
 package import Cluster
 package import RaftModel
 
-/// The result of one committed entry.
+/// The result of one committed entry. Rare results are indirect, so that the usual one is small.
 package enum Applied {
     /// The first entry of a new leader.
     case nothing
@@ -9,10 +9,10 @@ package enum Applied {
     /// The entry has used up `MemberState.removalBudget`, and has to be applied again.
     case unfinished
     /// The change for Raft, or nil if it was refused.
-    case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
+    indirect case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
     /// The entry is of neither API. The member must stop, because its state would differ from
     /// that of other members.
-    case unknown(problem: String)
+    indirect case unknown(problem: String)
     /// The entry is not applied, because this member differs from its cluster.
     case conflict(EtcdDataConflict)
 
@@ -25,7 +25,7 @@ package enum Applied {
     }
 
     /// A change or a report about the cluster.
-    package enum ClusterNote {
+    package indirect enum ClusterNote {
         case versionSet(SemanticVersion, old: SemanticVersion?)
         /// This program does not support the cluster's version.
         case versionTooHigh(String, fault: String)

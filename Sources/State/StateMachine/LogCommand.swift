@@ -34,13 +34,7 @@ package enum LogCommand: Equatable, Sendable {
     package var isV3Switch: Bool { if case .v3Switch = self { true } else { false } }
 
     static func switchData(id: UInt64) -> [UInt8] {
-        let size = WireSize.varint(id)
-        return switchPrefix
-            + [UInt8](unsafeUninitializedCapacity: size) { memory, count in
-                var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-                writer.varint(id)
-                count = size
-            }
+        switchPrefix + [UInt8](size: WireSize.varint(id)) { $0.varint(id) }
     }
 
     private static func ownEntry(_ data: [UInt8]) -> LogCommand? {

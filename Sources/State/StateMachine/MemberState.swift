@@ -119,7 +119,7 @@ package final class MemberState {
     /// Moves the events for watchers since the last call into `changes`.
     package func moveChanges(into changes: inout StateChanges) {
         if changes.historyNumber != historyNumber {
-            (changes.v3Keys, changes.historyNumber) = ([], historyNumber)
+            (changes.v3Histories, changes.historyNumber) = ([], historyNumber)
         }
         v3.moveChanges(into: &changes)
         if v2Store.hasNotifications { changes.v2Notifications += v2Store.takeNotifications() }
@@ -128,9 +128,11 @@ package final class MemberState {
         changes.v2History = (v2Store.history.oldestIndex, v2Store.currentIndex)
     }
 
+    package var hasGarbage: Bool { v2Store.hasRemovedContent || v3.hasGarbage }
+
     /// Returns the keys that were removed since the last call, or nil if they were few.
     package func collectGarbage() -> Garbage? {
-        guard v2Store.hasRemovedContent || v3.hasGarbage else { return nil }
+        guard hasGarbage else { return nil }
         return Garbage(v2Content: v2Store.takeRemovedContent(), v3: v3.takeGarbage())
     }
 
@@ -172,6 +174,12 @@ package final class MemberState {
     private func applyV3(_ entry: Entry) -> Applied {
         guard entry.index > v3.skipsThrough else { return .nothing }
         return entry.data.withUnsafeBytes { bytes in
+            if let plain = PlainPutEntry(bytes),
+                let result = v3.apply(plain.put, budget: &removalBudget)
+            {
+                isWithinEntry = false
+                return .command(Applied.Outcome(id: plain.id, result: result))
+            }
             var request: V3Entry
             do throws(MessageError) { request = try V3Entry.decode(bytes) } catch {
                 return .unknown(problem: "\(error)")

@@ -10,6 +10,9 @@ struct PathComponents {
         self.path = path
     }
 
+    /// Begins at the slash at `end`. A path that is not clean gives components of no use.
+    init(_ path: UnsafeRawBufferPointer, after end: Int) { (self.path, self.end) = (path, end) }
+
     @inline(__always)
     mutating func next() -> UnsafeRawBufferPointer? {
         let start = end + 1

@@ -156,6 +156,18 @@ extension TreeNode {
         return isSeparator ? index + 1 : index
     }
 
+    /// Returns the address of the child for `name`, or of an item that may have that name. Does not
+    /// touch that memory.
+    @inline(__always)
+    func address(towards name: UnsafeRawBufferPointer) -> UnsafeRawPointer? {
+        guard isLeaf else {
+            return UnsafeRawPointer(children + childIndex(for: name)).load(
+                as: UnsafeRawPointer.self)
+        }
+        let (low, high) = tied(with: Bytes.word(name, at: Int(fields.pointee.prefixCount)))
+        return low < high ? UnsafeRawPointer(items + low).load(as: UnsafeRawPointer.self) : nil
+    }
+
     /// Returns the item with this name at or below the node.
     @inline(__always)
     func item(named name: UnsafeRawBufferPointer) -> Unmanaged<Item>? {

@@ -39,9 +39,38 @@ package struct CommandCost: Equatable, Sendable {
         }
     }
 
+    /// Returns `addedBytes` of a command that puts and reads, if no store can change that number.
+    package static func fixedBytes(of command: V3Command) -> Int? {
+        func bytes(of branch: [RequestOp]) -> Int? {
+            var sum = 0
+            for operation in branch {
+                switch operation {
+                case .put(let request) where !request.ignoreValue: sum += ownBytes(of: request)
+                case .range, .empty: break
+                case .put, .deleteRange, .txn: return nil
+                }
+            }
+            return sum
+        }
+        switch command {
+        case .put(let request) where !request.ignoreValue: return ownBytes(of: request)
+        case .txn(let request):
+            guard let success = bytes(of: request.success),
+                let failure = bytes(of: request.failure), success + failure > 0
+            else { return nil }
+            return success + failure
+        default: return nil
+        }
+    }
+
+    private static func ownBytes(of request: PutRequest) -> Int {
+        let lease = request.lease == 0 ? 0 : MemoryCost.lease + request.key.count
+        let contentBytes = request.key.count + request.value.count
+        return MemoryCost.put + MemoryCost.deletion + contentBytes + lease
+    }
+
     private mutating func add(_ request: PutRequest, _ store: RevisionStore) {
-        addedBytes += MemoryCost.put + MemoryCost.deletion + request.key.count + request.value.count
-        if request.lease != 0 { addedBytes += MemoryCost.lease + request.key.count }
+        addedBytes += Self.ownBytes(of: request)
         guard request.ignoreValue else { return }
         addedBytes += store.view.find(request.key)?.bytes.count ?? 0
         copiesValue = true

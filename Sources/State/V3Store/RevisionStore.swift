@@ -9,6 +9,8 @@ package final class RevisionStore {
     private var pending: (command: LongCommand, draft: RevisionView)?
     /// A version whose end frees many keys.
     private var garbage: RevisionView?
+    /// The paths that `prefetch` has guessed for the next puts. The next one is the last.
+    private var guesses: [TreePath] = []
 
     /// A deletion of more keys is worth a copy of the store.
     private static let shortDeletionMax = 64
@@ -52,6 +54,20 @@ package final class RevisionStore {
         return try resume(budget: &budget, isLong: false)
     }
 
+    /// Applies a put that succeeds, and returns the new revision. In any other case it changes
+    /// nothing and returns nil, and the command's general form has to be applied.
+    package func apply(_ put: PlainPut, budget: inout Int) -> Int64? {
+        guard case .none = pending else { return nil }
+        return view.apply(put, guess: guesses.popLast(), budget: &budget)
+    }
+
+    /// Starts to load the memory that writes of these keys will touch. Plain puts that come in this
+    /// order need no search of their own.
+    package func prefetch(_ keys: [UnsafeRawBufferPointer]) {
+        guesses = view.space.prefetch(keys)
+        guesses.reverse()
+    }
+
     private func longForm(of command: V3Command, budget: Int) -> LongCommand? {
         let countMax = min(budget, Self.shortDeletionMax)
         switch command {
@@ -86,6 +102,8 @@ package final class RevisionStore {
     package func takeGarbage() -> RevisionView? { garbage.take() }
 
     // A caller in another module would copy the whole view for these.
+    package var history: HistoryView { view.history }
+    package var revision: Int64 { view.revision }
     package var bytesCount: Int { view.bytesCount }
     package var quotaBytes: Int { view.quotaBytes }
     package var keyCount: Int { view.keyCount }

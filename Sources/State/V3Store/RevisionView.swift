@@ -97,10 +97,9 @@ package struct RevisionView: Sendable {
         space.count(within: Bounds(range), at: revision)
     }
 
-    /// Starts at `revision`, or at the compacted revision if that is later.
-    package func changes(from revision: Int64) -> ChangeCursor {
-        ChangeCursor(space.history, at: space.history.position(after: max(revision, 1) - 1))
-    }
+    package var history: HistoryView { HistoryView(history: space.history, revision: revision) }
+
+    package func changes(from revision: Int64) -> ChangeCursor { history.changes(from: revision) }
 
     var header: ResponseHeader { ResponseHeader(revision: revision) }
 

@@ -48,7 +48,7 @@ import V3Store
         let states = try (0...3).map { try imported(Array(commands.prefix($0))) }
         for state in states {
             for data in log { #expect(apply(data, to: state) == nil) }
-            #expect(state.v3.view.keys.revision == 4 && state.v3.view.takesWrites)
+            #expect(state.v3.view.keys.revision == 4 && state.v3.outline.takesWrites)
             #expect(state.contentHash == states[0].contentHash)
         }
     }
@@ -66,7 +66,7 @@ import V3Store
     func aClusterThatWentOnWithoutTheDataIsNotFollowed(_ sign: [UInt8]) throws {
         let full = try imported([])
         apply(Self.data(Self.put(1)), to: full)
-        #expect(!full.v3.view.takesWrites && apply(sign, to: full) == .abandonedByCluster)
+        #expect(!full.v3.outline.takesWrites && apply(sign, to: full) == .abandonedByCluster)
 
         let (empty, without) = (try imported([]), MemberState())
         apply(Self.version(3, 5), to: without)

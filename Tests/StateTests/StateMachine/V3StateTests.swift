@@ -104,7 +104,8 @@ import V3Store
         state.moveChanges(into: &changes)
         apply(put("a"), to: state)
         state.moveChanges(into: &changes)
-        #expect(changes.v3Keys.map { [$0.compactRevision, $0.revision] } == [[-1, 3], [3, 5]])
+        #expect(
+            changes.v3Histories.map { [$0.compactRevision, $0.revision] } == [[-1, 3], [3, 5]])
     }
 
     @Test func waitingVersionsAreMergedUpToEachCompaction() {
@@ -120,7 +121,7 @@ import V3Store
             }
             var delivered = StateChanges()
             waiting.complete(&delivered)
-            return delivered.v3Keys.map { [$0.compactRevision, $0.revision] }
+            return delivered.v3Histories.map { [$0.compactRevision, $0.revision] }
         }
         func compaction(_ revision: Int64) -> V3Command {
             .compaction(CompactionRequest(revision: revision))

@@ -155,7 +155,8 @@ extension ClientServer {
             }
             return .keys(event.status, storeIndex: event.index, at: at)
         case .applied(.v2Error(let error), _): return answer(to: error)
-        case .applied(.v3, _), .applied(.v3Deferred, _), .answered: return internalError()
+        case .applied(.v3, _), .applied(.v3Deferred, _), .applied(.v3Put, _), .answered:
+            return internalError()
         case .refused where start.kind.keysMethod == nil: return internalError()
         case .refused(let refusal):
             return keysError(.raftInternal, cause: refusal.description, index: 0)

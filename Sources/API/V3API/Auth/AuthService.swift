@@ -66,7 +66,7 @@ final class AuthService: V3Service {
     private func propose(_ command: AuthCommand, _ caller: Caller, _ call: any Call) {
         guard call.isOpen else { return }
         v3.propose(.auth(command), by: caller, for: call) { [v3] call, _ in
-            call.reply(HeaderResponse(header: v3.header(revision: v3.view.keys.revision)))
+            call.reply(HeaderResponse(header: v3.header(revision: v3.outline.revision)))
         }
     }
 

@@ -62,7 +62,7 @@ final class Callers {
     private func identifyAfterCatchingUp(_ metadata: CallMetadata, _ then: @escaping Completion) {
         let ticket = v3.ticket { [self] outcome in
             if case .refused(let refusal) = outcome { return then(.failure(V3Error(refusal))) }
-            identify(metadata, in: v3.view.users, mayWait: false, then: then)
+            identify(metadata, in: v3.outline.users, mayWait: false, then: then)
         }
         v3.engine.readLinearizably(ticket: ticket)
     }

@@ -51,8 +51,8 @@ final class KeySpaceGuard {
 
     private var isOpen: Bool {
         if wasUsed { return true }
-        let keys = root.v3.view.keys
-        wasUsed = keys.revision > 1 || keys.leaseCount > 0
+        let outline = root.v3.outline
+        wasUsed = outline.revision > 1 || outline.leaseCount > 0
         return wasUsed || !root.isInForce
     }
 }

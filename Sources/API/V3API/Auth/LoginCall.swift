@@ -82,13 +82,13 @@ struct LoginCall {
 
     /// Returns the present users, unless the password has changed since its check.
     private func users(with hash: [UInt8]) throws(V3Error) -> UserTable {
-        let users = v3.view.users
+        let users = v3.outline.users
         guard users.user(request.name)?.password == hash else { throw .authFailed }
         return users
     }
 
     private func answer(token: String) {
-        let header = v3.header(revision: v3.view.keys.revision)
+        let header = v3.header(revision: v3.outline.revision)
         call.reply(AuthenticateResponse(header: header, token: token))
     }
 }

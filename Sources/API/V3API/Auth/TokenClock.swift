@@ -19,7 +19,7 @@ final class TokenClock {
     private var appliedIndex: UInt64 { v3.engine.appliedAt.raftIndex }
 
     func tick(now: Int64) {
-        if v3.view.users.isEnabled { authenticator.sample(appliedIndex: appliedIndex, now: now) }
+        if v3.outline.users.isEnabled { authenticator.sample(appliedIndex: appliedIndex, now: now) }
         if (now - ledAt) / 1_000_000_000 >= authenticator.lifetimeSeconds, state == .current {
             state = .behind
             authenticator.fellBehind()

@@ -46,7 +46,7 @@ struct V2RootGuard {
     }
 
     /// Whether v2's root guards the v3 API.
-    var isInForce: Bool { !v3.view.users.isEnabled && isV2AuthOn }
+    var isInForce: Bool { !v3.outline.users.isEnabled && isV2AuthOn }
 
     /// Calls `then` if the guard is not in force, or if the call has the password of v2's root.
     func admit(_ call: any Call, else refusal: V3Error, then: @escaping () -> Void) {

@@ -8,11 +8,11 @@ extension V3Loop {
     /// permissions refuse.
     func identify(_ call: any Call, then: @escaping (Result<Caller, V3Error>) -> Void) {
         guard !isAnonymous(call) else { return then(.success(Caller())) }
-        callers.identify(call.metadata, in: view.users, then: then)
+        callers.identify(call.metadata, in: outline.users, then: then)
     }
 
     /// Whether the call has the empty user, which takes no work to find.
     func isAnonymous(_ call: any Call) -> Bool {
-        call.metadata.token == nil && !view.users.isEnabled
+        call.metadata.token == nil && !outline.users.isEnabled
     }
 }

@@ -31,7 +31,7 @@ final class FirstWrite {
     private func attempt(_ number: Int) {
         let read = v3.ticket { [self] outcome in
             if case .refused(let refusal) = outcome { return release(V3Error(refusal)) }
-            guard !v3.view.takesWrites else { return release(nil) }
+            guard !v3.outline.takesWrites else { return release(nil) }
             let ticket = v3.ticket { [self] in proposed($0, attempt: number) }
             v3.engine.propose(Proposal(.v3Switch), ticket: ticket)
         }

@@ -69,7 +69,9 @@ package final class V3Loop {
 
     // MARK: - State
 
+    /// See `EngineAccess.view`. `outline` is cheaper.
     var view: V3View { engine.view.v3 }
+    var outline: V3Outline { engine.v3Outline }
 
     /// A member that was added as a voter is none. `CallGate` holds its calls until it votes.
     var isLearner: Bool { engine.membership.enrolled(member.memberID)?.isEtcdLearner ?? false }
@@ -162,7 +164,7 @@ package final class V3Loop {
     }
 
     private func proposeWhenOn(_ proposal: Proposal, for waiter: Waiter) {
-        guard !view.takesWrites else { return propose(proposal, for: waiter) }
+        guard !outline.takesWrites else { return propose(proposal, for: waiter) }
         firstWrite.wait { [self] error in
             if let error { return waiter.receive(.failure(error)) }
             propose(proposal, for: waiter)
@@ -182,7 +184,7 @@ package final class V3Loop {
 
     /// Switches v3 on if it is off. An error ends the call.
     func whenOn(for call: any Call, then: @escaping () -> Void) {
-        guard !view.takesWrites else { return then() }
+        guard !outline.takesWrites else { return then() }
         firstWrite.wait { error in
             if let error { call.finish(error) } else if call.isOpen { then() }
         }
@@ -232,14 +234,15 @@ package final class V3Loop {
     // MARK: - From the loop
 
     func deliver(_ changes: StateChanges) {
-        guard !changes.v3Keys.isEmpty else { return }
+        guard !changes.v3Histories.isEmpty else { return }
         for service in services { service.deliver(changes) }
         loop.flush()
     }
 
     private func tick() {
         let now = loop.clock.monotonic
-        loop.refresh()
+        // The versions that woke no watcher would keep compacted values alive.
+        loop.receive()
         for service in services { service.tick(now: now) }
         loop.flush()
     }

@@ -8,7 +8,7 @@ protocol V3Service: AnyObject {
     /// By their paths, such as `/etcdserverpb.KV/Put`. Read once.
     var methods: [String: Method] { get }
 
-    /// Takes the new versions of the keys, after the answers of the same turn.
+    /// Takes the new versions of the history, after the answers of the same turn.
     func deliver(_ changes: StateChanges)
 
     /// Called ten times a second, with monotonic nanoseconds.

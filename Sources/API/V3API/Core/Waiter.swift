@@ -34,6 +34,7 @@ enum Waiter {
         call?.presence.answered()
         switch outcome {
         case .applied(.v3(let result), _): receive(result)
+        case .applied(.v3Put(let result), _): receive(.success(result.resolved()))
         case .applied(.v3Deferred(let result), _):
             guard case .write(let call, let answer) = self else {
                 return receive(.success(result.resolved()))

@@ -24,7 +24,7 @@ final class WriteCheck {
 
     /// Whether `catchUp` has to precede the proposal of an entry of this size.
     func isNeeded(for entry: V3Entry, bytes: Int) -> Bool {
-        if bytes > quotaBytes - v3.view.keys.quotaBytes { return true }
+        if bytes > quotaBytes - v3.outline.quotaBytes { return true }
         guard case .leaseGrant = entry.command else { return false }
         return currentAt < v3.loop.clock.monotonic - Self.grantSlack
     }
@@ -36,7 +36,7 @@ final class WriteCheck {
             if case .refused(let refusal) = outcome { return then(V3Error(refusal)) }
             currentAt = max(currentAt, askedAt)
             guard case .leaseGrant = entry.command else { return then(nil) }
-            do throws(V3Error) { try v3.view.users.authorizeUser(entry.header.caller) } catch {
+            do throws(V3Error) { try v3.outline.users.authorizeUser(entry.header.caller) } catch {
                 return then(error)
             }
             then(nil)

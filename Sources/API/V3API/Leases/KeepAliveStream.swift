@@ -36,23 +36,25 @@ final class KeepAliveStream: CallHandler {
     }
 
     private func renew(_ id: Int64, _ number: Int, by caller: Caller) throws(V3Error) {
-        let view = v3.view
-        guard view.isOn else {
+        guard v3.outline.isOn else {
             // Another member may just have granted the cluster's first lease.
             return v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
                 if view.isOn { try renew(id, number, by: caller) } else { answer(number, ttl: 0) }
             }
         }
         // A renewal needs the same rights as a revocation.
-        try view.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
-            view.keys.firstKey(ofLease: $0, from: $1)
+        if v3.outline.users.isEnabled {
+            let view = v3.view
+            try view.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
+                view.keys.firstKey(ofLease: $0, from: $1)
+            }
         }
         v3.ask(.renewLease(id), for: call) { [self] ttl in answer(number, ttl: max(ttl, 0)) }
     }
 
     private func answer(_ number: Int, ttl: Int64) {
         waiting[number - answeredCount].ttl = ttl
-        let header = v3.header(revision: v3.view.keys.revision)
+        let header = v3.header(revision: v3.outline.revision)
         while let (id, ttl) = waiting.first, let ttl {
             call.send(LeaseKeepAliveResponse(header: header, id: id, ttl: ttl))
             waiting.removeFirst()

@@ -36,7 +36,7 @@ final class LeaseService: V3Service {
     private func grant(
         _ call: any Call, _ request: LeaseGrantRequest, _ caller: Caller
     ) throws(V3Error) {
-        try v3.view.users.authorizeUser(caller)
+        try v3.outline.users.authorizeUser(caller)
         guard request.ttl <= Lease.ttlMax else { throw .leaseTTLTooLarge }
         let id = request.id == 0 ? Int64.random(in: 1 ... .max) : request.id
         let grant = LeaseGrantRequest(ttl: max(request.ttl, ttlMin), id: id)
@@ -67,7 +67,7 @@ final class LeaseService: V3Service {
     private func timeToLive(
         _ call: any Call, _ request: LeaseTimeToLiveRequest, _ caller: Caller
     ) throws(V3Error) {
-        try v3.view.users.authorizeUser(caller)
+        try v3.outline.users.authorizeUser(caller)
         v3.read(isSerializable: false, for: call) { [v3] view throws(V3Error) in
             let header = v3.header(revision: view.keys.revision)
             let missing = LeaseTimeToLiveResponse(header: header, id: request.id, ttl: -1)
@@ -90,7 +90,7 @@ final class LeaseService: V3Service {
     // MARK: - The list
 
     private func list(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) throws(V3Error) {
-        try v3.view.users.authorizeUser(caller)
+        try v3.outline.users.authorizeUser(caller)
         v3.read(isSerializable: false, for: call) { [self] view in
             v3.inspect(for: call, { $0.v3.leaseDeadlines }) { [self] deadlines in
                 list(view, deadlines, for: call, by: caller)

@@ -80,7 +80,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     func start(_ request: Request, by caller: Caller) throws(V3Error) {
         (self.request, self.caller) = (request, caller)
-        do { try v3.view.users.authorize(reading: queue.range, by: caller) } catch {
+        do { try v3.outline.users.authorize(reading: queue.range, by: caller) } catch {
             throw error.ofLockService
         }
         call.mayCommit = true

@@ -15,7 +15,7 @@ final class LockService: V3Service {
 
     init(_ v3: V3Loop) {
         self.v3 = v3
-        hub = WatchHub(v3.loop) { [engine = v3.engine] in engine.view.v3.keys }
+        hub = WatchHub(v3.loop)
     }
 
     var methods: [String: Method] {
@@ -38,8 +38,7 @@ final class LockService: V3Service {
 
     func deliver(_ changes: StateChanges) { hub.deliver(changes) }
 
-    /// A repair delivers no keys if it has switched v3 off.
-    func tick(now: Int64) { hub.followRepair() }
+    func tick(now: Int64) { hub.tick() }
 
     private func unlock(
         _ call: any Call, _ request: UnlockRequest, _ caller: Caller

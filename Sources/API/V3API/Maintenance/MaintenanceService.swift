@@ -43,7 +43,7 @@ final class MaintenanceService: V3Service {
 
     private func sendStatus(_ call: any Call, _ caller: Caller) {
         call.attempt { () throws(V3Error) in
-            try v3.view.users.authorizeUser(caller)
+            try v3.outline.users.authorizeUser(caller)
             v3.inspect(for: call, { StatusResponse($0) }) { call.reply($0) }
         }
     }
@@ -62,7 +62,7 @@ final class MaintenanceService: V3Service {
             }
             v3.propose(.alarm(request), by: caller, for: call) { call, result throws(V3Error) in
                 guard case .ready(.alarm(var response)) = result else { throw .timedOut }
-                response.header = v3.header(revision: v3.view.keys.revision)
+                response.header = v3.header(revision: v3.outline.revision)
                 call.reply(response)
             }
         }
@@ -151,7 +151,7 @@ final class MaintenanceService: V3Service {
     private func wait(forLeader target: MemberID, _ call: any Call, deadline: Int64) {
         guard call.isOpen else { return }
         if v3.engine.leader == target {
-            return call.reply(HeaderResponse(header: v3.header(revision: v3.view.keys.revision)))
+            return call.reply(HeaderResponse(header: v3.header(revision: v3.outline.revision)))
         }
         guard MachineClock.monotonicNanoseconds < deadline else {
             return call.finish(V3Error.timedOut)

@@ -12,7 +12,7 @@ internal import V3Store
 final class ChangeFeed {
     /// The first half of a round.
     private struct Scan {
-        let view: RevisionView
+        let view: HistoryView
         var cursor: ChangeCursor
         /// The revision of the last event that was read.
         var revision: Int64
@@ -87,7 +87,7 @@ final class ChangeFeed {
     // MARK: - Rounds
 
     /// Begins a round. `view` must have the history from `position` on.
-    func beginRound(in view: RevisionView) {
+    func beginRound(in view: HistoryView) {
         guard view.revision >= position else { return }
         scan = Scan(view: view, cursor: view.changes(from: position), revision: position - 1)
     }

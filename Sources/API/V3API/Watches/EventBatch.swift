@@ -38,7 +38,7 @@ struct EventBatch {
     }
 
     mutating func append(
-        _ event: WatchEvent, revision: Int64, of view: RevisionView, fragmentBytesMax: Int
+        _ event: WatchEvent, revision: Int64, of view: HistoryView, fragmentBytesMax: Int
     ) {
         lastRevision = revision
         let size = WireSize.bytesField(Self.field, count: event.encodedSize)

@@ -36,21 +36,24 @@ final class WatchHub {
     private static let catchUpTurnNanoseconds: ClosedRange<Int64> = 100_000...2_000_000
 
     private let loop: ClientLoop
-    private let newest: () -> RevisionView
     private var live: ChangeFeed
     /// The versions that the live feed has yet to read. Each but the last precedes a compaction.
-    private var versions = Deque<RevisionView>()
+    private var versions = Deque<HistoryView>()
     private var catchUps = Deque<CatchUp>()
     private var serial: UInt64 = 0
     /// The time at which the next turn was scheduled; nil if none is.
     private var scheduledAt: Int64?
     private var roundObservers: [() -> Void] = []
+    /// Whether the loop is woken for each new version, which it must be while `live` has watchers.
+    private var isFollowing = false
 
-    /// - Parameter newest: gives the store. It may be ahead of the deliveries, but not behind.
-    init(_ loop: ClientLoop, newest: @escaping () -> RevisionView) {
-        (self.loop, self.newest) = (loop, newest)
+    init(_ loop: ClientLoop) {
+        self.loop = loop
         live = ChangeFeed(position: 1, historyNumber: loop.engine.historyNumber)
     }
+
+    /// It may be ahead of the deliveries, but not behind.
+    private var newest: HistoryView { loop.engine.v3Outline.history }
 
     /// The live watchers were handed all their events up to this revision.
     var completed: Int64 { live.completed }
@@ -67,7 +70,7 @@ final class WatchHub {
         followRepair()
         serial += 1
         watcher.serial = serial
-        guard watcher.next < firstLiveRevision() else { return live.add(watcher) }
+        guard watcher.next < firstLiveRevision() else { return addLive(watcher) }
         putBehind(watcher)
     }
 
@@ -95,18 +98,29 @@ final class WatchHub {
         scheduleTurn()
     }
 
+    /// A repair delivers no history if it has switched v3 off, so the hub looks for one.
+    func tick() {
+        followRepair()
+        if live.isEmpty, exchange(&isFollowing, with: false) { loop.unfollowV3History() }
+    }
+
+    private func addLive(_ watcher: Watcher) {
+        live.add(watcher)
+        if !exchange(&isFollowing, with: true) { loop.followV3History() }
+    }
+
     /// Starts a new live feed if the history was replaced. Feeds of the old history end their
     /// watchers in their next turn.
-    func followRepair() {
+    private func followRepair() {
         let number = loop.engine.historyNumber
         guard number != live.historyNumber else { return }
         for watcher in live.dissolve() { putBehind(watcher) }
         live = ChangeFeed(position: 1, historyNumber: number)
-        skipLive(through: newest().revision)
+        skipLive(through: newest.revision)
     }
 
     private func firstLiveRevision() -> Int64 {
-        if live.isEmpty { skipLive(through: newest().revision) }
+        if live.isEmpty { skipLive(through: newest.revision) }
         return live.firstUnread
     }
 
@@ -135,7 +149,7 @@ final class WatchHub {
     func deliver(_ changes: StateChanges) {
         followRepair()
         guard changes.historyNumber == live.historyNumber, !live.isEmpty else { return }
-        for view in changes.v3Keys {
+        for view in changes.v3Histories {
             let isCovered = versions.last?.compactRevision == view.compactRevision
             if isCovered || view.compactRevision < live.position { _ = versions.popLast() }
             if versions.count == Self.versionsMax { versions.removeFirst() }
@@ -217,8 +231,8 @@ final class WatchHub {
     /// Continues a round of watchers that are behind. Returns whether they need another turn.
     private func run(_ catchUp: CatchUp, _ turn: inout Turn) -> Bool {
         let (feed, receiver) = (catchUp.feed, catchUp.receiver)
-        guard feed.historyNumber == live.historyNumber else {
-            lose(feed.dissolve(), of: receiver, compactRevision: newest().revision)
+        guard feed.historyNumber == loop.engine.historyNumber else {
+            lose(feed.dissolve(), of: receiver, compactRevision: newest.revision)
             return false
         }
         if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp) }
@@ -235,7 +249,7 @@ final class WatchHub {
             if receiver.backlog.forming === feed { receiver.backlog.forming = nil }
             for watcher in feed.dissolve() {
                 receiver.backlog.watchersCount -= 1
-                live.add(watcher)
+                addLive(watcher)
             }
             return false
         }
@@ -245,7 +259,7 @@ final class WatchHub {
     }
 
     private func beginRound(of catchUp: CatchUp) {
-        let (feed, backlog, view) = (catchUp.feed, catchUp.receiver.backlog, newest())
+        let (feed, backlog, view) = (catchUp.feed, catchUp.receiver.backlog, newest)
         if backlog.forming === feed { backlog.forming = nil }
         let lost = feed.skipCompacted(below: view.compactRevision)
         lose(lost, of: catchUp.receiver, compactRevision: view.compactRevision)

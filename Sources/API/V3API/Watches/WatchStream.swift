@@ -153,7 +153,7 @@ final class WatchStream: CallHandler, WatchReceiver {
         guard let watcher = watchers.removeValue(forKey: id) else { return }
         if watcher.feed == nil { lostCount -= 1 }
         // A client may go on with a new watcher after this revision.
-        let revision = min(watcher.completed ?? .max, v3.view.keys.revision)
+        let revision = min(watcher.completed ?? .max, v3.outline.revision)
         release(watcher)
         progress.remove(id)
         call.send(WatchResponse(header: v3.header(revision: revision), watchID: id, canceled: true))
@@ -177,7 +177,7 @@ final class WatchStream: CallHandler, WatchReceiver {
 
     func lose(_ watcher: Watcher, compactRevision: Int64) {
         lostCount += 1
-        progress.limit(to: v3.view.keys.revision)
+        progress.limit(to: v3.outline.revision)
         call.send(
             WatchResponse(
                 header: v3.header(revision: 0), watchID: watcher.id, canceled: true,
@@ -187,7 +187,7 @@ final class WatchStream: CallHandler, WatchReceiver {
     // MARK: - Progress
 
     private func requestProgress() {
-        progress.require(v3.view.keys.revision)
+        progress.require(v3.outline.revision)
         isProgressWanted = true
         answerProgress()
     }

@@ -50,8 +50,10 @@ package struct MemoryHealth {
 
     /// Returns the demand of a client's command, which is nil without a limit. `admitted` must
     /// follow if it is proposed.
+    ///
+    /// - Parameter proposals: stay as they are. The caller would copy them for a plain parameter.
     mutating func judge(
-        _ proposal: Proposal, in state: MemberState, _ proposals: borrowing Proposals
+        _ proposal: Proposal, in state: MemberState, _ proposals: inout Proposals
     ) throws(Refusal) -> MemoryDemand? {
         if let refusal = refusalByLevel(of: proposal, in: state) { throw refusal }
         guard let use else { return nil }

@@ -157,7 +157,7 @@ struct Proposals {
         let count = proposableCount(raft, now: now)
         grace.isHeldBack = count < queue.count
         guard count > 0 else { return }
-        let entries = queue[..<count].map(\.entry)
+        let entries = (0..<count).map { queue[$0].entry }
         do throws(ProposalError) {
             if isOrdered {
                 try raft.proposeInOrder(entries, run: run)
@@ -165,7 +165,7 @@ struct Proposals {
                 try raft.propose(entries)
             }
             sent.add(queue[..<count], term: raft.term, isOrdered: isOrdered)
-            queuedBytes -= queue[..<count].bytes
+            queuedBytes = count == queue.count ? 0 : queuedBytes - queue[..<count].bytes
             queue.removeFirst(count)
             proposedAt = now
         } catch {

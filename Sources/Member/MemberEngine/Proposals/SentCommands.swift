@@ -39,7 +39,7 @@ struct SentCommands {
     /// Returns those that can be proposed again, and those that cannot, because a later write of
     /// their connection is ahead of them. Returns nil if there are none.
     mutating func applied(_ id: UInt64) -> (again: [QueuedCommand], failed: [QueuedCommand])? {
-        if sent.first?.command.id == id {
+        if !sent.isEmpty, sent[0].command.id == id {
             bytes -= sent.removeFirst().command.bytes
             return nil
         }

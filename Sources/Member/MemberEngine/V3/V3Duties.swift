@@ -46,8 +46,7 @@ package struct V3Duties {
 
     /// Returns why another member could not apply a proposal, or nil.
     func refusal(of proposal: Proposal, _ state: MemberState) -> Refusal? {
-        assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
-        if proposal.isV3, proposal.hasByteNames {
+        if proposal.hasByteNames {
             return support.refusalOfByteNames(state.membership, own: configuration.member)
         }
         return proposal.switchesV3On ? support.refusal(state.membership, configuration) : nil

@@ -185,13 +185,23 @@ package final class ClientLoop {
 
     // MARK: - From the engine
 
-    /// Delivers what the engine has sent to this client thread.
-    func receive(_ deliveries: [ClientDelivery]) {
+    /// Loads the engine's newest state, and delivers what it has sent to this client thread.
+    package func receive() {
+        let deliveries = engine.deliveries?.takeAll() ?? []
         engine.refresh()
         for delivery in deliveries {
             deliver(replies: delivery.replies, answers: delivery.answers, changes: delivery.changes)
         }
     }
+
+    /// From now on each new version of the v3 history is delivered at once, and none since the last
+    /// delivery is lost. One call of `unfollowV3History` ends that.
+    package func followV3History() {
+        guard engine.deliveries?.addFollower() == true else { return }
+        eventLoop.assumeIsolated().execute { [self] in receive() }
+    }
+
+    package func unfollowV3History() { engine.deliveries?.removeFollower() }
 
     /// On return, all answers and the first events are on their way.
     func deliver(replies: [JobReply] = [], answers: [(Ticket, Outcome)], changes: StateChanges) {
@@ -210,6 +220,7 @@ package final class ClientLoop {
     func tick() {
         now = clock.monotonic
         engine.tick(now: now)
+        receive()
         guard now - idleCheckedAt >= 1_000_000_000 else { return }
         idleCheckedAt = now
         slots.forEach { $0.checkTimeouts(now: idleCheckedAt) }

@@ -20,10 +20,11 @@ struct ClientThread {
     var delivery = ClientDelivery()
     private let requestsCount: ThreadCounter
     private var requestsCountSeen: UInt64 = 0
-    private let mailbox = DeliveryBox()
+    private let mailbox: DeliveryBox
 
-    init(_ loop: NIOLoopBoundBox<ClientLoop>, requestsCount: ThreadCounter) {
-        (self.loop, self.requestsCount) = (loop, requestsCount)
+    init(_ loop: NIOLoopBoundBox<ClientLoop>, _ mailbox: DeliveryBox, requestsCount: ThreadCounter)
+    {
+        (self.loop, self.mailbox, self.requestsCount) = (loop, mailbox, requestsCount)
     }
 
     /// Returns whether the thread has begun a request since the last call.
@@ -38,10 +39,10 @@ struct ClientThread {
     /// - Parameter always: whether to wake the thread even if there are no results.
     mutating func send(_ history: HistoryBounds, always: Bool = false) -> Bool {
         guard always || !delivery.isEmpty else { return true }
-        let state = mailbox.put(exchange(&delivery, with: ClientDelivery()), history)
-        if state.needsWake {
-            loop.eventLoop.execute { [loop, mailbox] in loop.value.receive(mailbox.takeAll()) }
-        }
+        var next = ClientDelivery()
+        next.answers.reserveCapacity(delivery.answers.count)
+        let state = mailbox.put(exchange(&delivery, with: next), history, always: always)
+        if state.needsWake { loop.eventLoop.execute { [loop] in loop.value.receive() } }
         return !state.isOverLimit
     }
 }

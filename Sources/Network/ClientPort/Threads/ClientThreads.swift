@@ -1,6 +1,7 @@
 internal import HTTPServer
 internal import MemberEngine
 internal import NIOCore
+internal import Platform
 internal import StateMachine
 
 /// The engine's side of the client threads: runs their requests, and sends them the results. Used
@@ -30,7 +31,7 @@ final class ClientThreads {
     ) {
         (self.engine, self.eventLoop, self.wake) = (engine, eventLoop, wake)
         let state = PublishedState(engine)
-        publication = StatePublication(state)
+        publication = StatePublication(state, keys: engine.state.readView)
         changes = Array(repeating: StateChanges(), count: clientLoops.count)
         address = NIOLoopBoundBox.makeEmptyBox(valueType: ClientThreads.self, eventLoop: eventLoop)
         address.value = self
@@ -41,10 +42,11 @@ final class ClientThreads {
         _ clientLoop: any EventLoop, _ state: PublishedState, _ limits: ConnectionLimits,
         _ counts: ConnectionCounts
     ) {
-        let (number, requestsCount) = (threads.count, ThreadCounter())
-        let remote = RemoteEngine(state, publication, clientLoop, requestsCount) {
-            [requests, eventLoop, address] batch in
-            guard requests.put(RequestBatch(thread: number, requests: batch)) else { return }
+        let (number, requestsCount, deliveries) = (threads.count, ThreadCounter(), DeliveryBox())
+        let remote = RemoteEngine(state, publication, deliveries, clientLoop, requestsCount) {
+            [requests, eventLoop, address] in
+            let batch = RequestBatch(thread: number, requests: $0, proposals: $1)
+            guard requests.put(batch) else { return }
             eventLoop.execute { address.value?.runRequests() }
         }
         let loop = NIOLoopBoundBox.makeBoxSendingValue(
@@ -56,7 +58,7 @@ final class ClientThreads {
             clientLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
                 loop.value.tick()
             })
-        threads.append(ClientThread(loop, requestsCount: requestsCount))
+        threads.append(ClientThread(loop, deliveries, requestsCount: requestsCount))
     }
 
     var loops: [NIOLoopBoundBox<ClientLoop>] { threads.map(\.loop) }
@@ -68,9 +70,11 @@ final class ClientThreads {
         }
     }
 
+    func willPump() { publication.withdrawUnreadKeys(now: MachineClock.monotonicNanoseconds) }
+
     func deliver(answers: [(Ticket, Outcome)], changes all: StateChanges) {
         // The state is first, so that a client sees its own writes on all threads.
-        publication.publish(PublishedState(engine))
+        publication.publish(PublishedState(engine), keys: engine.state.readView)
         for answer in answers { append(answer) }
         all.distribute(to: &changes)
         // All threads have to check their watches when users or roles have changed.
@@ -101,17 +105,18 @@ final class ClientThreads {
         engine.advance()
         engine.recordClientRequest()
         for batch in batches {
-            for request in batch.requests { run(request, from: batch.thread) }
+            for request in batch.requests { run(request, of: batch) }
         }
         guard isFinished else { return wake() }
         for thread in threads.indices { send(to: thread) }
     }
 
-    private func run(_ request: EngineRequest, from thread: Int) {
+    private func run(_ request: EngineRequest, of batch: borrowing RequestBatch) {
         let ticket = request.ticket
         guard !isFinished else { return append((ticket, .refused(.stopped))) }
         switch request.kind {
-        case .write(let proposal): proposal.withProposal { engine.propose($0, ticket: ticket) }
+        case .write(let item):
+            batch.proposals.withProposal(item) { engine.propose($0, ticket: ticket) }
         case .changeMembers(let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .abandon(let departure): engine.abandon(ticket, departure)
@@ -119,7 +124,7 @@ final class ClientThreads {
         case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
         case .ask(let question): engine.ask(question, ticket: ticket)
         case .job(let job):
-            if let reply = job(engine) { threads[thread].delivery.replies.append(reply) }
+            if let reply = job(engine) { threads[batch.thread].delivery.replies.append(reply) }
         }
     }
 

@@ -12,7 +12,7 @@ package typealias JobReply = @Sendable () -> Void
 /// A request from a client thread to the engine.
 struct EngineRequest: Sendable {
     enum Kind {
-        case write(DetachedProposal)
+        case write(ProposalBuffer.Item)
         case changeMembers(ConfChange, isForced: Bool)
         case abandon(Departure)
         case readLinearizably
@@ -29,4 +29,5 @@ struct EngineRequest: Sendable {
 struct RequestBatch: Sendable {
     let thread: Int
     let requests: [EngineRequest]
+    let proposals: ProposalBuffer
 }

@@ -1,33 +1,47 @@
 internal import MemberEngine
 internal import NIOCore
+internal import StateMachine
 
 /// The engine as a client thread sees it: the state of its last turn, and a queue of requests.
 ///
 /// Used on the client thread's event loop.
 final class RemoteEngine {
-    private(set) var state: PublishedState
-    private var stateNumber: UInt64 = 0
+    let deliveries: DeliveryBox
+    private var copy: StatePublication.Copy
     private let publication: StatePublication
     private let eventLoop: any EventLoop
     private let requestsCount: ThreadCounter
     private var queued: [EngineRequest] = []
-    private let send: @Sendable ([EngineRequest]) -> Void
+    private var proposals = ProposalBuffer()
+    private let send: @Sendable ([EngineRequest], ProposalBuffer) -> Void
 
     /// - Parameter send: passes a batch to the engine's thread.
     init(
-        _ state: PublishedState, _ publication: StatePublication, _ eventLoop: any EventLoop,
-        _ requestsCount: ThreadCounter, send: @escaping @Sendable ([EngineRequest]) -> Void
+        _ state: PublishedState, _ publication: StatePublication, _ deliveries: DeliveryBox,
+        _ eventLoop: any EventLoop, _ requestsCount: ThreadCounter,
+        send: @escaping @Sendable ([EngineRequest], ProposalBuffer) -> Void
     ) {
-        (self.state, self.publication, self.eventLoop) = (state, publication, eventLoop)
-        (self.requestsCount, self.send) = (requestsCount, send)
+        (copy, self.publication, self.deliveries) = (.init(state), publication, deliveries)
+        (self.eventLoop, self.requestsCount, self.send) = (eventLoop, requestsCount, send)
     }
 
+    var state: PublishedState { _read { yield copy.state } }
+
+    /// It can make `state` a later one: see `StatePublication.loadKeys`.
+    var view: ReadView { publication.loadKeys(&copy) }
+
+    func loadKeys() { if case .none = copy.keys { _ = view } }
+
     /// Loads the newest state. Costs one atomic load if the state is unchanged.
-    func refresh() { publication.refresh(&state, &stateNumber) }
+    func refresh() { publication.refresh(&copy) }
 
     func beginRequest() {
         refresh()
         requestsCount.increment()
+    }
+
+    func propose(_ proposal: Proposal, _ ticket: Ticket) {
+        enqueue(.write(proposals.add(proposal)), ticket)
     }
 
     func enqueue(_ kind: EngineRequest.Kind, _ ticket: Ticket) {
@@ -38,8 +52,6 @@ final class RemoteEngine {
 
     func sendRequests() {
         guard !queued.isEmpty else { return }
-        let batch = queued
-        queued = []
-        send(batch)
+        send(exchange(&queued, with: []), proposals.take())
     }
 }

@@ -18,8 +18,8 @@ extension MemberState {
     package func growth(by proposal: Proposal) -> Growth {
         switch proposal.command {
         case .v2(let request): growth(by: request)
-        case .v3(let entry):
-            !needsSpace(entry.command) ? .none : needsRevision ? .replacement : .addition
+        case .v3, .encodedV3:
+            !needsSpace(proposal) ? .none : needsRevision ? .replacement : .addition
         case .v3Switch: .none
         }
     }
@@ -31,9 +31,11 @@ extension MemberState {
         return keys.keyCount == 0 && keys.eventCount > 0 && keys.compactRevision == keys.revision
     }
 
-    /// Whether a full member refuses the command.
-    func needsSpace(_ command: V3Command) -> Bool {
-        command.takesSpace && !CompactionMark.isAllowed(command, in: v3.store)
+    /// Whether it is a command of v3 that a full member refuses.
+    func needsSpace(_ proposal: Proposal) -> Bool {
+        if proposal.fixedBytes != nil { return true }
+        guard case .v3(let entry) = proposal.command else { return false }
+        return entry.command.takesSpace && !CompactionMark.isAllowed(entry.command, in: v3.store)
     }
 
     private func growth(by request: RequestView) -> Growth {

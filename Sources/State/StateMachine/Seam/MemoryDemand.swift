@@ -33,9 +33,10 @@ extension MemberState {
     }
 
     package func demand(of proposal: Proposal) -> MemoryDemand {
+        if let bytes = proposal.fixedBytes { return MemoryDemand(bytes: bytes) }
         switch proposal.command {
         case .v2(let request): return MemoryDemand(bytes: bytes(for: request))
-        case .v3Switch: return MemoryDemand()
+        case .v3Switch, .encodedV3: return MemoryDemand()
         case .v3(let entry):
             if case .auth(let command) = entry.command {
                 return MemoryDemand(bytes: command.isAddition ? 4 * proposal.v3BytesCount : 0)

@@ -3,9 +3,9 @@ import V3Model
 extension Proposal {
     /// Whether it names a user or a role of v3 by bytes that are not UTF-8.
     package var hasByteNames: Bool {
-        guard case .v3(let entry) = command, case .auth(let auth) = entry.command else {
-            return false
-        }
+        guard isV3, fixedBytes == nil, case .v3(let entry) = command,
+            case .auth(let auth) = entry.command
+        else { return false }
         return auth.names.contains { !$0.utf8.elementsEqual($0.exactBytes) }
     }
 }

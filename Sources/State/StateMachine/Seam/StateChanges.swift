@@ -12,17 +12,17 @@ package struct StateChanges: Sendable {
     package var v2History: (oldestIndex: UInt64, storeIndex: UInt64) = (0, 0)
     /// Streams that end because their thread did not take their events in time.
     package var v2CutStreams: [WatcherID] = []
-    /// The v3 keys before each compaction of the turn, and then at its end. Empty if no revision
+    /// The v3 history before each compaction of the turn, and then at its end. Empty if no revision
     /// was added. Watchers read their events from these.
-    package var v3Keys: [RevisionView] = []
-    /// The `MemberState.historyNumber` of `v3Keys`.
+    package var v3Histories: [HistoryView] = []
+    /// The `MemberState.historyNumber` of `v3Histories`.
     package var historyNumber: UInt64 = 0
 
     package init() {}
 
-    package var isEmpty: Bool { !namesWatches && v3Keys.isEmpty }
+    package var isEmpty: Bool { !namesWatches && v3Histories.isEmpty }
 
-    /// Whether a watch is known to be concerned. `v3Keys` come with or without watchers.
+    /// Whether a watch is known to be concerned. `v3Histories` come with or without watchers.
     package var namesWatches: Bool {
         !v2Notifications.isEmpty || !v2EndedWatches.isEmpty || !v2CutStreams.isEmpty
     }
@@ -32,7 +32,7 @@ package struct StateChanges: Sendable {
         v2Notifications.removeAll(keepingCapacity: true)
         v2EndedWatches.removeAll()
         v2CutStreams.removeAll()
-        v3Keys.removeAll(keepingCapacity: true)
+        v3Histories.removeAll(keepingCapacity: true)
     }
 }
 

@@ -68,8 +68,7 @@ extension MemberState {
 
     /// About the bytes that a command can add to the v3 key space; nil if the quota ignores it.
     package func v3AddedBytes(by proposal: Proposal) -> Int? {
-        guard case .v3(let entry) = proposal.command, needsSpace(entry.command) else { return nil }
-        return proposal.v3BytesCount
+        proposal.isV3 && needsSpace(proposal) ? proposal.v3BytesCount : nil
     }
 }
 

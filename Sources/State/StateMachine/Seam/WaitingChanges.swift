@@ -11,16 +11,16 @@ package struct WaitingChanges: Sendable {
     /// About the memory of a delivery without its events.
     private static let deliveryBytes = 256
 
-    private var versions: [RevisionView] = []
+    private var versions: [HistoryView] = []
     private var historyNumber: UInt64 = 0
     private var eventBytes = 0
     private var oldestIndex = UInt64.max
 
     package init() {}
 
-    /// Takes the v3 keys out of `changes`, and measures its v2 events.
+    /// Takes the v3 histories out of `changes`, and measures its v2 events.
     package init(taking changes: inout StateChanges) {
-        swap(&versions, &changes.v3Keys)
+        swap(&versions, &changes.v3Histories)
         historyNumber = changes.historyNumber
         guard let first = changes.v2Notifications.first else { return }
         oldestIndex = first.event.index
@@ -35,6 +35,8 @@ package struct WaitingChanges: Sendable {
             counted = notification.event.index
         }
     }
+
+    package var hasV3Histories: Bool { !versions.isEmpty }
 
     /// Adds the changes of a later turn. Returns the versions that are needless now, so that the
     /// caller can free them outside its lock.
@@ -67,9 +69,9 @@ package struct WaitingChanges: Sendable {
             && eventBytes > min(max(history.bytesMax, limits.lowerBound), limits.upperBound)
     }
 
-    /// Puts the v3 keys into the changes of the last delivery.
+    /// Puts the v3 histories into the changes of the last delivery.
     package func complete(_ changes: inout StateChanges) {
-        (changes.v3Keys, changes.historyNumber) = (versions, historyNumber)
+        (changes.v3Histories, changes.historyNumber) = (versions, historyNumber)
     }
 }
 

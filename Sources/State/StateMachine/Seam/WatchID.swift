@@ -30,8 +30,9 @@ internal import V2Store
 extension StateChanges {
     /// Appends each change to the element of its watch's thread, and keeps the order.
     package func distribute(to threads: inout [StateChanges]) {
-        for thread in threads.indices where !v3Keys.isEmpty {
-            (threads[thread].v3Keys, threads[thread].historyNumber) = (v3Keys, historyNumber)
+        for thread in threads.indices where !v3Histories.isEmpty {
+            threads[thread].v3Histories = v3Histories
+            threads[thread].historyNumber = historyNumber
         }
         for notification in v2Notifications {
             let thread = WatchID(rawValue: notification.watcher.rawValue).thread

@@ -14,12 +14,15 @@ enum CompactionMark {
 
     /// Whether the only put of `command` is a mark, and the store has room for one more.
     static func isAllowed(_ command: V3Command, in store: RevisionStore) -> Bool {
-        guard let put = onlyPut(of: command), put.key == key, put.value.count <= valueBytesMax,
-            !put.ignoreValue
-        else { return false }
+        guard isMark(command) else { return false }
         let keys = store.view
         let compacted = keys.find(key, at: max(1, keys.compactRevision))?.version ?? 0
         return (keys.find(key)?.version ?? 0) &- compacted < versionsMax
+    }
+
+    static func isMark(_ command: V3Command) -> Bool {
+        guard let put = onlyPut(of: command) else { return false }
+        return put.key == key && put.value.count <= valueBytesMax && !put.ignoreValue
     }
 
     private static func onlyPut(of command: V3Command) -> PutRequest? {

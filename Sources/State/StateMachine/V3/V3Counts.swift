@@ -22,6 +22,11 @@ package struct V3Counts: Sendable {
         }
     }
 
+    mutating func count(_ result: PlainPutResult) {
+        puts += 1
+        if result.isOfTxn { transactions += 1 }
+    }
+
     private mutating func count(_ response: TxnResponse) {
         for part in response.responses {
             switch part {

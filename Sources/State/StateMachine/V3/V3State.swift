@@ -11,10 +11,11 @@ package final class V3State {
     package private(set) var skipsThrough: UInt64 = 0
     package private(set) var counts = V3Counts()
     /// Dropped before each change, so that the store need not copy what only this refers to.
-    private var newest: V3View? = .off
+    private var newest: V3View? = .off { didSet { newestOutline = nil } }
+    private var newestOutline: V3Outline?
     private var reportedRevision: Int64 = 1
-    /// The keys before each compaction since the last `takeChanges`.
-    private var beforeCompactions: [RevisionView] = []
+    /// The history before each compaction since the last `moveChanges`.
+    private var beforeCompactions: [HistoryView] = []
     private var isReplaced = false
     /// The version before a snapshot replaced it.
     private var garbage: RevisionView?
@@ -29,6 +30,13 @@ package final class V3State {
         let view = V3View(keys: store.view, users: users, isOn: isOn, skipsThrough: skipsThrough)
         newest = view
         return view
+    }
+
+    package var outline: V3Outline {
+        if let newestOutline { return newestOutline }
+        let outline = V3Outline(self)
+        newestOutline = outline
+        return outline
     }
 
     /// See `V3View.awaitsAdoption`.
@@ -64,6 +72,16 @@ package final class V3State {
         }
     }
 
+    /// Returns nil, and changes nothing, if the entry's general form has to be applied.
+    func apply(_ put: PlainPut, budget: inout Int) -> CommandResult? {
+        guard budget > 0, !awaitsAdoption, !users.isEnabled else { return nil }
+        newest = nil
+        guard let revision = store.apply(put, budget: &budget) else { return nil }
+        let result = PlainPutResult(revision: revision, isOfTxn: put.modRevision != nil)
+        counts.count(result)
+        return .v3Put(result)
+    }
+
     var hasGarbage: Bool { garbage != nil || store.hasGarbage }
 
     func takeGarbage() -> RevisionView? { garbage.take() ?? store.takeGarbage() }
@@ -90,11 +108,10 @@ package final class V3State {
 
     /// A watcher that is up to date must get the changes that the same turn compacts.
     private func keepForWatchers() {
-        let keys = store.view
-        guard keys.revision > beforeCompactions.last?.revision ?? reportedRevision,
+        guard store.revision > beforeCompactions.last?.revision ?? reportedRevision,
             beforeCompactions.count < Self.keptVersionsMax
         else { return }
-        beforeCompactions.append(keys)
+        beforeCompactions.append(store.history)
     }
 
     /// Frees some of what compactions have dropped. Returns whether more is left.
@@ -120,14 +137,15 @@ package final class V3State {
     }
 
     func moveChanges(into changes: inout StateChanges) {
-        guard isOn, isReplaced || view.keys.revision != reportedRevision else { return }
+        guard isOn, isReplaced || store.revision != reportedRevision else { return }
+        let history = store.history
         // The version of an earlier call in this turn is needless, unless a compaction followed it.
-        if changes.v3Keys.last?.compactRevision == view.keys.compactRevision {
-            changes.v3Keys.removeLast()
+        if changes.v3Histories.last?.compactRevision == history.compactRevision {
+            changes.v3Histories.removeLast()
         }
-        changes.v3Keys += exchange(&beforeCompactions, with: [])
-        changes.v3Keys.append(view.keys)
-        (reportedRevision, isReplaced) = (view.keys.revision, false)
+        changes.v3Histories += exchange(&beforeCompactions, with: [])
+        changes.v3Histories.append(history)
+        (reportedRevision, isReplaced) = (history.revision, false)
     }
 
     package func restore(_ view: V3View) {

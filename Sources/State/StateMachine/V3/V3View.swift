@@ -24,9 +24,6 @@ package final class V3View: Sendable {
     /// continues it.
     package var awaitsAdoption: Bool { skipsThrough > 0 }
 
-    /// Whether this member may propose v3 commands.
-    package var takesWrites: Bool { isOn && !awaitsAdoption }
-
     /// Whether the state equals that of a new cluster.
     package var isEmpty: Bool {
         keys.revision == 1 && keys.compactRevision < 0 && keys.leaseCount == 0

@@ -1,3 +1,5 @@
+internal import CKvd
+
 /// A sequence of changes that grows at its end and is freed from its start. Positions count from
 /// the first change ever appended.
 ///
@@ -32,6 +34,22 @@ struct ChunkedLog {
     /// A copy of the whole change would touch its versions, which are rarely in the cache.
     func skip(at position: Int) -> Int {
         chunk(at: position).changes[position % Self.chunkSize].skip
+    }
+
+    /// Starts to load what `skip(at:)` reads. Any position is allowed.
+    func prefetchSkips(at positions: [Int]) { for position in positions { prefetchSkip(position) } }
+
+    @inline(__always)
+    private func prefetchSkip(_ position: Int) {
+        let (page, index) = locate(chunk: position / Self.chunkSize)
+        guard position >= 0, pages.indices.contains(page) else { return }
+        // A chunk's first word refers to its array, whose elements follow a header of 32 bytes.
+        let array = pages[page].withUnsafeBytes {
+            $0.load(fromByteOffset: index * MemoryLayout<Chunk>.stride, as: Int.self)
+        }
+        let change = array &+ 32 &+ position % Self.chunkSize * MemoryLayout<Change>.stride
+        let skip = change &+ (MemoryLayout<Change>.offset(of: \.skip) ?? 0)
+        withUnsafePointer(to: (array, skip)) { kvd_prefetch_each($0, 2) }
     }
 
     /// `position` may be `end`.

@@ -45,10 +45,10 @@ struct ContentSum: Equatable {
 
     private static func absorb(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
         var (state, offset) = (k0, 0)
-        while offset + 16 <= bytes.count {
+        while offset &+ 16 <= bytes.count {
             let words = bytes.loadUnaligned(fromByteOffset: offset, as: (UInt64, UInt64).self)
             state = fold(UInt64(littleEndian: words.0) ^ k1, UInt64(littleEndian: words.1) ^ state)
-            offset += 16
+            offset &+= 16
         }
         guard offset < bytes.count else { return state }
         let first = ByteOrder.word(bytes, at: offset).byteSwapped

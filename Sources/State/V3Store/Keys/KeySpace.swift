@@ -52,11 +52,14 @@ struct KeySpace {
     /// Makes the version that `make` returns for the present one the newest of `key`.
     ///
     /// - Parameter sum: that of the new version, if it is known.
+    /// - Parameter path: see `Tree.update`.
+    @inline(__always)
     mutating func put(
-        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, sum: ContentSum? = nil,
+        _ key: UnsafeRawBufferPointer, at path: TreePath? = nil, main: Int64, sub: UInt32,
+        sum: ContentSum? = nil,
         _ make: (KeyValue?) -> KeyValue
     ) -> (old: KeyValue?, new: KeyValue) {
-        let (old, new) = write(key, main: main, sub: sub, isLive: true, make)
+        let (old, new) = write(key, at: path, main: main, sub: sub, isLive: true, make)
         written += sum ?? .of(new, sub: sub)
         return (old, new)
     }
@@ -65,25 +68,35 @@ struct KeySpace {
     mutating func delete(_ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32) -> KeyValue? {
         let event = KeyValue(deletionOf: key, at: main)
         written += .of(event, sub: sub)
-        return write(key, main: main, sub: sub, isLive: false) { $0 ?? event }.old
+        return write(key, at: nil, main: main, sub: sub, isLive: false) { $0 ?? event }.old
     }
 
     @inline(__always)
     private mutating func write(
-        _ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32, isLive: Bool,
+        _ key: UnsafeRawBufferPointer, at path: TreePath?, main: Int64, sub: UInt32, isLive: Bool,
         _ make: (KeyValue?) -> KeyValue
     ) -> (old: KeyValue?, new: KeyValue) {
         assert(horizonMax == .max, "a view of an earlier moment is only read")
         let position = history.end
-        let (old, new) = tree.update(key) {
+        let update = tree.update(key, at: path) {
             Slot(make($0?.live), sub: sub, isLive: isLive, at: position, replacing: $0)
         }
-        history.append(new, replacing: old, main: main)
-        return (old?.live, new.kv)
+        history.append(update.new, replacing: update.old, main: main)
+        return (update.old?.live, update.new.kv)
     }
 
-    /// Starts to load the memory that writes of these keys will touch.
-    func prefetch(_ keys: [KeyValue]) { tree.prefetch(keys) }
+    /// Starts to load the memory that writes of these keys will touch. See `Tree.prefetch`.
+    @discardableResult
+    func prefetch(_ keys: [some ContiguousKey]) -> [TreePath] {
+        var positions: [Int] = []
+        positions.reserveCapacity(keys.count)
+        let paths = tree.prefetch(keys) { slot in
+            // Only every second change of a key looks at the one before it.
+            if slot.pointee.changeNumber % 2 == 1 { positions.append(slot.pointee.position) }
+        }
+        history.log.prefetchSkips(at: positions)
+        return paths
+    }
 
     /// Loads a record from before the compacted revision, and returns the version that it replaces.
     mutating func loadCompacted(

@@ -17,25 +17,36 @@ struct Step {
 
     /// The request must have passed `checkKey` and `checkLease`.
     mutating func put(_ request: PutRequest, in view: inout RevisionView) -> PutResponse {
-        let (main, sub) = (main, nextSub(in: &view))
-        var leases: (old: Int64, new: Int64) = (0, 0)
         let old = request.key.withKey { key in
-            let (old, new) = view.space.put(key, main: main, sub: sub) { old in
-                (old ?? KeyValue()).withFields { fields in
-                    leases = (fields.lease, request.ignoreLease ? fields.lease : request.lease)
-                    return request.value.withUnsafeBytes { value in
-                        KeyValue(
-                            key: key, createRevision: old == nil ? main : fields.createRevision,
-                            modRevision: main, version: fields.version &+ 1,
-                            value: request.ignoreValue ? fields.value : value, lease: leases.new)
-                    }
-                }
+            request.value.withUnsafeBytes { value in
+                put(
+                    key, value: request.ignoreValue ? nil : value,
+                    lease: request.ignoreLease ? nil : request.lease, in: &view)
             }
-            view.leaseTable.move(key, from: leases.old, to: leases.new)
-            work += (new.bytes.count + (old?.bytes.count ?? 0)) / Self.workBytes
-            return old
         }
         return PutResponse(header: view.header, prevKv: request.prevKv ? old : nil)
+    }
+
+    /// Returns the version that it replaces. A value or lease that is nil stays as it is.
+    mutating func put(
+        _ key: UnsafeRawBufferPointer, at path: TreePath? = nil, value: UnsafeRawBufferPointer?,
+        lease: Int64?,
+        in view: inout RevisionView
+    ) -> KeyValue? {
+        let (main, sub) = (main, nextSub(in: &view))
+        var leases: (old: Int64, new: Int64) = (0, 0)
+        let (old, new) = view.space.put(key, at: path, main: main, sub: sub) { old in
+            (old ?? KeyValue()).withFields { fields in
+                leases = (fields.lease, lease ?? fields.lease)
+                return KeyValue(
+                    key: key, createRevision: old == nil ? main : fields.createRevision,
+                    modRevision: main, version: fields.version &+ 1, value: value ?? fields.value,
+                    lease: leases.new)
+            }
+        }
+        view.leaseTable.move(key, from: leases.old, to: leases.new)
+        work += (new.bytes.count + (old?.bytes.count ?? 0)) / Self.workBytes
+        return old
     }
 
     /// The range must have few keys.

@@ -26,6 +26,12 @@ enum ByteOrder {
     ) -> Int {
         let shared = min(left.count, right.count)
         var offset = start
+        while offset &+ 8 <= shared,
+            left.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                == right.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+        {
+            offset &+= 8
+        }
         while offset < shared {
             let (leftWord, rightWord) = (word(left, at: offset), word(right, at: offset))
             if leftWord != rightWord { return leftWord < rightWord ? -1 : 1 }
@@ -64,6 +70,11 @@ protocol ContiguousKey {
 extension [UInt8]: ContiguousKey {
     @inline(__always)
     func withKey<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R { withUnsafeBytes(body) }
+}
+
+extension UnsafeRawBufferPointer: ContiguousKey {
+    @inline(__always)
+    func withKey<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R { body(self) }
 }
 
 extension ArraySlice<UInt8>: ContiguousKey {

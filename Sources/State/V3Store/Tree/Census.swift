@@ -2,7 +2,7 @@
 ///
 /// A read at an old revision has a *horizon*: the position in the history of the first change that
 /// it must not see. It enters only the subtrees in which a key was created or deleted since then.
-struct Census {
+struct Census: Equatable {
     var count = 0
     /// The position of the last creation or deletion, or -1.
     var lastCountChange = -1

@@ -6,7 +6,11 @@ import CKvd
 /// `@unchecked Sendable`: a tree changes only nodes to which it has the only reference.
 struct Tree<Element: TreeElement>: @unchecked Sendable {
     typealias Node = TreeNode<Element>
-    typealias Update = (old: Element?, new: Element)
+
+    struct Update {
+        let old: Element?
+        let new: Element
+    }
 
     private(set) var root = Node.make(isLeaf: true, prefixCount: 0)
     /// The number of live elements.
@@ -34,36 +38,89 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
         }
     }
 
+    /// Returns the element at `guess` if it has `key`. Any path is allowed.
+    func element(at guess: TreePath, ifOf key: UnsafeRawBufferPointer) -> Element? {
+        withExtendedLifetime(root) {
+            var (node, path) = (Unmanaged.passUnretained(root), guess)
+            while true {
+                let index = path.removeFirst()
+                guard node._withUnsafeGuaranteedRef({ index < $0.count }) else { return nil }
+                guard node._withUnsafeGuaranteedRef({ $0.isLeaf }) else {
+                    node = node._withUnsafeGuaranteedRef { $0.child(at: index) }
+                    continue
+                }
+                let element = node._withUnsafeGuaranteedRef { $0.elements[index] }
+                return element.withKey { ByteOrder.compare($0, key) == 0 } ? element : nil
+            }
+        }
+    }
+
     /// Starts to load the memory that updates of `keys` will touch. One search after the other
     /// would wait for each node, so all searches go down together, level by level.
-    func prefetch(_ keys: [some ContiguousKey]) {
+    ///
+    /// - Parameter visit: gets the elements that may have the keys, before their objects load.
+    /// - Returns: a guess of each key's path.
+    func prefetch(
+        _ keys: [some ContiguousKey], visit: (UnsafePointer<Element>) -> Void
+    ) -> [TreePath] {
+        var paths = [TreePath](repeating: TreePath(), count: keys.count)
         var addresses = [UnsafeRawPointer?](
             repeating: Unmanaged.passUnretained(root).toOpaque(), count: keys.count)
-        var isAtLeaves = keys.isEmpty
+        var (isAtLeaves, isAtRoot) = (keys.isEmpty, true)
         while !isAtLeaves {
             for index in keys.indices {
                 guard let address = addresses[index] else { continue }
                 Unmanaged<Node>.fromOpaque(address)._withUnsafeGuaranteedRef { node in
                     isAtLeaves = node.isLeaf
-                    addresses[index] = keys[index].withKey { node.address(towards: $0) }
+                    let next = keys[index].withKey { node.step(towards: $0) }
+                    paths[index].append(next.index)
+                    addresses[index] = next.address
+                    if isAtLeaves, next.address != nil { visit(node.elements + next.index) }
                 }
             }
+            // The root's few children are in the cache.
+            if exchange(&isAtRoot, with: false) { continue }
             kvd_prefetch_objects(addresses, addresses.count, isAtLeaves ? 384 : Node.searchedBytes)
         }
         withExtendedLifetime(root) {}
+        return paths
     }
 
     /// Stores what `make` returns for the present element of `key`. The result must have that key.
+    ///
+    /// - Parameter known: saves the search. `element(at:ifOf:)` must have confirmed it.
     @discardableResult
-    mutating func update(_ key: UnsafeRawBufferPointer, _ make: (Element?) -> Element) -> Update {
-        var growsAtEnd = false
-        let update = Self.update(key, below: &root, growsAtEnd: &growsAtEnd, make)
-        count += update.new.census.count - (update.old?.census.count ?? 0)
-        if root.isFull {
-            root = Node.make(above: root)
-            root.splitChild(at: 0, growsAtEnd: growsAtEnd)
+    mutating func update(
+        _ key: UnsafeRawBufferPointer, at known: TreePath? = nil, _ make: (Element?) -> Element
+    ) -> Update {
+        var (path, known, growsAtEnd) = (TreePath(), known, false)
+        let leaf = withUnsafeMutablePointer(to: &root) { root in
+            Self.uniqueLeaf(below: root) { node in
+                let index = known?.removeFirst() ?? node.childIndex(for: key)
+                path.append(index)
+                return index
+            }
         }
-        return update
+        let (index, isFound) =
+            if let index = known?.removeFirst() { (index, true) } else {
+                leaf._withUnsafeGuaranteedRef { $0.search(key) }
+            }
+        let slot = leaf._withUnsafeGuaranteedRef { $0.elements + index }
+        let old = isFound ? slot.move() : nil
+        let new = make(old)
+        assert(new.withKey { $0.elementsEqual(key) }, "an element is stored under its own key")
+        assert(old?.withKey { $0.elementsEqual(key) } ?? true, "a known path leads to its key")
+        if isFound {
+            slot.initialize(to: new)
+        } else {
+            growsAtEnd = leaf._withUnsafeGuaranteedRef { index == $0.count }
+            leaf._withUnsafeGuaranteedRef { $0.insert(new, at: index) }
+        }
+        // Most writes replace a value, which changes no inner node.
+        if old?.census != new.census {
+            settle(path, removed: old?.census.count ?? 0, added: new.census, growsAtEnd: growsAtEnd)
+        }
+        return Update(old: old, new: new)
     }
 
     /// Returns the element that `element` replaces.
@@ -109,29 +166,43 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
         return sum
     }
 
-    /// May leave `node` full. The caller then splits it.
-    private static func update(
-        _ key: UnsafeRawBufferPointer, below node: inout Node, growsAtEnd: inout Bool,
-        _ make: (Element?) -> Element
-    ) -> Update {
-        Node.makeUnique(&node)
-        if node.isLeaf {
-            let (index, isFound) = node.search(key)
-            let old = isFound ? node.elements[index] : nil
-            let new = make(old)
-            assert(new.withKey { $0.elementsEqual(key) }, "an element is stored under its own key")
-            growsAtEnd = index == node.count
-            if isFound { node.elements[index] = new } else { node.insert(new, at: index) }
-            return (old, new)
+    /// Makes each node on the way to a leaf unique. It counts no reference, as the tree holds all.
+    @inline(__always)
+    private static func uniqueLeaf(
+        below root: UnsafeMutablePointer<Node>, choose: (Node) -> Int
+    ) -> Unmanaged<Node> {
+        var slot = root
+        while true {
+            Node.makeUnique(&slot.pointee)
+            let node = UnsafeRawPointer(slot).load(as: Unmanaged<Node>.self)
+            if node._withUnsafeGuaranteedRef({ $0.isLeaf }) { return node }
+            slot = node._withUnsafeGuaranteedRef { $0.children + choose($0) }
         }
-        let index = node.childIndex(for: key)
-        let update = update(key, below: &node.children[index], growsAtEnd: &growsAtEnd, make)
-        node.censuses[index].count -= update.old?.census.count ?? 0
-        node.censuses[index].add(update.new.census)
+    }
+
+    /// Follows a change of the leaf at `path` with counts and splits.
+    private mutating func settle(_ path: TreePath, removed: Int, added: Census, growsAtEnd: Bool) {
+        var growsAtEnd = growsAtEnd
+        Self.settle(root, path, removed: removed, added: added, &growsAtEnd)
+        count += added.count - removed
+        guard root.isFull else { return }
+        root = Node.make(above: root)
+        root.splitChild(at: 0, growsAtEnd: growsAtEnd)
+    }
+
+    /// May leave `node` full. The caller then splits it.
+    private static func settle(
+        _ node: Node, _ path: TreePath, removed: Int, added: Census, _ growsAtEnd: inout Bool
+    ) {
+        guard !node.isLeaf else { return }
+        var path = path
+        let index = path.removeFirst()
+        settle(node.children[index], path, removed: removed, added: added, &growsAtEnd)
+        node.censuses[index].count -= removed
+        node.censuses[index].add(added)
         let isLast = index == node.count - 1
         if node.children[index].isFull { node.splitChild(at: index, growsAtEnd: growsAtEnd) }
         growsAtEnd = growsAtEnd && isLast
-        return update
     }
 
     private static func remove(_ key: UnsafeRawBufferPointer, below node: inout Node) -> Element? {

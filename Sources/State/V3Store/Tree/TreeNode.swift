@@ -140,11 +140,15 @@ extension TreeNode {
         let heads = heads
         let head = ByteOrder.word(key, at: prefixCount)
         let headCount = headCount
-        var low = 0
         // For `? 1 : 0` the compiler branches, which the processor cannot predict here.
-        for index in 0..<headCount {
-            low &+= Int(unsafeBitCast(heads[index] < head, to: UInt8.self))
+        func isBefore(_ index: Int) -> Int {
+            Int(unsafeBitCast(heads[index] < head, to: UInt8.self))
         }
+        // Every fourth head leads to a group. Unlike a binary search, this loads all lines at once.
+        var (start, index) = (0, 3)
+        while index < headCount { (start, index) = (start &+ 4 &* isBefore(index), index &+ 4) }
+        var low = start
+        for index in start..<min(start &+ 3, headCount) { low &+= isBefore(index) }
         var high = low
         while high < headCount, heads[high] == head { high &+= 1 }
         return (low, high)
@@ -153,15 +157,22 @@ extension TreeNode {
     /// The size of a whole leaf, which also covers an inner node up to its censuses.
     static var searchedBytes: Int { 64 + width(isLeaf: true) * (8 + MemoryLayout<Element>.stride) }
 
-    /// Returns the address of the child for `key`, or of the object of an element that may have
-    /// `key`. Does not touch that memory.
+    /// Returns the child for `key`, or an element that may have `key`, with the address of its
+    /// object. Does not touch that memory.
     @inline(__always)
-    func address(towards key: UnsafeRawBufferPointer) -> UnsafeRawPointer? {
+    func step(towards key: UnsafeRawBufferPointer) -> (index: Int, address: UnsafeRawPointer?) {
         guard isLeaf else {
-            return UnsafeRawPointer(children + childIndex(for: key)).load(as: UnsafeRawPointer.self)
+            let index = childIndex(for: key)
+            return (index, UnsafeRawPointer(child(at: index).toOpaque()))
         }
         let (low, high) = tied(with: key)
-        return low < high ? UnsafeRawPointer(elements + low).load(as: UnsafeRawPointer.self) : nil
+        guard low < high else { return (0, nil) }
+        return (low, UnsafeRawPointer(elements + low).load(as: UnsafeRawPointer.self))
+    }
+
+    @inline(__always)
+    func child(at index: Int) -> Unmanaged<TreeNode> {
+        UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
     }
 
     @inline(__always)

@@ -72,7 +72,7 @@ extension Host {
         {
             throw Violation("no kvd serves beside a majority of etcd 3", "\(id) goes on")
         }
-        guard process.engine.state.v3.view.takesWrites else { return }
+        guard process.engine.state.v3.outline.takesWrites else { return }
         process.hasTakenOver = true
         guard (try? storage.kind(of: Self.databasePath)) == .file else { return }
         throw Violation("etcd's database loses its name", "\(id) takes v3 writes beside it")

@@ -47,7 +47,7 @@ final class V3Calls: Workload {
     func write(
         _ command: V3Command, on host: Host, then: @escaping Then<Result<V3Result, V3Error>>
     ) {
-        guard host.engine?.state.v3.view.takesWrites == true else {
+        guard host.engine?.state.v3.outline.takesWrites == true else {
             return switchOn(host) { [self] isOn throws(Violation) in
                 if isOn == true { write(command, on: host, then: then) } else { try then(nil) }
             }
@@ -100,7 +100,7 @@ final class V3Calls: Workload {
 
     private func switchOn(_ host: Host, then: @escaping Then<Bool>) {
         read(isSerializable: false, on: host) { [self] state throws(Violation) in
-            guard state?.v3.view.takesWrites == false else { return try then(state != nil) }
+            guard state?.v3.outline.takesWrites == false else { return try then(state != nil) }
             send(to: host) {
                 $0.propose(Proposal(.v3Switch), ticket: $1)
             } then: { [simulator] outcome throws(Violation) in
@@ -118,6 +118,8 @@ final class V3Calls: Workload {
         case .applied(.v3Deferred(let deferred), let at):
             let resolved = Outcome.applied(.v3(.success(deferred.resolved())), at)
             return try result(of: name, resolved, from: host)
+        case .applied(.v3Put(let put), let at):
+            return try result(of: name, .applied(.v3(.success(put.resolved())), at), from: host)
         case .applied(.v3(let result), let at):
             try simulator.checker.acknowledges(
                 at.raftIndex, at.raftTerm, storeIndex: 0, by: host.id)

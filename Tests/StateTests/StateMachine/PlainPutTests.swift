@@ -1,0 +1,156 @@
+import Platform
+import RaftModel
+import Testing
+import V3Model
+import V3Store
+
+@testable import StateMachine
+
+/// A plain put must do what its general form does, as members of earlier versions apply that.
+@Suite struct PlainPutTests {
+    /// A second, empty header changes no `V3Entry`, but is no `PlainPutEntry`.
+    private static let emptyHeader: [UInt8] = [0xa2, 0x06, 0]
+
+    private func apply(_ data: [UInt8], to state: MemberState) -> Applied.Outcome? {
+        let entry = Entry(term: 1, index: state.appliedIndex + 1, data: data)
+        guard case .command(let outcome) = state.apply(entry, monotonic: 0, wall: 0) else {
+            return nil
+        }
+        return outcome
+    }
+
+    private func switchedOn() -> MemberState {
+        let state = MemberState()
+        _ = apply(Proposal(.v3Switch).entryData(id: 1), to: state)
+        return state
+    }
+
+    private func command(for state: MemberState, _ random: inout SplitMix64) -> V3Command {
+        let key = Array("key \(random.between(0, 40))".utf8)
+        let value = [UInt8](repeating: 1, count: random.pick([0, 1, 200, 5000]))
+        var put = PutRequest(key: key, value: value, lease: random.pick([0, 0, 1, -2]))
+        put.prevKv = random.chance(perMille: 50)
+        let revision = state.v3.view.keys.find(key)?.modRevision ?? 0
+        let operand: Compare.Operand = random.pick([
+            .modRevision(revision), .modRevision(revision), .modRevision(1), .empty, .version(1),
+        ])
+        let compare = Compare(
+            result: random.pick([.equal, .equal, .equal, .less]),
+            target: random.pick([.mod, .mod, .mod, .create]),
+            key: random.chance(perMille: 100) ? [1] : key, operand: operand)
+        let failure: [RequestOp] = random.pick([[], [.range(RangeRequest(key: key))], [.put(put)]])
+        let alarm = AlarmRequest(
+            action: random.chance(perMille: 150) ? .activate : .deactivate, memberID: 1,
+            alarm: .noSpace)
+        return switch random.between(0, 15) {
+        case 0: .deleteRange(DeleteRangeRequest(key: key))
+        case 1: .leaseGrant(LeaseGrantRequest(ttl: 60, id: random.pick([1, -2])))
+        case 2: .leaseRevoke(LeaseRevokeRequest(id: 1))
+        case 3: .alarm(alarm)
+        case 4..<10: .txn(TxnRequest(compare: [compare], success: [.put(put)], failure: failure))
+        default: .put(put)
+        }
+    }
+
+    @Test(arguments: 1...3 as ClosedRange<UInt64>) func bothFormsHaveOneEffect(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        let (plain, general) = (switchedOn(), switchedOn())
+        var plainForms: Set<Bool> = []
+        for _ in 0..<600 {
+            let entry = V3Entry(command(for: plain, &random))
+            let data = Proposal(.v3(entry)).entryData(id: random.next() | 1)
+            // The guesses are right for this entry, or are left for later ones and other trees.
+            data.withUnsafeBytes { bytes in
+                guard let key = PlainPutEntry.likelyKey(in: bytes), random.chance(perMille: 500)
+                else { return }
+                plain.v3.store.prefetch([key, key, key])
+            }
+            let first = apply(data, to: plain)
+            let second = apply(data + Self.emptyHeader, to: general)
+            if case .v3Put(let result)? = first?.result { plainForms.insert(result.isOfTxn) }
+            if case .v3Put? = second?.result { Issue.record("the general form was not applied") }
+            #expect(first?.id == second?.id && first?.result?.v3Result == second?.result?.v3Result)
+            #expect(plain.contentHash == general.contentHash)
+            #expect(plain.removalBudget == general.removalBudget)
+        }
+        #expect(plainForms == [false, true] && plain.v3.view.keys.brokenInvariant == nil)
+        #expect(plain.v3.counts.puts == general.v3.counts.puts)
+        #expect(plain.v3.counts.transactions == general.v3.counts.transactions)
+    }
+
+    @Test func aPutWithoutRightsIsRefused() {
+        let state = switchedOn()
+        let root = AuthUserAddRequest(name: "root", options: UserAddOptions(noPassword: true))
+        for command in [
+            .auth(.userAdd(root)), .auth(.userGrantRole(.init(user: "root", role: "root"))),
+            .auth(.enable), V3Command.put(PutRequest(key: [1])),
+        ] {
+            _ = apply(Proposal(.v3(V3Entry(command))).entryData(id: 1), to: state)
+        }
+        #expect(state.v3.users.isEnabled && state.v3.view.keys.keyCount == 0)
+    }
+
+    @Test func damagedEntriesAreReadAsInGeneralOrNotAtAll() throws {
+        var random = SplitMix64(seed: 7)
+        let state = switchedOn()
+        var readCount = 0
+        for _ in 0..<3000 {
+            var data = Proposal(.v3(V3Entry(command(for: state, &random)))).entryData(id: 300)
+            let position = Int(random.next() % UInt64(data.count))
+            if random.chance(perMille: 200) {
+                data.removeSubrange(position...)
+            } else {
+                data[position] = UInt8(truncatingIfNeeded: random.next())
+            }
+            try data.withUnsafeBytes { bytes in
+                guard let plain = PlainPutEntry(bytes) else { return }
+                readCount += 1
+                let entry = try V3Entry.decode(bytes)
+                #expect(entry.header.id == plain.id && isSame(plain.put, entry.command))
+            }
+        }
+        #expect(readCount > 300)
+    }
+
+    private func isSame(_ plain: PlainPut, _ command: V3Command) -> Bool {
+        let put = PutRequest(key: Array(plain.key), value: Array(plain.value), lease: plain.lease)
+        guard let revision = plain.modRevision else { return command == .put(put) }
+        guard case .txn(let txn) = command else { return false }
+        let operands: [Compare.Operand] = [.modRevision(revision)] + (revision == 0 ? [.empty] : [])
+        return txn.success == [.put(put)]
+            && operands.contains {
+                txn.compare == [Compare(target: .mod, key: put.key, operand: $0)]
+            }
+    }
+
+    /// The stores are large enough for it to search, and the paths end anywhere in them.
+    @Test func aLookAheadTakesAnyEntryAndChangesNothing() {
+        var random = SplitMix64(seed: 9)
+        let state = switchedOn()
+        func v2(_ path: String) -> [UInt8] {
+            Request(id: 1, method: .put, path: Array(path.utf8), value: [1]).encoded()
+        }
+        func v3(_ key: String) -> [UInt8] {
+            Proposal(.v3(V3Entry(.put(PutRequest(key: Array(key.utf8)))))).entryData(id: 1)
+        }
+        for number in 0..<4500 {
+            _ = apply(v3("\(number % 1500)"), to: state)
+            if number < 2100 { _ = apply(v2("/1/d\(number % 3)/\(number)"), to: state) }
+        }
+        _ = apply(v2("/1/gone/k"), to: state)
+        _ = apply(Request(method: .delete, path: Array("/1/gone/k".utf8)).encoded(), to: state)
+        let hash = state.contentHash
+        let ends = ["", "/", "//", "/..", "/d1", "/d1/", "/d1/4", "/d1/4/below", "/gone/k", "/x/y"]
+        var lookAhead = LookAhead()
+        for _ in 0..<300 {
+            let start = random.pick(["", "/1", "/1", "/1/d1", "/1/d1/4"])
+            let entries = (0..<20).map { _ in
+                let key = "\(random.between(0, 2000))"
+                let data = random.chance(perMille: 500) ? v2(start + random.pick(ends)) : v3(key)
+                return Entry(data: Array(data.prefix(random.pick([0, 9, 99, 99, 99, 99]))))
+            }
+            lookAhead.prepare(state, for: entries[2...])
+        }
+        #expect(state.contentHash == hash && state.v3.view.keys.brokenInvariant == nil)
+    }
+}
