@@ -117,7 +117,7 @@ extension V2Connection {
         }
         let isKey = path.starts(with: "/v2/keys".utf8)
         // Without auth, a name in a header proves nothing.
-        let isNameChecked = isRefused || (!isKey && server.engine.view.v3.users.isEnabled)
+        let isNameChecked = isRefused || (!isKey && server.engine.v3Outline.users.isEnabled)
         let header = isNameChecked ? request.head.headers.first(name: "Authorization") : nil
         let named = header.flatMap { BasicCredentials(header: $0) }?.name
         var record = AuditRecord(
