@@ -15,7 +15,7 @@ conditions_text=
 
 # The groups of tests, which run one after the other: servers and clients have time limits of their own, and
 # some groups keep all processors busy. A group is chosen by test targets, and `parts` has all other targets.
-all_groups=(parts simulation servers sockets tools v3 limits processes ui faults differential)
+all_groups=(parts simulation servers sockets v3 tools limits processes ui faults differential)
 quick_groups=(parts servers sockets v3 processes)
 declare -A group_text=(
     [parts]='the parts' [servers]='client port, client and harness'
@@ -117,9 +117,9 @@ prepare_tests() {
 # takes as long as half of the server's.
 #
 #     build    its dependencies: all processors busy │ kvd's modules, one after the other │
-#     groups   parts, simulation                           │ servers, sockets, tools        │ those of kvd itself
+#     groups   parts, simulation                           │ servers, sockets               │ those of kvd itself
 #
-# The build and the first two groups share the processors at a low priority. The next three mostly wait, and
+# The build and the first two groups share the processors at a low priority. The next two mostly wait, and
 # have time limits, so they go before the build.
 run_groups_with_release() {
     local folder=$root/.build/tested build usual=("${conditions[@]}")
@@ -128,13 +128,13 @@ run_groups_with_release() {
     conditions=("${usual[@]}" nice -n 10)
     run_groups "${all_groups[@]:0:2}"
     conditions=("${usual[@]}")
-    run_groups "${all_groups[@]:2:3}"
+    run_groups "${all_groups[@]:2:2}"
     wait "$build"
     rm -rf "$folder"
     mkdir -p "$folder"
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
-    run_groups "${all_groups[@]:5}"
+    run_groups "${all_groups[@]:4}"
 }
 
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
