@@ -110,12 +110,15 @@ import Testing
         let archive = "\(member.directory.path)/archive"
         for second in 1...30 { try member.fill(10, second: Int64(second)) }
         try member.makeSnapshot()
-        #expect(try member.snapshots.archive(at: nil, to: archive) != nil)
+        let name = try #require(try member.snapshots.list().first)
+        let snapshot = try member.storage.open(member.snapshots.path(of: name), for: .reading)
+        try member.storage.createDirectories(archive)
+        try member.storage.open("\(archive)/\(name)", for: .replacing)
+            .write(snapshot.read(count: snapshot.sizeBytes(), at: 0), at: 0)
         try member.fill(10, second: 31)
         let (index, hash) = (member.lastIndex, Self.hash(member.state))
         try member.fill(10, second: 32)
         try member.makeSnapshot()
-        #expect(try member.snapshots.archive(at: nil, to: archive) == nil)
         _ = try member.snapshots.purge(keeping: 1)
         try member.storage.remove("\(member.walPath)/\(WALSegmentName(sequence: 0, firstIndex: 0))")
         #expect(try member.store(.index(index), archive: archive).lines[0].contains("hash \(hash)"))

@@ -43,9 +43,6 @@ package struct Node: @unchecked Sendable {
             modifiedIndex: modifiedIndex, expiration: expiration)
     }
 
-    /// Whether the name starts with `_`. Listings leave such nodes out, with everything below them.
-    package var isHidden: Bool { item.name.first == StorePath.underscore }
-
     /// Calls `body` with the last component of the node's key, which is empty for the root. The
     /// bytes are valid inside `body` only.
     package func withName<R, E: Error>(

@@ -73,7 +73,6 @@ package struct V3Error: Error, Equatable, Sendable, CustomStringConvertible {
     package static let leaseTTLTooLarge = V3Error(11, "too large lease TTL")
 
     package static let noLeader = V3Error(14, "no leader")
-    package static let leaderChanged = V3Error(14, "leader changed")
     package static let stopped = V3Error(14, "server stopped")
     package static let unhealthy = V3Error(14, "unhealthy cluster")
     package static let timedOut = V3Error(14, "request timed out")

@@ -57,10 +57,6 @@ extension UserTable {
         if isEnabled { try KeyCheck(caller, self).require(keysOf: lease, \.readable, leases) }
     }
 
-    package func authorize(writing range: KeyRange, by caller: Caller) throws(V3Error) {
-        if isEnabled { try KeyCheck(caller, self).require(writing: range) }
-    }
-
     /// Requires the role `root`.
     package func authorizeRoot(_ caller: Caller) throws(V3Error) {
         guard isEnabled else { return }
