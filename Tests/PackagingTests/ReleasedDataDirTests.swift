@@ -2,7 +2,7 @@ import ProcessSupport
 import TestSupport
 import Testing
 
-/// Data dirs and backups of released versions open without loss, and go on as those of this one.
+/// Data dirs, backups and archives of released versions open without loss, and go on as those of this one.
 ///
 /// One test at a time, as the members have their old peer URLs.
 @Suite(.serialized) struct ReleasedDataDirTests {
@@ -44,6 +44,13 @@ import Testing
     @Test(arguments: series.dropFirst()) func aBackupIsRestored(commit: String) throws {
         let dirs = try ReleasedDataDirs("\(commit)-stopped")
         try dirs.restoreBackup()
+        try dirs.start()
+        try dirs.compareAnswers()
+    }
+
+    @Test(arguments: ["08357522-v3"]) func anArchiveIsRestored(commit: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-archive")
+        try dirs.restoreArchive()
         try dirs.start()
         try dirs.compareAnswers()
     }

@@ -26,12 +26,17 @@ final class ReleasedDataDirs {
 
     /// Replaces the dir of a single member by one that is restored from `NAME.ksnap`.
     func restoreBackup() throws {
-        let dump = ProcessSupport.executable("kvd-dump").path
-        let backup = fixture.appendingPathExtension("ksnap").path
         try FileManager.default.removeItem(atPath: folder.path("m1"))
-        try Invocation([dump, "verify", backup]).output()
+        try restore("--from", fixture.appendingPathExtension("ksnap").path)
+    }
+
+    func restoreArchive() throws { try restore("--archive", folder.path("archive")) }
+
+    private func restore(_ option: String, _ source: String) throws {
+        let dump = ProcessSupport.executable("kvd-dump").path
+        try Invocation([dump, "verify", source]).output()
         try Invocation([
-            dump, "restore", "--from", backup, "--to", folder.path("m1"), "--name", "m1",
+            dump, "restore", option, source, "--to", folder.path("m1"), "--name", "m1",
             "--initial-cluster", "m1=http://127.73.9.7:2380",
         ]).output()
     }
