@@ -1,5 +1,6 @@
 import MemberEngine
 import NIOCore
+import NIOPosix
 import ProcessSupport
 import RaftModel
 import StateMachine
@@ -90,6 +91,16 @@ import V2Store
                 + #""cause":"Insufficient credentials","index":0}"#
                 + "\n")
         #expect(try watcher.chunk() == nil)
+    }
+
+    @Test func aSingleMemberTakesUsersBeforeItHasLoggedItsVersion() throws {
+        let node = try SingleNode(
+            on: MultiThreadedEventLoopGroup.singleton.next(), decidesVersion: false)
+        defer { try? node.stop() }
+        let client = try HTTPConnection(port: node.port)
+        try change(client, "PUT", "/v2/keys/first")
+        #expect(try node.onLoop { engine, _ in engine.clusterVersion == nil })
+        try change(client, "PUT", "/v2/auth/roles/b", body: #"{"role":"b"}"#)
     }
 
     /// Later requests on a connection do not overtake one whose password is being hashed.

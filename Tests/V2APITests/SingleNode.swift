@@ -41,9 +41,11 @@ final class SingleNode: Sendable {
     /// - Parameters:
     ///   - port: 0 for any free one.
     ///   - clientThreads: 0 if the event loop of the engine serves clients.
+    ///   - decidesVersion: false keeps the cluster without a version.
     init(
         on eventLoop: any EventLoop, port: Int = 0, clientThreads: Int = SingleNode.clientThreads,
         configuration: ClientServerConfiguration = ClientServerConfiguration(),
+        decidesVersion: Bool = true,
         engine configure: @escaping @Sendable (inout EngineConfiguration) -> Void = { _ in }
     ) throws {
         self.eventLoop = eventLoop
@@ -55,6 +57,7 @@ final class SingleNode: Sendable {
         loop = try eventLoop.submit {
             let loop = SingleNodeLoop(
                 eventLoop, port: port, clientLoops: clientLoops, configuration, configure)
+            loop.decidesVersion = decidesVersion
             loop.tick()
             return NIOLoopBound(loop, eventLoop: eventLoop)
         }.wait()
@@ -135,6 +138,7 @@ final class SingleNodeLoop {
     let engine: Engine
     let port: ClientPort
     let monitor: MemberMonitor
+    var decidesVersion = true
     private let eventLoop: any EventLoop
     private var effects = Effects()
     private var isPumpScheduled = false
@@ -202,7 +206,7 @@ final class SingleNodeLoop {
             engine.pump(into: &effects)
             isDone = effects.persist.isEmpty && !effects.wantsVersions
             for batch in effects.persist { engine.persisted(through: batch.sequence) }
-            if effects.wantsVersions { engine.versionsLearnt([:]) }
+            if effects.wantsVersions, decidesVersion { engine.versionsLearnt([:]) }
             port.deliver(answers: effects.answers, changes: effects.changes)
         }
     }

@@ -27,7 +27,9 @@ extension ClientServer {
     func auth(
         _ page: AuthPage, _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket
     ) -> Handling {
-        guard Capability.auth.isEnabled(clusterVersion: engine.clusterVersion) else {
+        // A single member takes writes before it has logged the version, which can only be its own.
+        let version = engine.clusterVersion ?? (engine.membership.ids.count == 1 ? .served : nil)
+        guard Capability.auth.isEnabled(clusterVersion: version) else {
             return .answer(
                 message(
                     "Not capable of accessing auth feature during rolling upgrades.",
