@@ -2,7 +2,7 @@ import ProcessSupport
 import TestSupport
 import Testing
 
-/// Data dirs, backups and archives of released versions open without loss, and go on as those of this one.
+/// Data dirs, backups and archives of releases open without loss, and go on as those of this one.
 ///
 /// One test at a time, as the members have their old peer URLs.
 @Suite(.serialized) struct ReleasedDataDirTests {
