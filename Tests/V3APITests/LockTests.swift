@@ -92,6 +92,20 @@ import V3Model
         #expect(try leader.range(RangeRequest(key: retry.key)).count == 1)
     }
 
+    /// etcd's client contends with such a transaction. Its answer is written after its handler.
+    @Test func aMemberWithAnAuditLogAnswersAWriteThatReads() throws {
+        let folder = try TemporaryDirectory()
+        let server = try KeysCluster(size: 1, ["--audit-log", folder.path("audit")])
+        let client = try server.connect(0)
+        for size in [1, 500_000] {
+            let put = PutRequest(key: Self.name, value: Array(repeating: 7, count: size))
+            let request = TxnRequest(success: [.put(put), .range(RangeRequest(key: Self.name))])
+            let response: TxnResponse = try client.grpc.call("/etcdserverpb.KV/Txn", request)
+            #expect(response.responses.count == 2)
+            #expect(try client.range(RangeRequest(key: Self.name)).kvs.first?.value.count == size)
+        }
+    }
+
     @Test func aLockWithoutALeaseGetsOne() throws {
         let keys = try KeysCluster().keys
         let lock: LockResponse = try keys.grpc.call(

@@ -8,7 +8,7 @@ import V3Store
 /// A call of a member with `--audit-log`. It logs a refusal, and a change that is no entry of v3.
 /// `AuditedWrite` logs the others.
 final class AuditedCall: Call {
-    private let call: any Call
+    let call: any Call
     let log: AuditLog
     private(set) var record: AuditRecord
     /// Set when the result is in the log already.
