@@ -203,7 +203,7 @@ let swiftTargets: [Target] = [
             "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
             "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "RouteServer",
             "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TLS", "TextFormats", "V2API", "V3API", log, nioCore, nioPosix,
+            "TLS", "TextFormats", "V2API", "V3API", "V3Model", "V3Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",

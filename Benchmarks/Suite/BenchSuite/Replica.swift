@@ -131,7 +131,7 @@ extension Replica: PeerTransportDelegate {
     func unreachable(_ peer: MemberID) { raft.unreachable(peer) }
     func snapshotFinished(_ peer: MemberID, succeeded: Bool) {}
     func removedFromCluster() {}
-    func learnt(_ features: PeerFeatures, of peer: MemberID) {}
+    func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID) {}
     func standing(of member: MemberID) -> PeerStanding { .member }
     var members: [Member] { [] }
     var clusterVersion: SemanticVersion? { nil }

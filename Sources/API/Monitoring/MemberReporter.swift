@@ -16,12 +16,15 @@ package protocol MemberReporter: AnyObject {
     func report(of member: MemberID) -> PeerReport?
     /// Returns the `TrafficReport` of all members as JSON; nil if calls are not counted.
     func traffic() -> EventLoopFuture<[UInt8]>?
+    /// The last comparison of this member's keys with the others', in a log shared with etcd 3.
+    var keyCheck: KeyCheck { get }
 }
 
 extension MemberReporter {
     package var syncMilliseconds: Double? { nil }
     package func report(of member: MemberID) -> PeerReport? { nil }
     package func traffic() -> EventLoopFuture<[UInt8]>? { nil }
+    package var keyCheck: KeyCheck { KeyCheck() }
 }
 
 /// The `/v2/status` of another member.

@@ -1,5 +1,6 @@
 import Cluster
 import MemberEngine
+import Metrics
 import Platform
 import Raft
 import RaftModel
@@ -44,7 +45,9 @@ struct StatusReport {
         body.raw(",\"logTerm\":\(engine.lastLogTerm),\"logIndex\":\(engine.lastLogIndex)")
         appendFigures(to: &body)
         appendMemory(to: &body)
+        body.raw(",\"cpuSeconds\":\((ProcessFigures.readCPUSeconds() * 100).rounded() / 100)")
         appendV3(to: &body)
+        if engine.state.sharesLog { appendSharedLog(to: &body) }
         body.raw(",\"problems\":[")
         let now = MachineClock.monotonicNanoseconds
         for (position, entry) in problems.entries.enumerated() {
@@ -106,6 +109,17 @@ struct StatusReport {
             body.string(refusal.description)
         }
         body.raw("}")
+    }
+
+    private func appendSharedLog(to body: inout JSONText) {
+        let check = reporter?.keyCheck ?? KeyCheck()
+        var object = JSONObject()
+        if let release = engine.state.etcdRelease { object.string("etcd", "\(release)") }
+        object.string("check", check.verdict.rawValue)
+        object.number("revision", check.revision)
+        object.strings("differing", check.differing.map { "\($0)" })
+        body.raw(",\"sharedLog\":")
+        body.raw(object.bytes)
     }
 
     /// `GET /v2/status/members`: all members, each with its last status.

@@ -23,12 +23,15 @@ package struct ProcessFigures: Sendable {
         if getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 {
             figures.openFilesMax = UInt64(limit.rlim_cur)
         }
-        var usage = rusage()
-        if getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage) == 0 {
-            figures.cpuSeconds = seconds(usage.ru_utime) + seconds(usage.ru_stime)
-        }
+        figures.cpuSeconds = readCPUSeconds()
         figures.readMemory()
         return figures
+    }
+
+    package static func readCPUSeconds() -> Double {
+        var usage = rusage()
+        guard getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage) == 0 else { return 0 }
+        return seconds(usage.ru_utime) + seconds(usage.ru_stime)
     }
 
     package func write(into page: inout MetricsPage, startedAtUnixSeconds: Double) {

@@ -6,7 +6,7 @@ import RaftModel
 /// only then. So it sends its vote to itself as a message that is held back like the others.
 extension Raft {
     /// The context of a vote request whose candidate was asked by the leader to take over.
-    static let transferContext = Array("take over".utf8)
+    package static let transferContext = Array("take over".utf8)
 
     // MARK: Roles
 

@@ -93,7 +93,7 @@ extension Raft {
 
     // MARK: Numbers in a message's context: 8 bytes, big-endian
 
-    static func bytes(of number: UInt64) -> [UInt8] {
+    package static func bytes(of number: UInt64) -> [UInt8] {
         withUnsafeBytes(of: number.bigEndian) { Array($0) }
     }
 

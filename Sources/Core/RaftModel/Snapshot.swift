@@ -2,21 +2,25 @@ public import ProtoWire
 
 /// The voters at a point in the log.
 ///
-///     1 member varint, repeated, unpacked
+///     1 member varint, repeated, unpacked | 2 learner, the same
 ///
 /// Source: raftpb.ConfState, `docs/reference/disk-format.md` §3. Fields that 3.x added (§7) are
-/// skipped.
+/// skipped in decoding, because the state names the learners.
 public struct ConfState: WireCodable, Equatable {
     public var members: [MemberID]
+    /// Set only for an etcd 3, which ignores a snapshot that does not name it.
+    package var etcdLearners: [MemberID] = []
 
     public init(members: [MemberID] = []) { self.members = members }
 
     public func encodedSize(_ dialect: WireDialect) -> Int {
         members.reduce(0) { $0 + WireSize.varintField(1, $1.rawValue) }
+            + etcdLearners.reduce(0) { $0 + WireSize.varintField(2, $1.rawValue) }
     }
 
     public func encode(into writer: inout WireWriter, _ dialect: WireDialect) {
         for member in members { writer.varintField(1, member.rawValue) }
+        for learner in etcdLearners { writer.varintField(2, learner.rawValue) }
     }
 
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> ConfState {

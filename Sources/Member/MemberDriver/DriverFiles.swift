@@ -1,3 +1,4 @@
+import Cluster
 import EtcdFiles
 import MemberEngine
 import Platform
@@ -97,14 +98,26 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     // MARK: From a leader
 
-    /// Saves the snapshot that an etcd 2.x leader sent inside its message as a file.
+    /// Saves the snapshot that an etcd sent inside its message as a file.
+    ///
+    /// - Parameter v3: an etcd 3 has sent this database, too. Its file is removed.
     func importEtcdSnapshot(
-        _ snapshot: Snapshot, createdAt: Int64, clusterTime: Int64
+        _ snapshot: Snapshot, v3: (database: IncomingDatabase<Disk>, release: EtcdRelease)? = nil,
+        createdAt: Int64, clusterTime: Int64
     ) throws -> ReceivedSnapshot {
+        defer { v3?.database.abandon() }
         var image = try MainHeap.run(named: "kvd-build") {
             try snapshot.data.withUnsafeBytes {
                 try EtcdSnapshot.decodeStore($0, snapshot.metadata)
             }
+        }
+        if let (database, release) = v3 {
+            let storage = directory.storage
+            let contents = try MainHeap.run(named: "kvd-build") {
+                try DatabaseContents(database.path, storage: storage)
+            }
+            image.v3 = contents.view(after: image.index, release: release)
+            database.abandon()
         }
         image.clusterTime = clusterTime
         let urgency = SnapshotUrgency()

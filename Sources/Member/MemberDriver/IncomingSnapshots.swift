@@ -18,6 +18,8 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         var isRecovering = true
         /// Durable, and waiting for the leader's message.
         var arrived: [ArrivedSnapshot] = []
+        var arrivedDatabases: [IncomingDatabase<Disk>] = []
+        var databaseCount = 0
         /// This member's own keys, while a file is being written.
         var ownKeys: ReadView?
         /// See `Engine.roomForSnapshot`.
@@ -150,6 +152,22 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         _ = state.withLock { state in
             state.arrived.append(snapshot)
             return state.end(name)
+        }
+    }
+
+    /// Starts the database that an etcd 3 sends behind its snapshot's message.
+    package func takeDatabase(_ metadata: SnapshotMetadata) -> IncomingDatabase<Disk> {
+        let number = state.withLock { exchange(&$0.databaseCount, with: $0.databaseCount + 1) }
+        let path = "\(directory.path)/received-\(number).db.tmp"
+        return IncomingDatabase(metadata, at: path, storage: directory.storage) { [self] database in
+            state.withLock { $0.arrivedDatabases.append(database) }
+        }
+    }
+
+    func takeArrivedDatabase(_ metadata: SnapshotMetadata) -> IncomingDatabase<Disk>? {
+        state.withLock { state in
+            let place = state.arrivedDatabases.firstIndex { $0.metadata == metadata }
+            return place.map { state.arrivedDatabases.remove(at: $0) }
         }
     }
 

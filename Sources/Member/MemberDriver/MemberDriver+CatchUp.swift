@@ -10,6 +10,11 @@ extension MemberDriver {
     private typealias LogRead = (entries: [Entry], previousTerm: UInt64, cursor: LogCursor<IO.Disk>)
 
     func readLog(_ wanted: Raft.EntriesWanted) {
+        // The first entries may be of an older etcd, and end a later one.
+        guard wanted.first > 1 || !isEtcd3(wanted.member) else {
+            engine.entriesUnavailable(wanted, isDamaged: false)
+            return needsTurn()
+        }
         let files = files
         let cursor =
             feeds.cursor(of: wanted.member)

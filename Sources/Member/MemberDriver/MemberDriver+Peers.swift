@@ -22,8 +22,9 @@ extension MemberDriver {
         self.abilities[member] = abilities
         engine.setIsKvd(member, abilities.isKvd)
         engine.setOrdersProposals(member, abilities.ordersProposals)
-        engine.setSupportsV3(member, abilities.supportsV3, byteNames: abilities.keepsByteNames)
-        noteV3(abilities.supportsV3, of: member)
+        engine.setSupportsV3(
+            member, abilities.supportsV3,
+            byteNames: abilities.keepsByteNames || abilities.release != nil)
         engine.setToleratesExpirySteps(member, abilities.toleratesExpirySteps)
         if !abilities.isKvd, knownKvds.remove(member) != nil {
             log.warning(
@@ -41,17 +42,17 @@ extension MemberDriver {
     /// others' states by one without v3 data. So it gets no message, and none of its own counts.
     func isExcluded(_ member: MemberID) -> Bool { membersWithoutV3.contains(member) }
 
-    private func noteV3(_ isSupported: Bool, of member: MemberID) {
-        guard !isSupported else {
-            membersWithoutV3.remove(member)
-            return
+    private func updateExclusions() {
+        let unable = abilities.filter { !(isBesideEtcd3 ? $1.canShareLog : $1.supportsV3) }.keys
+        let known = exchange(&membersWithoutV3, with: Set(unable))
+        guard excludesMembers else { return }
+        let reason =
+            isBesideEtcd3
+            ? "no etcd \(EtcdRelease.supportedText), or an older kvd, and cannot share this log"
+            : "an older kvd or an etcd 2, and cannot hold this cluster's v3 data"
+        for member in membersWithoutV3.subtracting(known).subtracting(engine.membership.removed) {
+            log.error("member \(member) is \(reason): it takes no part until it runs this kvd")
         }
-        guard membersWithoutV3.insert(member).inserted, excludesMembers else { return }
-        log.error(
-            """
-            member \(member) is an older kvd or an etcd 2, and cannot hold this cluster's v3 data: \
-            it takes no part until it runs this kvd
-            """)
     }
 
     /// Called while messages to `member` get lost.
@@ -79,9 +80,12 @@ extension MemberDriver {
         for member in membership.listed where member.id != ownID {
             if abilities[member.id]?.isKvd ?? false { knownKvds.insert(member.id) }
         }
+        updateRelease()
+        updateExclusions()
         let areKvd = membership.ids.allSatisfy { $0 == ownID || knownKvds.contains($0) }
         // A joining member does not know the others before it has the log.
-        engine.setAllMembersAreKvd(areKvd && !membership.ids.isEmpty)
+        // An etcd 3 has the same features of Raft as a kvd.
+        engine.setAllMembersAreKvd((areKvd && !membership.ids.isEmpty) || engine.state.sharesLog)
         if knownKvds != notedKvds { noteKvds() }
     }
 

@@ -24,8 +24,20 @@ extension MemberDriver {
         files.incoming.setRoom(bytes: engine.roomForSnapshot)
     }
 
+    typealias SnapshotLoad = @Sendable () throws -> ReceivedSnapshot
+
     /// - Parameter metadata: of a verified file.
     func reload(_ metadata: SnapshotMetadata, of message: Message) {
+        let snapshots = files.snapshots
+        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
+        reload(metadata, of: message) {
+            let loaded = try snapshots.load(name)
+            return ReceivedSnapshot(
+                metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes)
+        }
+    }
+
+    func reload(_ metadata: SnapshotMetadata, of message: Message, by job: @escaping SnapshotLoad) {
         advance()
         defer { needsTurn() }
         // The leader sends another one when it hears how far this member's log goes.
@@ -47,41 +59,18 @@ extension MemberDriver {
             old.free()
             Heap.trim()
         } then: { [weak self] in
-            self?.load(metadata, of: message, usedMax: usedMax ?? .max, pausesLeft: Self.pausesMax)
+            self?.load(job, of: message, usedMax: usedMax ?? .max, pausesLeft: Self.pausesMax)
         }
     }
 
     private func load(
-        _ metadata: SnapshotMetadata, of message: Message, usedMax: Int, pausesLeft: Int
+        _ job: @escaping SnapshotLoad, of message: Message, usedMax: Int, pausesLeft: Int
     ) {
         guard engine.memory.use?.usedBytes ?? 0 <= usedMax || pausesLeft == 0 else {
             return io.wait(Self.pause) { [weak self] in
-                self?.load(metadata, of: message, usedMax: usedMax, pausesLeft: pausesLeft - 1)
+                self?.load(job, of: message, usedMax: usedMax, pausesLeft: pausesLeft - 1)
             }
         }
-        let snapshots = files.snapshots
-        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
-        io.run(.takeSnapshot) {
-            Result { () throws(SnapshotLoadError) in try snapshots.load(name) }
-        } then: { [weak self] result in
-            self?.loaded(result, metadata, of: message)
-        }
-    }
-
-    private func loaded(
-        _ result: Result<LoadedSnapshot, SnapshotLoadError>, _ metadata: SnapshotMetadata,
-        of message: Message
-    ) {
-        engine.snapshotSender = .none
-        switch result {
-        case .success(let loaded):
-            passToRaft(
-                ReceivedSnapshot(
-                    metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes),
-                message)
-        case .failure(let error):
-            log.error("the snapshot of leader \(message.from) is not taken: \(error)")
-            needsTurn()
-        }
+        importSnapshot(of: message, by: job)
     }
 }

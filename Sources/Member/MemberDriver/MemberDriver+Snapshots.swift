@@ -99,6 +99,10 @@ extension MemberDriver {
     /// An interrupted transfer continues with the same file, if that is new enough.
     func send(_ wanted: [Raft.SnapshotWanted]) {
         for wanted in wanted {
+            if isEtcd3(wanted.member) {
+                sendDatabase(to: wanted.member)
+                continue
+            }
             // etcd's form has no room for the v3 state.
             let takesFiles =
                 engine.state.usesV3 || abilities[wanted.member]?.takesSnapshotFiles ?? false
@@ -186,6 +190,9 @@ extension MemberDriver {
     /// snapshot is inside the message.
     func receiveSnapshot(_ message: Message) {
         guard let snapshot = message.snapshot else { return drop(message) }
+        if let database = files.incoming.takeArrivedDatabase(snapshot.metadata) {
+            return receive(database, snapshot, of: message)
+        }
         guard snapshot.data.isEmpty else { return importEtcdSnapshot(snapshot, of: message) }
         guard let arrived = files.incoming.takeArrived(snapshot.metadata) else {
             return drop(message)
@@ -204,21 +211,26 @@ extension MemberDriver {
         // A repeated snapshot can be ignored while the first is being written. The leader sends
         // another one when it hears how far this member's log goes.
         guard engine.snapshotSender != message.from else { return }
+        guard !engine.state.sharesLog else { return drop(message) }
+        let (files, createdAt) = (files, io.clocks.wall)
+        // An etcd's snapshot has no time. This member's last SYNC is not later than the snapshot's.
+        let clusterTime = engine.state.clock.synced ?? 0
+        importSnapshot(of: message) {
+            try files.importEtcdSnapshot(snapshot, createdAt: createdAt, clusterTime: clusterTime)
+        }
+    }
+
+    /// Passes the message to Raft when `job` has brought its state.
+    func importSnapshot(of message: Message, by job: @escaping SnapshotLoad) {
         engine.snapshotSender = message.from
         importCount += 1
         files.urgency.hurry()
         var bare = message
         bare.snapshot?.data = []
-        let (files, createdAt, number, told) = (files, io.clocks.wall, importCount, bare)
-        // An etcd's snapshot has no time. This member's last SYNC is not later than the snapshot's.
-        let clusterTime = engine.state.clock.synced ?? 0
         io.run(.takeSnapshot) {
-            Result {
-                try files.importEtcdSnapshot(
-                    snapshot, createdAt: createdAt, clusterTime: clusterTime)
-            }
-        } then: { [weak self] result in
-            self?.imported(result, told, number: number)
+            Result { try job() }
+        } then: { [weak self, bare, number = importCount] result in
+            self?.imported(result, bare, number: number)
         }
     }
 
@@ -231,6 +243,7 @@ extension MemberDriver {
         case .success(let taken): passToRaft(taken, message)
         case .failure(let error):
             log.error("the snapshot of leader \(message.from) is not taken: \(error)")
+            needsTurn()
         }
     }
 

@@ -1,6 +1,7 @@
 import Cluster
 package import MemberEngine
 import Logging
+import Platform
 import Raft
 package import RaftModel
 import StateMachine
@@ -69,6 +70,13 @@ package final class MemberDriver<IO: MemberIO> {
     /// The members whose `abilities` lack v3: see `isExcluded`. Each turn asks for them.
     var membersWithoutV3: Set<MemberID> = []
 
+    // MARK: A log that is shared with etcd 3
+
+    package weak var etcdIO: (any EtcdPeerIO)?
+    var dialect: Etcd3Dialect
+    /// Set by `stopUnlessRepairable`.
+    var hasGivenUp = false
+
     /// Set during a clean stop.
     var retirement: Retirement?
 
@@ -80,6 +88,8 @@ package final class MemberDriver<IO: MemberIO> {
     ) {
         (self.engine, self.files, self.io) = (engine, files, io)
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
+        dialect = Etcd3Dialect(
+            refusalPause: 3 * engine.configuration.heartbeatInterval.inNanoseconds)
         takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.usesV3)
     }
 
@@ -101,6 +111,8 @@ package final class MemberDriver<IO: MemberIO> {
         if takeover != nil { continueTakeover(before: []) }
         // Further members may follow as the end of the log is applied.
         peersChanged()
+        // The tools learn from a snapshot that the log is shared.
+        if isBesideEtcd3, engine.snapshotIndex == 0 { engine.wantSnapshot(always: true) }
         recoverPartialSnapshot()
         sweepVolume()
         needsTurn()
@@ -117,6 +129,7 @@ package final class MemberDriver<IO: MemberIO> {
         sweepVolumeIfDue()
         engine.tick()
         lookForEtcd3()
+        if isBesideEtcd3 { stopUnlessRepairable() }
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
         needsTurn()
@@ -125,7 +138,10 @@ package final class MemberDriver<IO: MemberIO> {
     /// Takes messages from other members.
     package func receive(_ messages: [Message]) {
         advance()
-        let messages = excludesMembers ? messages.filter { !isExcluded($0.from) } : messages
+        var messages = excludesMembers ? messages.filter { !isExcluded($0.from) } : messages
+        if isBesideEtcd3 {
+            messages = messages.compactMap { Etcd3Dialect.incoming($0, term: engine.term) }
+        }
         for message in messages where message.kind == .snapshot { receiveSnapshot(message) }
         engine.receive(messages)
         needsTurn()
@@ -187,6 +203,7 @@ package final class MemberDriver<IO: MemberIO> {
         // The peers are next, because their answers commit the entries. Messages go out before the
         // members change, so that a removed member still gets the last ones.
         if excludesMembers { effects.messages.removeAll { isExcluded($0.to) } }
+        if isBesideEtcd3 { effects.messages = translateForEtcds(effects.messages) }
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }
         io.deliver(answers: effects.answers, changes: effects.changes)
@@ -251,7 +268,10 @@ package final class MemberDriver<IO: MemberIO> {
     }
 
     private func askVersions() {
-        let others = engine.membership.members.filter { $0.id != ownID }
+        let membership = engine.membership
+        let others = (isBesideEtcd3 ? membership.listed : membership.members).filter {
+            $0.id != ownID
+        }
         io.askVersions(of: others) { [weak self] versions in
             guard let self else { return }
             advance()

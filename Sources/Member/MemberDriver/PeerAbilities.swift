@@ -1,3 +1,5 @@
+package import Cluster
+
 /// The abilities that another member has told.
 package struct PeerAbilities: Equatable, Sendable {
     /// Has the features of every released kvd. False for an etcd.
@@ -12,6 +14,16 @@ package struct PeerAbilities: Equatable, Sendable {
     package var takesSnapshotFiles: Bool
     /// Takes ordered proposals when it leads.
     package var ordersProposals: Bool
+    /// Can share a log with etcd 3. False for a kvd before 0.4.
+    package var sharesLogs = false
+    /// The version in its headers, which a response to a POST lacks. A kvd names its
+    /// `SharedLog.release` there.
+    package var version: SemanticVersion?
+
+    var release: EtcdRelease? { version.flatMap(EtcdRelease.init) }
+
+    /// Whether it can be a member while the log is shared with etcd 3.
+    var canShareLog: Bool { isKvd ? sharesLogs : version == nil || release != nil }
 
     package init(isKvd: Bool, takesSnapshotFiles: Bool, ordersProposals: Bool) {
         (self.ordersProposals, supportsV3) = (ordersProposals, isKvd)

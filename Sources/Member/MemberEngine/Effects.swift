@@ -74,6 +74,8 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case otherHistory(leader: MemberID, index: UInt64)
     /// A majority runs etcd 3, and takes writes without this member.
     case majorityRunsEtcd3
+    /// This member needs its state or log repaired, which an etcd that leads cannot do.
+    case notRepairedByEtcd
 
     package var description: String {
         switch self {
@@ -84,6 +86,12 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
         case .majorityRunsEtcd3:
             "a majority of the members runs etcd 3, and goes on without this member. "
                 + ClusterVersion.etcd3Refusal
+        case .notRepairedByEtcd:
+            """
+            this member's data differ from the cluster's or are damaged, and its leader is an \
+            etcd, which cannot repair them. Remove this member, and add it again with an empty \
+            data dir
+            """
         case .otherHistory(let leader, let index):
             """
             this member has applied entries up to \(index) that leader \(leader) does not have, \

@@ -19,6 +19,8 @@ extension Engine {
     /// Whether features that only kvds understand are in use.
     package var allMembersAreKvd: Bool { raft.features == .kvd }
 
+    package func isKvd(_ member: MemberID) -> Bool { raft.isKvd(member) }
+
     /// Whether this leader has applied an entry of its own term. Only then does it know everything
     /// that earlier leaders committed.
     var isEstablishedLeader: Bool { raft.isLeader && state.appliedTerm == raft.term }
@@ -68,6 +70,8 @@ extension Engine {
     package var isDiskStalled: Bool { raft.isDiskStalled }
     /// The store is being replaced by the leader's, because it is damaged or has made room for it.
     package var needsStateTransfer: Bool { raft.needsStateTransfer }
+    /// Whether the log lost entries that are not restored yet.
+    package var isRejoining: Bool { raft.isRejoining }
     /// No request is answered until the store is replaced.
     package var isDamaged: Bool { needsStateTransfer && !hasDroppedSoundKeys }
 
@@ -115,6 +119,7 @@ extension Engine {
     /// Whether `clusterTime` is exact enough to compute an expiration.
     var isTimeKnown: Bool {
         guard raft.leader != .none, !leaders.mayBeDeposed(now: now) else { return false }
+        guard state.etcdRelease == nil else { return true }
         return (raft.isLeader ? state.clock.term : followerClock.knownTerm) == raft.term
     }
 

@@ -57,6 +57,7 @@ package final class Engine {
     private(set) var disk: DiskHealth
     package private(set) var memory: MemoryHealth
     package private(set) var v3: V3Duties
+    private var sharing: SharedLogDuties
 
     /// Applies nothing yet. The first pump applies the entries that are known to be committed.
     ///
@@ -99,6 +100,7 @@ package final class Engine {
         disk = DiskHealth(configuration)
         memory = MemoryHealth(configuration)
         v3 = V3Duties(configuration, now: monotonic, wall: wall)
+        sharing = SharedLogDuties(configuration)
         updateMembership()
         switch replayed?.stop {
         case .removed?: stopServing(.removedFromCluster)
@@ -144,6 +146,8 @@ extension Engine {
         // Queued writes are in no log, so their clients can safely turn to another member.
         if isDiskStalled, !isLeader { giveUp(proposals.removeQueued(), .diskStalled) }
         leaderClock.readWallClock(wallNow, now: now)
+        // Each etcd goes by its own wall clock.
+        if state.etcdRelease != nil { state.clock.heardLeader(wallNow, since: now) }
         requestReadIndices(.overdue)
         askForTime()
         performDuties()
@@ -271,10 +275,10 @@ extension Engine {
     }
 
     private func performDuties() {
-        v3.proposeAdoption(&raft, state)
+        sharing.proposeAdoption(&raft, state, isAlone: isAlone)
         if publication.isDue, leader != .none, isMember {
             proposals.add(
-                publication.begin(configuration, membership), owner: .publication, now: now)
+                publication.begin(configuration, state), owner: .publication, now: now)
         }
         let isLeading = isEstablishedLeader
         if isLeading { syncIfDue() }
@@ -282,6 +286,8 @@ extension Engine {
     }
 
     private func syncIfDue() {
+        guard sharing.takesV2Entries(state), state.etcdRelease == nil || state.hasExpirations
+        else { return }
         let isNeeded = state.hasExpirations || !allMembersAreKvd || state.clock.term != term
         guard
             expirySteps.isNextDue(applied: appliedIndex)
@@ -289,6 +295,10 @@ extension Engine {
         else { return }
         let sync = leaderClock.sync(
             &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow)
+        guard state.etcdRelease == nil else {
+            state.clock.heardLeader(wallNow, since: now)
+            return proposeAtOnce(.sync(time: wallNow, WallStamp(offset: 0, bound: nil)))
+        }
         proposeAtOnce(expirySteps.divide(sync, state, index: lastLogIndex + 1, term: term))
     }
 
@@ -316,6 +326,7 @@ extension Engine {
             let askedAt = followerClock.askedAt(answeredBy: answer, now: now)
         else { return }
         catchingUp.learnt(answer.index)
+        guard state.etcdRelease == nil else { return }
         if followerClock.read(answer, askedAt: askedAt, into: &state.clock, now: now), !isTimeKnown
         {
             proposeMark()
@@ -323,7 +334,9 @@ extension Engine {
     }
 
     private func proposeMark() {
-        guard followerClock.beginMark(&state.clock, term: term, now: now, wall: wallNow) else {
+        guard state.etcdRelease == nil, sharing.takesV2Entries(state),
+            followerClock.beginMark(&state.clock, term: term, now: now, wall: wallNow)
+        else {
             return
         }
         proposeAtOnce(.barrier, owner: .timeMark(askedAt: now))
@@ -338,6 +351,9 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
+        if state.sharesLog, let refusal = sharing.refusal(of: proposal, state) {
+            return refuse(ticket, refusal)
+        }
         let demand: MemoryDemand?
         do throws(Refusal) { demand = try memory.judge(proposal, in: state, &proposals) } catch {
             return refuseWrite(ticket, error)
@@ -370,7 +386,8 @@ extension Engine {
         if let refusal = refusalOfProposals { return giveUp([owner], refusal) }
         do throws(MembershipError) {
             let command = try learners.command(
-                for: change, ticket: ticket, membership, areSupported: allMembersAreKvd)
+                for: change, ticket: ticket, membership,
+                areSupported: allMembersAreKvd && !state.sharesLog)
             if let command { return proposals.add(command, owner: owner, now: now) }
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
@@ -557,7 +574,8 @@ extension Engine {
     }
 
     private func heard(from member: MemberID) {
-        guard !leaders.isReachable(member), !membership.removed.contains(member) else { return }
+        guard !leaders.isReachable(member), member != .none, !membership.removed.contains(member)
+        else { return }
         leaders.heard(from: member)
     }
 
@@ -602,6 +620,9 @@ extension Engine {
 
     /// Takes the other members' answers to `GET /version`, or nil for those that did not answer.
     package func versionsLearnt(_ others: [MemberID: MemberVersions?]) {
+        if isEstablishedLeader, let step = SharedLogDuties.announcement(for: others, state) {
+            return proposeAtOnce(.announce(step))
+        }
         guard isEstablishedLeader, !state.awaitsAdoption,
             let command = versions.decide(current: clusterVersion, others: others)
         else { return }
@@ -624,6 +645,36 @@ extension Engine {
         confChanges.add(change, id: proposals.nextID(for: .promotion(change.member), now: now))
         log.info("member \(change.member) has the log: it is to vote from now on")
     }
+}
+
+// MARK: - A log that is shared with etcd 3
+
+extension Engine {
+    /// Applies entries as `lowest` does from now on. The state must await its adoption.
+    package func shareLog(with lowest: EtcdRelease, highest: EtcdRelease?) {
+        sharing.highestRelease = highest
+        guard state.etcdRelease != lowest else { return }
+        state.shareLog(with: lowest)
+        log.notice("this member shares the log with etcd \(lowest), and follows its rules")
+        wantSnapshot(always: true)
+    }
+
+    /// Lets a leader adopt the log by itself, unless the cluster has run beside etcds.
+    package func setIsWithoutEtcd(_ isWithout: Bool) { sharing.isWithoutEtcd = isWithout }
+
+    /// Proposes to end the sharing. The entry may get lost. Returns why it is refused, or nil.
+    package func adoptLog() -> Refusal? { refusalOfProposals ?? sharing.adopt(&raft, state) }
+
+    /// Promotes a learner for an etcd that follows this leader. The change may get lost.
+    package func promoteForEtcd(_ id: MemberID) { try? raft.propose(.promoting(id)) }
+
+    /// Raises the alarm CORRUPT for a member whose keys differ from those of a majority.
+    package func accuse(_ member: MemberID) {
+        proposals.add(.v3(.corruption(of: member)), now: now)
+    }
+
+    /// A majority has other keys than this member.
+    package func stateDiffers() { if !needsStateTransfer { requestStateTransfer() } }
 }
 
 // MARK: - Disk and snapshots
@@ -860,7 +911,11 @@ extension Engine {
             compareAtStart(isFirst: report.isInquiryOfFirstStart)
         case .hashReported(let report): compareHash(report)
         // The members have read different files, so they compare their states at once.
-        case .etcdDataAdopted: compareAtStart(isFirst: true)
+        case .etcdDataAdopted:
+            // An announcement after the adoption has no effect.
+            publication.giveUp()
+            effects.peersChanged = true
+            compareAtStart(isFirst: true)
         case .leaseChanged(let id): v3.leaseChanged(id, raft, state, now: now)
         case .learner(let id, .success(let effect)):
             updateMembership()
@@ -948,7 +1003,7 @@ extension Engine {
     /// etcd 2.3 takes a report for a SYNC, and has no hash. So only a majority of kvds compares.
     private func proposeHash(_ report: HashReport) {
         let voters = membership.ids
-        guard configuration.verifyEntryCount > 0, voters.count > 1,
+        guard configuration.verifyEntryCount > 0, voters.count > 1, !state.sharesLog,
             voters.count(where: { $0 == memberID || raft.isKvd($0) }) > voters.count / 2
         else { return }
         proposals.add(.reportHash(report), now: now)

@@ -57,6 +57,10 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case memberUnheard(String)
     /// A name is not UTF-8, and that member would apply the command differently.
     case memberLacksByteNames(MemberID)
+    /// The log is shared with etcds that may not take a v2 entry. Nothing was written.
+    case v2BesideEtcd
+    /// The shared log cannot be adopted, because that member is not known to be a kvd.
+    case memberIsNoKvd(MemberID)
 
     /// The `cause` of the error 300 that clients see, with etcd's texts where it has one.
     package var description: String {
@@ -119,6 +123,13 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             etcdserver: the first v3 write needs all members, and member \(member) does not \
             answer; start it, or remove it
             """
+        case .v2BesideEtcd:
+            """
+            etcdserver: this cluster shares its log with etcd 3, so v2 writes need etcd 3.5 and \
+            --enable-v2; or replace all etcds, and run kvctl cluster adopt
+            """
+        case .memberIsNoKvd(let member):
+            "etcdserver: member \(member) is an etcd or was never heard; replace or remove it first"
         case .memberLacksByteNames(let member):
             """
             a name is not UTF-8, and member \(member) has not announced that it takes such names. \

@@ -95,8 +95,7 @@ package struct EtcdImport {
         let index = contents.consistentIndex
         let (keys, doubts) = rewound(contents, storage)
         for doubt in doubts { state.etcdReplay.note(doubt.kind, at: doubt.index) }
-        let view = V3View(
-            keys: keys, users: contents.users, skipsThrough: max(1, index, base.index))
+        let view = contents.view(after: base.index, keys: keys)
         state.importEtcdData(view, missed: missed.filter { $0.index > index })
     }
 

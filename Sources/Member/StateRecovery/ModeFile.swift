@@ -34,10 +34,16 @@ package struct ModeFile<IO: FileStorage>: Sendable {
     /// Replaces the file, durably. A crash leaves either the old or the new one.
     package func save(_ new: EtcdMode.Record) throws(StorageError) {
         guard new != record else { return }
-        let file = try storage.open("\(path).tmp", for: .replacing)
-        try file.write(Array("\(new)\n".utf8), at: 0)
+        try storage.replaceText(at: path, with: "\(new)\n")
+    }
+}
+
+extension FileStorage {
+    func replaceText(at path: String, with text: String) throws(StorageError) {
+        let file = try open("\(path).tmp", for: .replacing)
+        try file.write(Array(text.utf8), at: 0)
         try file.sync()
-        try storage.rename("\(path).tmp", to: path)
-        try storage.syncDirectory(parentPath(of: path))
+        try rename("\(path).tmp", to: path)
+        try syncDirectory(parentPath(of: path))
     }
 }

@@ -129,6 +129,7 @@ package struct Recovery<IO: FileStorage> {
         if log.report.writer != .kvd { describeEtcd(options.logger) }
         let isImporting = try EtcdImport.run(
             into: state, isSnapshotOwn: hasOwnSnapshot, directory, options.logger)
+        try recallSharedLog(directory)
         let tail = isImporting ? KeptTail(entryCount: 0) : options.keptTail
         try replay(directory.storage, keeping: tail, options)
         if isImporting { try saveImport(directory, options) }
@@ -138,6 +139,14 @@ package struct Recovery<IO: FileStorage> {
         }
         if options.forcesNewCluster { try forceNewCluster(in: directory, options.logger) }
         recallVote()
+    }
+
+    /// A snapshot's release goes first, because the entries after it were applied by its rules.
+    private func recallSharedLog(_ directory: DataDirectory<IO>) throws(RecoveryError) {
+        guard state.etcdRelease == nil, state.awaitsAdoption || EtcdImport.isOpen(for: state)
+        else { return }
+        let file = SharedLogFile(in: directory.memberPath, storage: directory.storage)
+        if let release = try file.read() { state.shareLog(with: release) }
     }
 
     private mutating func replay(

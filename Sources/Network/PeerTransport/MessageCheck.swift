@@ -24,6 +24,17 @@ enum MessageCheck: Equatable {
         default: return .deliver
         }
     }
+
+    /// An etcd 3 that has ceased to lead passes requests on under their first sender's id. A read
+    /// is dropped, because its sender asks again.
+    static func passedOn(_ message: Message, by peer: MemberID) -> Message? {
+        guard message.from != peer, message.kind == .propose || message.kind == .readIndex else {
+            return message
+        }
+        var own = message
+        own.from = peer
+        return message.kind == .propose ? own : nil
+    }
 }
 
 /// Why a message was refused.

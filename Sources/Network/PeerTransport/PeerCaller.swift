@@ -10,6 +10,7 @@ struct PeerCaller: Equatable {
     /// `X-Server-From`.
     var member: MemberID?
     var features: PeerFeatures
+    var version: SemanticVersion?
     /// `X-PeerURLs`; those that cannot be parsed are left out.
     var urls: [EndpointURL]
 
@@ -22,6 +23,7 @@ struct PeerCaller: Equatable {
     init(_ headers: HTTPHeaders) {
         member = headers.first(name: PeerHeader.from).flatMap { MemberID(hex: $0) }
         features = PeerFeatures(header: headers.first(name: PeerFeatures.headerName))
+        version = headers.serverVersion
         urls = (headers.first(name: PeerHeader.urls) ?? "").split(separator: ",").compactMap {
             try? EndpointURL(String($0))
         }
@@ -38,6 +40,12 @@ enum PeerHeader {
     static let minimumVersion = "X-Min-Cluster-Version"
     static let to = "X-Raft-To"
     static let urls = "X-Peerurls"
+}
+
+extension HTTPHeaders {
+    var serverVersion: SemanticVersion? {
+        first(name: PeerHeader.version).flatMap { SemanticVersion($0) }
+    }
 }
 
 extension TransportConfiguration {

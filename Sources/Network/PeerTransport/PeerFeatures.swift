@@ -37,9 +37,12 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     /// Keeps the bytes of v3 users' and roles' names that are not UTF-8.
     package static let byteNames = PeerFeatures(rawValue: 1 << 20)
 
+    /// Can share a log with etcd 3, and waits for its adoption.
+    package static let sharedLog = PeerFeatures(rawValue: 1 << 21)
+
     /// Everything that this version supports.
     package static let supported = baseline.union([
-        .orderedProposals, .expirySteps, .v3, .byteNames,
+        .orderedProposals, .expirySteps, .v3, .byteNames, .sharedLog,
     ])
 
     /// A member with these features counts as a kvd. The set never grows, so that all released
@@ -55,7 +58,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
         ("prevote", .preVote), ("checkquorum", .checkQuorum), ("readindex", .readIndex),
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
         ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
-        ("v3", .v3), ("bytenames", .byteNames),
+        ("v3", .v3), ("bytenames", .byteNames), ("sharedlog", .sharedLog),
     ]
 
     /// Reads the header's value. nil, for a missing header, gives no features.

@@ -12,12 +12,15 @@ internal import TextFormats
 extension PeerLink {
     // MARK: Dialled streams
 
-    func opened(_ dialer: StreamDialer, _ features: PeerFeatures, at url: EndpointURL) {
+    func opened(
+        _ dialer: StreamDialer, _ features: PeerFeatures, _ version: SemanticVersion?,
+        at url: EndpointURL
+    ) {
         // Bitnami's start script waits for these words of etcd.
         transport.logger.info(
             "established TCP streaming connection with remote peer \(id) (\(dialer.kind.rawValue))")
         urls.worked(url)
-        learn(features)
+        learn(features, version)
         setActive()
     }
 
@@ -37,6 +40,10 @@ extension PeerLink {
                 trying again until it does
                 """)
         // Only an etcd 3 asks for a higher version than kvd's.
+        case .mismatch("incompatible version")
+        where configuration.compatibility.acceptsEtcd3 && !transport.isBesideEtcd3:
+            transport.logger.warning(
+                "peer \(id) at \(url) runs etcd 3: waiting until it tells its release")
         case .mismatch("incompatible version"):
             transport.logger.error(
                 """
@@ -72,7 +79,8 @@ extension PeerLink {
         sentMessages.left(MessageKinds(message.kind), by: .post, after: latency)
         statistics.sentBytes += UInt64(message.encodedSize)
         if message.kind == .snapshot { finishSnapshot(true) }
-        learn(features)
+        // The response has no version.
+        learn(features, self.features == features ? version : nil)
         setActive()
     }
 
@@ -91,13 +99,13 @@ extension PeerLink {
 
     // MARK: Features and liveness
 
-    func learn(_ new: PeerFeatures) {
+    func learn(_ new: PeerFeatures, _ newVersion: SemanticVersion?) {
         isIdentified = true
-        guard features != new else { return }
-        features = new
+        guard features != new || version != newVersion else { return }
+        (features, version) = (new, newVersion)
         statistics.features = new
         // Reported for an etcd, too. It may be known as a kvd from before a restart.
-        transport.learnt(new, of: id)
+        transport.learnt(new, version, of: id)
     }
 
     /// Ends the delay before the next dial, as the peer has just connected.

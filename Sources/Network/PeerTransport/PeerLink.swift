@@ -1,4 +1,5 @@
 internal import Addresses
+internal import Cluster
 internal import Logging
 internal import LogOutput
 internal import NIOCore
@@ -15,7 +16,7 @@ internal import Sockets
 ///
 /// A message that finds a full queue is dropped. Raft learns that the peer is unreachable, and
 /// sends it again. Kinds and contexts that etcd 2.x does not know are sent only to a peer that is
-/// known to be a kvd.
+/// known to be a kvd, or in a cluster of etcd 3.
 final class PeerLink {
     let id: MemberID
     /// False for a sender that this member's log does not know. It gets POSTs only.
@@ -26,6 +27,7 @@ final class PeerLink {
     var sentMessages = SentMessages()
     /// nil until the peer's first answer or request.
     var features: PeerFeatures?
+    var version: SemanticVersion?
     /// Whether `features` were received since a connection was last lost. An etcd may have been
     /// started on the same data meanwhile.
     var isIdentified = false
@@ -35,6 +37,7 @@ final class PeerLink {
     private(set) lazy var appendDialer = StreamDialer(.append, self)
     private(set) lazy var messageDialer = StreamDialer(.message, self)
     private lazy var posts = PostSender(self)
+    private(set) lazy var calls = CallPool(self)
     private var hasDropped = false
     var nextProbeAt: NIODeadline
     private(set) var isStopped = false
@@ -62,6 +65,7 @@ final class PeerLink {
         isStopped = true
         appendDialer.stop()
         messageDialer.stop()
+        calls.stop()
         for message in posts.stop() where message.kind == .snapshot { finishSnapshot(false) }
         appendStream?.end()
         messageStream?.end()
@@ -91,7 +95,7 @@ final class PeerLink {
     /// Sends `message`. On a stream it leaves with the next `flush`.
     func add(_ message: Message) {
         var message = message
-        if !isKvd {
+        if !isKvd, !transport.isBesideEtcd3 {
             guard !message.kind.isKvds else { return }
             message.context = []
         }
@@ -189,6 +193,7 @@ final class PeerLink {
             if !isAlive { stream.abort() }
         }
         posts.tick(now: now)
+        calls.tick(now: now)
         guard isMember else { return }
         appendDialer.tick(now: now, silenceMax: timing.silenceMax)
         messageDialer.tick(now: now, silenceMax: timing.silenceMax)

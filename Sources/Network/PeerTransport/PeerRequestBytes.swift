@@ -50,7 +50,7 @@ package final class PeerRequestBytes {
         func unreachable(_ peer: MemberID) {}
         func snapshotFinished(_ peer: MemberID, succeeded: Bool) {}
         func removedFromCluster() {}
-        func learnt(_ features: PeerFeatures, of peer: MemberID) {}
+        func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID) {}
         func standing(of member: MemberID) -> PeerStanding { standings[member] ?? .unknown }
     }
 }

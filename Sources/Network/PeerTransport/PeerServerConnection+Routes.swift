@@ -29,8 +29,28 @@ extension PeerServerConnection {
             return planGet(head, .traffic)
         case "/members": return planGet(head, .members)
         case "/version": return planGet(head, .version)
-        default: return .refuse(.error(.notFound, "404 page not found"))
+        case _ where path == SnapshotTransfer.etcdPath && rules.isBesideEtcd3:
+            guard head.method == .POST else { return .refuse(.methodNotAllowed(.POST)) }
+            return refusal(head.headers, rules).map { .refuse(withCluster($0, rules)) }
+                ?? .snapshot(
+                    SnapshotRequest(bodyBytes: 0, identity: "", offset: 0, isOfEtcd3: true))
+        default:
+            if rules.isBesideEtcd3, let call = EtcdCall(path: path) {
+                return plan(call, head, rules)
+            }
+            return .refuse(.error(.notFound, "404 page not found"))
         }
+    }
+
+    private static func plan(_ call: EtcdCall, _ head: HTTPRequestHead, _ rules: Rules) -> Plan {
+        guard head.method == call.method else { return .refuse(.methodNotAllowed(call.method)) }
+        if let cluster = head.headers.first(name: PeerHeader.cluster), cluster != "\(rules.cluster)"
+        {
+            return .refuse(.error(.preconditionFailed, "cluster ID mismatch"))
+        }
+        var call = call
+        call.token = head.headers.first(name: "Authorization")
+        return .etcd(call)
     }
 
     private static func planGet(_ head: HTTPRequestHead, _ plan: Plan) -> Plan {

@@ -21,15 +21,16 @@ enum PeerServerConnection: ~Copyable {
     case streaming
     case closed
 
-    /// Constant while the member runs.
     struct Rules {
         let local: MemberID
         let cluster: ClusterID
-        let compatibility: PeerCompatibility
+        var compatibility: PeerCompatibility
         let features: PeerFeatures
         let bodyBytesMax: Int
         /// Longer bodies are decoded on another thread.
         let promptBodyBytesMax: Int
+
+        var isBesideEtcd3: Bool { compatibility.local != .served }
     }
 
     struct Request {
@@ -49,6 +50,7 @@ enum PeerServerConnection: ~Copyable {
         case members
         case version
         case traffic
+        case etcd(EtcdCall)
         case refuse(PeerResponse)
         /// Refuses a stream to a member that is unknown here.
         case refuseUnknown(PeerCaller, PeerResponse)
@@ -65,6 +67,8 @@ enum PeerServerConnection: ~Copyable {
         var bodyBytes: Int
         var identity: String
         var offset: Int
+        /// The message has the v2 store, and the file is a database of unknown size.
+        var isOfEtcd3 = false
     }
 
     struct Answer: Equatable {
@@ -105,6 +109,8 @@ enum PeerServerConnection: ~Copyable {
         case answerMembers(Answer)
         case answerVersion(Answer)
         case answerTraffic(Answer)
+        /// Ask the delegate, and answer when it has.
+        case serve(EtcdCall, Answer)
         case answerSnapshotOffset(Answer, identity: String)
     }
 
@@ -141,7 +147,10 @@ enum PeerServerConnection: ~Copyable {
                     self = .reading(request, body: body)
                     return .refuseBody(Answer(response: .tooLong(rules), closes: true))
                 }
-                if case .message = request.plan { body.writeBuffer(&bytes) }
+                switch request.plan {
+                case .message, .etcd: body.writeBuffer(&bytes)
+                default: break
+                }
                 self = .reading(request, body: body)
                 return .wait
             case .end:
@@ -167,20 +176,22 @@ enum PeerServerConnection: ~Copyable {
     }
 
     /// Returns a refusal if the body is not worth reading: it is too long, or comes in chunks.
-    /// Peers send chunks only for a snapshot of etcd's v3 store, which kvd does not have.
+    /// Peers send chunks only for a snapshot of etcd 3.
     private static func refusal(
         ofBody head: HTTPRequestHead, _ plan: Plan, _ rules: Rules
     ) -> PeerResponse? {
+        if case .snapshot(let request) = plan, request.isOfEtcd3 { return nil }
         if head.headers.contains(name: "Transfer-Encoding") {
             guard case .refuse(let response) = plan else {
                 return .error(.lengthRequired, "Content-Length is missing")
             }
             return response
         }
-        guard case .message = plan,
-            let length = head.headers.first(name: "Content-Length").flatMap({ Int($0) }),
-            length > rules.bodyBytesMax
-        else { return nil }
+        let length = head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0
+        if case .etcd = plan, length > EtcdCall.bodyBytesMax {
+            return .error(.payloadTooLarge, "request body is too long")
+        }
+        guard case .message = plan, length > rules.bodyBytesMax else { return nil }
         return .tooLong(rules)
     }
 
@@ -254,6 +265,9 @@ enum PeerServerConnection: ~Copyable {
         case .members: return .answerMembers(answer)
         case .version: return .answerVersion(answer)
         case .traffic: return .answerTraffic(answer)
+        case .etcd(var call):
+            call.body = Array(body.readableBytesView)
+            return .serve(call, answer)
         case .snapshotOffset(let identity):
             return .answerSnapshotOffset(answer, identity: identity)
         case .refuse(let response):

@@ -28,6 +28,8 @@ final class PeerServerHandler: ChannelInboundHandler {
     private var postBytes = 0
     private var hasInputEnded = false
     private var isDecoding = false
+    /// The delegate has not answered an `EtcdCall` yet.
+    private var isServing = false
 
     private init(_ transport: PeerTransport, _ drain: PeerRequestDecoder.Drain, isSecure: Bool) {
         (self.transport, self.drain, self.isSecure) = (transport, drain, isSecure)
@@ -113,7 +115,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         // The reader of a stream has hung up. Other callers may wait for their answers.
         if stream != nil { return close() }
         let isSavingSnapshot = reception != nil && requestSince == nil
-        if !isDecoding, !isSavingSnapshot { closeAfterAnswers() }
+        if !isDecoding, !isServing, !isSavingSnapshot { closeAfterAnswers() }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -129,7 +131,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     /// Closes the connection if it is silent, or its request incomplete, for too long. Streams have
     /// their own check.
     func tick(now: NIODeadline, _ timing: TransportConfiguration.Timing) {
-        guard connection.mayTimeOut, !drain.isOpen else { return }
+        guard connection.mayTimeOut, !isServing, !drain.isOpen else { return }
         if reception == nil, let requestSince, now - requestSince > timing.requestMax {
             return close()
         }
@@ -197,10 +199,23 @@ final class PeerServerHandler: ChannelInboundHandler {
         case .answerProbe(let answer, let wantsStatus):
             send(transport.fillProbe(answer, wantsStatus: wantsStatus), context)
         case .answerTraffic(let answer): send(transport.fillTraffic(answer), context)
+        case .serve(let call, let answer): serve(call, answer)
         case .answerMembers(let answer): send(transport.fillMembers(answer), context)
         case .answerVersion(let answer): send(transport.fillVersion(answer), context)
         case .answerSnapshotOffset(let answer, let identity):
             send(transport.fillSnapshotOffset(answer, identity), context)
+        }
+    }
+
+    private func serve(_ call: EtcdCall, _ answer: PeerServerConnection.Answer) {
+        // Peers do not pipeline, and each call that waits takes memory.
+        guard !isServing else { return close() }
+        isServing = true
+        transport.serve(call, answer) { [weak self] answer in
+            guard let self, let context else { return }
+            (isServing, lastReadAt) = (false, .now())
+            send(answer, context)
+            if hasInputEnded { closeAfterAnswers() }
         }
     }
 

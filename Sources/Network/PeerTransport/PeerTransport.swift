@@ -1,5 +1,5 @@
 package import Addresses
-internal import Cluster
+package import Cluster
 package import Logging
 internal import LogOutput
 package import NIOCore
@@ -39,15 +39,15 @@ package final class PeerTransport {
     /// The label of all log lines of this target, as etcd's.
     package static let logLabel = "rafthttp"
 
-    package let configuration: TransportConfiguration
+    package private(set) var configuration: TransportConfiguration
     package let eventLoop: any EventLoop
     private weak var delegate: (any PeerTransportDelegate)?
 
     let logger: Logger
     let dialer: Dialer
     package let client: PeerClient
-    let rules: PeerServerConnection.Rules
-    let requestHeaders: HTTPHeaders
+    private(set) var rules: PeerServerConnection.Rules
+    private(set) var requestHeaders: HTTPHeaders
 
     /// Sorted by id. A linear search is faster than hashing for so few.
     private var links: [PeerLink] = []
@@ -86,6 +86,26 @@ package final class PeerTransport {
             bodyBytesMax: configuration.bounds.postBytesMax,
             promptBodyBytesMax: configuration.bounds.promptPostBytesMax)
         scheduleTick()
+    }
+
+    /// Changes when this member begins or ends to share its log with etcd 3. Open streams stay.
+    package var compatibility: PeerCompatibility {
+        get { configuration.compatibility }
+        set {
+            guard newValue != compatibility else { return }
+            (configuration.compatibility, rules.compatibility) = (newValue, newValue)
+            requestHeaders = configuration.requestHeaders
+        }
+    }
+
+    var isBesideEtcd3: Bool { rules.isBesideEtcd3 }
+
+    /// Calls `then` with nil if no response comes within some seconds.
+    package func send(
+        _ call: EtcdCall, to peer: MemberID, then: @escaping (EtcdCall.Response?) -> Void
+    ) {
+        guard let link = link(of: peer) else { return then(nil) }
+        link.calls.send(call, then: then)
     }
 
     /// Binds a peer URL and serves on it. Fails with a `ListenerError`.
@@ -186,10 +206,11 @@ package final class PeerTransport {
         for remote in remotes { remote.flush() }
     }
 
-    /// Sends a snapshot's message and its file to a kvd. The result goes to `snapshotFinished`.
+    /// Sends a snapshot's message and its file. The result goes to `snapshotFinished`. A message
+    /// with data is for an etcd 3, and the file is its database.
     package func sendSnapshot(_ message: Message, source: any SnapshotSource) {
         eventLoop.preconditionInEventLoop()
-        precondition(message.kind == .snapshot && message.snapshot?.data == [])
+        precondition(message.kind == .snapshot)
         snapshotSenders.removeAll(where: \.isOver)
         guard !isStopped, let link = link(of: message.to) else {
             return notify { $0.snapshotFinished(message.to, succeeded: false) }
@@ -252,9 +273,9 @@ package final class PeerTransport {
     }
 
     /// Calls the delegate at once, as it must know a peer's features before the next message.
-    func learnt(_ features: PeerFeatures, of peer: MemberID) {
+    func learnt(_ features: PeerFeatures, _ version: SemanticVersion?, of peer: MemberID) {
         guard !isStopped else { return }
-        delegate?.learnt(features, of: peer)
+        delegate?.learnt(features, version: version, of: peer)
     }
 
     /// Passes valid messages to the delegate.
@@ -266,6 +287,9 @@ package final class PeerTransport {
             MessageCheck.check($0, local: local, peer: peer) == .deliver
         }
         if !isClean {
+            if isBesideEtcd3 {
+                accepted = messages.compactMap { MessageCheck.passedOn($0, by: peer) }
+            }
             accepted.removeAll { message in
                 let result = MessageCheck.check(message, local: local, peer: peer)
                 if case .refuse(let fault) = result {
@@ -341,7 +365,7 @@ extension PeerTransport {
 
     func opened(_ stream: ServedStream, by caller: PeerCaller) {
         guard let link = self[member: stream.peer] else { return stream.end() }
-        link.learn(caller.features)
+        link.learn(caller.features, caller.version)
         link.attach(stream)
     }
 
@@ -355,7 +379,7 @@ extension PeerTransport {
         guard let id = caller.member, let link = link(of: id),
             link.isMember || unknownSenders.isConfirmed(id)
         else { return }
-        link.learn(caller.features)
+        link.learn(caller.features, caller.version)
         link.peerIsAlive()
     }
 
@@ -395,6 +419,19 @@ extension PeerTransport {
         let text = "{\"OK\":true,\"Now\":\"\(CivilTime.now.rfc3339)\"}\n"
         let status = wantsStatus ? delegate?.status ?? [] : []
         return fill(answer, "text/plain; charset=utf-8", Array(text.utf8) + status)
+    }
+
+    func serve(
+        _ call: EtcdCall, _ answer: PeerServerConnection.Answer,
+        then: @escaping (PeerServerConnection.Answer) -> Void
+    ) {
+        delegate?.answer(call) { [cluster = configuration.cluster] response in
+            var filled = answer
+            filled.response = PeerResponse(
+                HTTPResponseStatus(statusCode: response.status),
+                headers: [(PeerHeader.cluster, "\(cluster)")], body: response.body)
+            then(filled)
+        }
     }
 
     func fillTraffic(_ answer: PeerServerConnection.Answer) -> PeerServerConnection.Answer {

@@ -22,7 +22,7 @@ package protocol PeerTransportDelegate: AnyObject {
     /// Reports the outcome of a snapshot that was sent. Called exactly once for each.
     func snapshotFinished(_ peer: MemberID, succeeded: Bool)
     /// `peer` wants to send a snapshot, or the rest of one. When the sink has all of it, `message`,
-    /// which has no data, is received like any other.
+    /// which has data only from an etcd 3, is received like any other.
     func snapshotSink(
         for message: Message, from peer: MemberID, _ part: SnapshotPart
     ) -> SnapshotSinkVerdict
@@ -33,7 +33,9 @@ package protocol PeerTransportDelegate: AnyObject {
     func removedFromCluster()
     /// `peer` is a kvd (`features` is not empty) or an etcd. Called when this is first known and
     /// when it changes, before the messages that came with it are received.
-    func learnt(_ features: PeerFeatures, of peer: MemberID)
+    func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID)
+    /// Serves a request of an etcd 3. Called only while `PeerTransport.compatibility` has a release.
+    func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void)
     func standing(of member: MemberID) -> PeerStanding
     /// For `GET /members`.
     var members: [Member] { get }
@@ -53,6 +55,10 @@ extension PeerTransportDelegate {
     }
 
     package func snapshotOffset(of identity: String) -> Int? { 0 }
+
+    package func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void) {
+        then(EtcdCall.Response(501, text: "this member serves no etcd"))
+    }
 
     package var status: [UInt8] { [] }
     package var traffic: [UInt8] { [] }

@@ -51,6 +51,8 @@ final class SnapshotReception {
         case .over: break
         case .message(var head):
             var bytes = bytes
+            // A second reference would make each piece copy the whole buffer.
+            stage = .over
             head.writeBuffer(&bytes)
             stage = .message(head)
             readMessage(head)
@@ -71,12 +73,16 @@ final class SnapshotReception {
     private func readMessage(_ head: ByteBuffer) {
         var rest = head
         guard let size = rest.readInteger(as: UInt64.self) else { return }
-        guard size <= UInt64(SnapshotTransfer.messageBytesMax) else {
+        let bounds = transport.configuration.bounds
+        let sizeMax = request.isOfEtcd3 ? bounds.postBytesMax : SnapshotTransfer.messageBytesMax
+        guard size <= UInt64(sizeMax) else {
             return refuse(.badRequest, "the message in front of the snapshot is too long")
         }
         guard let bytes = rest.readSlice(length: Int(size)) else { return }
         let decoded = bytes.withUnsafeReadableBytes { try? Message.decode($0) }
-        guard let message = decoded, message.kind == .snapshot, message.snapshot?.data == [] else {
+        guard let message = decoded, message.kind == .snapshot,
+            message.snapshot?.data.isEmpty == !request.isOfEtcd3
+        else {
             return refuse(.badRequest, "the body does not begin with the snapshot's message")
         }
         let local = transport.configuration.member
@@ -92,7 +98,7 @@ final class SnapshotReception {
         }
         let part = SnapshotPart(
             identity: request.identity, offset: request.offset,
-            sizeBytes: request.offset + request.bodyBytes - 8 - Int(size))
+            sizeBytes: max(0, request.offset + request.bodyBytes - 8 - Int(size)))
         switch transport.sink(for: message, part) {
         case .refuse(let reason): refuse(.internalServerError, reason)
         case .accept(let sink):

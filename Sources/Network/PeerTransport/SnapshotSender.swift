@@ -41,6 +41,7 @@ final class SnapshotSender: ChannelInboundHandler {
 
     /// Asks the peer first how much of the file it has. Starts at byte 0 if the peer does not say.
     func start() {
+        guard !isForEtcd3 else { return connect() }
         let timing = transport.configuration.timing
         transport.client.get(
             "\(SnapshotTransfer.path)?\(source.identity)", from: url,
@@ -78,6 +79,7 @@ final class SnapshotSender: ChannelInboundHandler {
             }
     }
 
+    private var isForEtcd3: Bool { message.snapshot?.data.isEmpty == false }
     private var index: UInt64 { message.snapshot?.metadata.index ?? 0 }
 
     private func connected(_ channel: any Channel) {
@@ -93,8 +95,9 @@ final class SnapshotSender: ChannelInboundHandler {
         var front = channel.allocator.buffer(capacity: 8 + size)
         front.writeInteger(UInt64(size))
         front.write(bytesMax: size) { message.encode(into: &$0) }
+        let path = isForEtcd3 ? SnapshotTransfer.etcdPath : SnapshotTransfer.path
         var head = HTTPRequestHead.outgoing(
-            .POST, SnapshotTransfer.path, at: url, headers: transport.requestHeaders)
+            .POST, path, at: url, headers: transport.requestHeaders)
         head.headers.add(
             name: "Content-Length", value: "\(8 + size + source.sizeBytes - offset)")
         head.headers.add(name: SnapshotTransfer.identityHeader, value: source.identity)

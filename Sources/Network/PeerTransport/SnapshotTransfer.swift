@@ -22,8 +22,12 @@ internal import NIOPosix
 /// A receiver keeps the first part of an interrupted transfer, and the next transfer of the same
 /// file continues there. The identity is made of the file's checksums, so parts of different
 /// snapshots are never joined. The whole file is verified at the end.
+///
+/// To and from an etcd 3 the same body goes to `/raft/snapshot`, and may come in chunks. Its
+/// message has the v2 store, and its file is etcd's database. It is never continued.
 package enum SnapshotTransfer {
     static let path = "/raft/snapshot/kvd"
+    static let etcdPath = "/raft/snapshot"
     static let identityHeader = "X-Kvd-Snapshot"
     static let offsetHeader = "X-Kvd-Offset"
     static let pieceBytes = 256 << 10
@@ -48,7 +52,7 @@ package struct SnapshotPart: Equatable, Sendable {
     /// continued.
     package var identity: String
     package var offset: Int
-    /// Size of the whole file.
+    /// Size of the whole file; 0 for the database of an etcd 3.
     package var sizeBytes: Int
 }
 

@@ -1,4 +1,5 @@
 internal import Addresses
+internal import Cluster
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
@@ -108,11 +109,11 @@ final class StreamDialer {
 
     // MARK: Events of the handler
 
-    func opened(_ features: PeerFeatures, attempt: UInt64) {
+    func opened(_ features: PeerFeatures, _ version: SemanticVersion?, attempt: UInt64) {
         guard dial.isCurrent(attempt) else { return }
         dial.opened(attempt: attempt)
         lastFault = nil
-        if let url { link.opened(self, features, at: url) }
+        if let url { link.opened(self, features, version, at: url) }
     }
 
     func wasRead(attempt: UInt64) {

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import NIOCore
 internal import NIOHTTP1
 internal import RaftModel
@@ -14,6 +15,7 @@ final class StreamReadHandler<Decoder: FrameDecoder>: ChannelInboundHandler {
     private let attempt: UInt64
     private let head: HTTPRequestHead
     private var answer = StreamAnswer.awaited
+    private var version: SemanticVersion?
     private var reader: FrameReader<Decoder>
     private var messages: [Message] = []
     private var messageBytes = 0
@@ -32,7 +34,9 @@ final class StreamReadHandler<Decoder: FrameDecoder>: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        run(answer.received(unwrapInboundIn(data)), context)
+        let part = unwrapInboundIn(data)
+        if case .head(let head) = part { version = head.headers.serverVersion }
+        run(answer.received(part), context)
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -62,7 +66,7 @@ final class StreamReadHandler<Decoder: FrameDecoder>: ChannelInboundHandler {
     private func run(_ action: StreamAnswer.Action, _ context: ChannelHandlerContext) {
         switch action {
         case .wait: break
-        case .open(let features): owner.opened(features, attempt: attempt)
+        case .open(let features): owner.opened(features, version, attempt: attempt)
         case .read(let bytes): read(bytes, context)
         case .fail(let fault):
             deliver()

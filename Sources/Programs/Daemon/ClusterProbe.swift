@@ -31,7 +31,9 @@ struct ClusterProbe {
     /// `reference/peer-protocol.md` §7, steps 2 to 4.
     func runningCluster(
         _ configuration: ServerConfiguration
-    ) throws(StartError) -> (own: WALMetadata, hosts: [Member], mode: EtcdMode.Record) {
+    ) throws(StartError) -> (
+        own: WALMetadata, hosts: [Member], mode: EtcdMode.Record, etcd: EtcdRelease?
+    ) {
         let cluster = configuration.initialCluster
         let others = cluster.members.filter { $0.name != configuration.name }
         let (listing, members) = try firstMatch(cluster, of: others.flatMap(\.urls).sorted())
@@ -41,9 +43,11 @@ struct ClusterProbe {
         // This id had a log. Without it, the member would break its promises.
         guard own.clientURLs.isEmpty else { throw alreadyBootstrapped(own.id) }
         let hosts = members.filter { $0.id != own.id }
-        try checkVersions(of: hosts)
+        let etcd = try checkVersions(of: hosts)
         let identity = WALMetadata(memberID: own.id, clusterID: listing.cluster)
-        return (identity, hosts, listing.mode ?? EtcdMode.Record())
+        let ofEtcd = EtcdMode.Record(
+            hasV3: etcd != nil, rules: etcd == nil ? .undecided : .formerEtcd3)
+        return (identity, hosts, listing.mode ?? ofEtcd, etcd)
     }
 
     /// Asks all of `urls` at once and returns the first listing that matches the flags. So members
@@ -111,9 +115,29 @@ struct ClusterProbe {
         return versions
     }
 
-    private func checkVersions(of hosts: [Member]) throws(StartError) {
+    /// Returns the release whose rules this member has to follow, or nil if all are kvds or etcd 2.
+    private static func release(among versions: some Sequence<MemberVersions?>) throws(StartError)
+        -> EtcdRelease?
+    {
+        let known = versions.compactMap(\.self).filter { ClusterVersion.isOfEtcd3($0.server) }
+        let releases = known.compactMap { EtcdRelease($0.server) }.sorted()
+        guard releases.count == known.count,
+            known.allSatisfy({ $0.cluster.map(EtcdRelease.canShare) ?? true })
+        else { return nil }
+        guard Set(releases.map(\.rules)).count < 2 else {
+            throw StartError(
+                "etcdmain",
+                "the members run etcd \(Set(releases).sorted().map(\.description).joined(separator: " and ")), "
+                    + "which apply some transactions differently. Bring all to one release, and "
+                    + "start this member again. Its data dir is unchanged")
+        }
+        return releases.first
+    }
+
+    private func checkVersions(of hosts: [Member]) throws(StartError) -> EtcdRelease? {
         let versions = versions(of: hosts)
-        guard !ClusterVersion.canJoin(Array(versions.values)) else { return }
+        if let release = try Self.release(among: versions.values) { return release }
+        guard !ClusterVersion.canJoin(Array(versions.values)) else { return nil }
         guard versions.values.contains(where: { $0 != nil }) else {
             throw StartError(
                 "etcdmain",
@@ -127,7 +151,7 @@ struct ClusterProbe {
             throw StartError(
                 "etcdmain",
                 "incomptible with current running cluster: it runs etcd \(etcd). "
-                    + ClusterVersion.etcd3Refusal)
+                    + ClusterVersion.etcd3Refusal + ". Remove this member from the cluster again")
         }
         let found = hosts.map { host in
             let version = versions[host.id]??.cluster?.majorMinor ?? "unknown"
@@ -149,20 +173,22 @@ struct ClusterProbe {
 
     // MARK: The dir of an etcd 3
 
-    /// Refuses to take a dir over while other members run etcd 3, because etcd could not go on with
-    /// it afterwards. Waits for members that are ending.
-    func checkNoEtcd3Runs(among members: [Member]) throws(StartError) {
+    /// Returns the release of the etcds that run, or nil if none does. Refuses to take a dir over
+    /// beside one with which kvd shares no log, because etcd could not go on with the dir
+    /// afterwards. Waits for such members to end.
+    func runningEtcd3(among members: [Member]) throws(StartError) -> EtcdRelease? {
         let deadline = ContinuousClock.now + StartupReservation.patience
         var hasSaid = false
         while true {
             let versions = try? client.fetchVersions(of: members.compactMap(Peer.init)).wait()
+            if let release = try Self.release(among: (versions ?? [:]).values) { return release }
             let running = members.compactMap { member -> String? in
                 guard let version = versions?[member.id]??.server, ClusterVersion.isOfEtcd3(version)
                 else { return nil }
                 return "member \(member.id) at \(member.peerURLs.joined(separator: ", ")) runs "
                     + "etcd \(version)"
             }.joined(separator: ", and ")
-            guard !running.isEmpty else { return }
+            guard !running.isEmpty else { return nil }
             guard ContinuousClock.now < deadline else {
                 throw StartError(
                     "etcdmain",

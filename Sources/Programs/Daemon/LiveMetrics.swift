@@ -21,6 +21,7 @@ final class LiveMetrics: MemberReporter {
     var scrubber: IntegrityChecker?
     var archive: LiveArchive?
     var calls: LiveTraffic?
+    var checker: KeyChecker?
     private var live: LiveProblems
     /// The directories of log and snapshots.
     private let storagePaths: [String]
@@ -68,8 +69,10 @@ final class LiveMetrics: MemberReporter {
         }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
             + live.peers(named) + (archive?.problems ?? [])
-            + [calls?.board.audit?.problem].compactMap(\.self)
+            + [calls?.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
+
+    var keyCheck: KeyCheck { (engine.state.sharesLog ? checker?.last : nil) ?? KeyCheck() }
 
     var syncMilliseconds: Double? {
         guard let syncs = live.recentSyncs, syncs.count > 0 else { return nil }

@@ -33,14 +33,16 @@ struct MemberStartup {
         _ reservation: DataDirectoryReservation<PosixStorage>,
         _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
     ) throws(StartError) -> Result {
+        var etcd: EtcdRelease?
         if let etcd3 = Etcd3DataDirectory(configuration), etcd3.isUntouched,
             !configuration.forcesNewCluster
         {
-            try inquiry.checkNoEtcd3Runs(among: etcd3.peers)
+            etcd = try inquiry.runningEtcd3(among: etcd3.peers)
         }
         let directory = try StartError.catching { () throws(DataDirectoryError) in
             try reservation.open()
         }
+        if let etcd { try note(etcd, in: directory) }
         try describe(directory, configuration)
         var options = configuration.recoveryOptions
         options.logWrittenAt = DiskUsage.lastChange(in: directory.walPath)
@@ -62,6 +64,15 @@ struct MemberStartup {
             }
         }
         return Result(start: start, hosts: startup.hosts, mode: startup.configuration.mode)
+    }
+
+    /// The recovery reads the note, and then applies the log by that release's rules.
+    private static func note(
+        _ etcd: EtcdRelease, in directory: DataDirectory<PosixStorage>
+    ) throws(StartError) {
+        try StartError.catching { () throws(StorageError) in
+            try SharedLogFile(in: directory.memberPath, storage: directory.storage).save(etcd)
+        }
     }
 
     private static func describe(
@@ -141,6 +152,7 @@ extension MemberStartup: MemberOrigin {
             try checkFlags()
             let found = try inquiry.runningCluster(configuration)
             (identity, hosts, told) = (found.own, found.hosts, found.mode)
+            if let etcd = found.etcd { try Self.note(etcd, in: directory) }
         } else {
             let members: [Member]
             (identity, members) = try foundingMembers()

@@ -69,6 +69,7 @@ final class RunningMember {
 
     private func tick() {
         driver.tick()
+        io.parts?.etcds.tick()
         io.parts?.monitor.tick()
         io.parts?.clients.tick()
         report?.update()
@@ -127,7 +128,7 @@ extension RunningMember: PeerTransportDelegate {
 
     func removedFromCluster() { onStop(.removedFromCluster) }
 
-    func learnt(_ features: PeerFeatures, of peer: MemberID) {
+    func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID) {
         var abilities = PeerAbilities(
             isKvd: features.isSuperset(of: .baseline),
             takesSnapshotFiles: features.contains(.snapshots),
@@ -136,7 +137,13 @@ extension RunningMember: PeerTransportDelegate {
         abilities.toleratesExpirySteps = features.isEmpty || features.contains(.expirySteps)
         abilities.supportsV3 = features.contains(.v3)
         abilities.keepsByteNames = features.contains(.byteNames)
+        (abilities.sharesLogs, abilities.version) = (features.contains(.sharedLog), version)
         driver.learnt(abilities, of: peer)
+        io.parts?.etcds.followState()
+    }
+
+    func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void) {
+        io.parts?.etcds.answer(call, then: then)
     }
 
     func standing(of member: MemberID) -> PeerStanding {
@@ -162,6 +169,9 @@ extension RunningMember: PeerTransportDelegate {
     ) -> SnapshotSinkVerdict {
         guard let metadata = message.snapshot?.metadata else {
             return .refuse(reason: "the message has no snapshot")
+        }
+        guard message.snapshot?.data.isEmpty == true else {
+            return .accept(files.incoming.takeDatabase(metadata))
         }
         do throws(IncomingSnapshots<PosixStorage>.Refusal) {
             return .accept(

@@ -184,9 +184,13 @@ final class Server: Sendable {
                 $0, engine, writer, walPath: start.directory.walPath,
                 continuesFolder: !configuration.forcesNewCluster)
         }
+        let etcds = EtcdPeers(
+            node.driver, peers, seed.security.authenticator,
+            checkInterval: configuration.keySpace.corruptCheckInterval)
+        metrics.checker = etcds.checker
         let parts = ServerIO.Parts(
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
-            metrics: metrics, archive: metrics.archive)
+            metrics: metrics, archive: metrics.archive, etcds: etcds)
         let times = keepTimes(of: monitor, in: start.directory.memberPath, loop)
         node.begin(parts, hosts: seed.hosts)
         return NIOLoopBound(Running(node, parts, metricsPort, times), eventLoop: loop)

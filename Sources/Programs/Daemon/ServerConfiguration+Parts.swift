@@ -21,6 +21,7 @@ extension ServerConfiguration {
         options.historyEventsMax = historyEventsCount
         options.historyBytesMax = historyBytesMax
         options.etcdLeaseTTLMin = Int64((electionTimeout * 1.5 / .seconds(1)).rounded(.up))
+        options.etcdLearnersMax = keySpace.learnersMax
         return options
     }
 
@@ -31,6 +32,7 @@ extension ServerConfiguration {
             ?? keySpace.retainedRevisions.map { .revisions($0) }
         (duties.quotaBytes, duties.learnersMax) = (keySpace.quotaBytes, keySpace.learnersMax)
         duties.checkpointInterval = keySpace.writesLeaseCheckpoints ? .seconds(300) : nil
+        duties.writesV2BesideEtcd = setFlags.contains("enable-v2") && servesV2
         return duties
     }
 

@@ -24,6 +24,7 @@ final class ServerIO: MemberIO {
         var backups: LiveBackups
         var metrics: LiveMetrics
         var archive: LiveArchive?
+        var etcds: EtcdPeers
     }
 
     var parts: Parts?

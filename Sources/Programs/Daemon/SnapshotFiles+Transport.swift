@@ -3,4 +3,6 @@ import PeerTransport
 
 /// Snapshot files, as the transport sends and receives them.
 extension OpenSnapshot: SnapshotSource {}
+extension OutgoingDatabase: SnapshotSource {}
+extension IncomingDatabase: SnapshotSink {}
 extension IncomingSnapshot: SnapshotSink {}

@@ -46,10 +46,7 @@ extension FlagTable {
     static let superseded: [FlagDefinition] = [
         without(
             alwaysVerifies,
-            """
-            corrupt-check-time compact-hash-check-time experimental-corrupt-check-time
-            experimental-compact-hash-check-time
-            """,
+            "compact-hash-check-time experimental-compact-hash-check-time",
             booleans: "experimental-initial-corrupt-check experimental-compact-hash-check-enabled"),
         without(
             "kvd has no database file to tune or to defragment",

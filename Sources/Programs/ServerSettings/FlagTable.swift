@@ -422,6 +422,13 @@ struct FlagTable: Sendable {
     let experimentalMaxLearners = Flag(
         "experimental-max-learners", .count(in: 0...1000, default: Defaults.learnersMax), .etcd3,
         since: "3.5", "The former name of max-learners.")
+    let corruptCheckTime = Flag(
+        "corrupt-check-time", .duration, .etcd3, since: "3.6",
+        "Beside etcds: how often the members' keys are compared, in place of each minute. A "
+            + "leader then raises CORRUPT for an etcd that differs.")
+    let experimentalCorruptCheckTime = Flag(
+        "experimental-corrupt-check-time", .duration, .etcd3, since: "3.3",
+        "The former name of corrupt-check-time.")
     private let inertFlags = Self.refused + Self.withoutEffect + Self.superseded
     let authToken = Flag(
         "auth-token", .text(as: .syntax(.authToken), default: "simple"), .security, since: "3.2",

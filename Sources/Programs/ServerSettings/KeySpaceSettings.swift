@@ -10,6 +10,8 @@ package struct KeySpaceSettings: Equatable, Sendable {
     package private(set) var quotaBytes: Int? = Defaults.quotaBytes
     package let writesLeaseCheckpoints: Bool
     package let learnersMax: Int
+    /// nil unless the operator has asked for etcd's periodic corruption check.
+    package let corruptCheckInterval: Duration?
 
     /// The upper bound keeps nanoseconds within an Int64.
     private static let retainedHoursMax = 100 * 365 * 24
@@ -27,6 +29,8 @@ package struct KeySpaceSettings: Equatable, Sendable {
         let gates = try? FeatureGates(parsing: values.featureGates)
         writesLeaseCheckpoints =
             values.experimentalEnableLeaseCheckpoint || gates?.writesLeaseCheckpoints == true
+        corruptCheckInterval = (values.corruptCheckTime ?? values.experimentalCorruptCheckTime)
+            .flatMap { $0 > .zero ? min($0, .seconds(Self.retainedHoursMax * 3600)) : nil }
         let isDefault = values.maxLearners == Defaults.learnersMax
         learnersMax = isDefault ? values.experimentalMaxLearners : values.maxLearners
     }

@@ -12,7 +12,8 @@ enum LenientFlags {
         grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout
         max-concurrent-streams auto-compaction-retention auto-compaction-mode quota-backend-bytes
         experimental-enable-lease-checkpoint max-learners experimental-max-learners
-        listen-metrics-urls socket-reuse-port self-signed-cert-validity
+        listen-metrics-urls socket-reuse-port self-signed-cert-validity corrupt-check-time
+        experimental-corrupt-check-time
         """.split(whereSeparator: \.isWhitespace).map(String.init))
 
     /// Sets a lenient flag with a malformed value to its default, so that it stays a sign of etcd

@@ -103,10 +103,11 @@ package enum ClusterVersion {
     /// Whether etcd 3 set this version. kvd continues such a log, and lowers the version.
     package static func isOfEtcd3(_ version: SemanticVersion) -> Bool { version.major == 3 }
 
-    /// The advice for a member that meets a running etcd 3.
+    /// The advice for a member that meets a running etcd 3 with which it cannot share the log.
     package static let etcd3Refusal =
-        "kvd and etcd 3 cannot be members of one running cluster: stop all members of etcd, and "
-        + "then start kvd on each of their data dirs"
+        "kvd runs beside etcd \(EtcdRelease.supportedText) only, and not after `kvctl cluster "
+        + "adopt`: upgrade etcd first, or stop all members of etcd, and then start kvd on each of "
+        + "their data dirs"
 
     /// Checks a cluster version from the log or a snapshot. Returns nil if this member supports it.
     /// Otherwise the data is newer than the program, and the member must stop with the returned
@@ -124,7 +125,10 @@ package enum ClusterVersion {
     /// At least one member must answer, and no answer may be out of range.
     /// Source: `reference/peer-protocol.md` §7, step 4.
     package static func canJoin(_ others: [MemberVersions?]) -> Bool {
-        let decided = others.compactMap { $0?.cluster }
+        // kvds keep etcd 3's version until they have adopted its log.
+        let decided = others.compactMap { versions in
+            versions?.cluster.map { versions?.server == .served && isOfEtcd3($0) ? .served : $0 }
+        }
         let range = SemanticVersion.minimumCluster...SemanticVersion.served.withoutPatch
         return !decided.isEmpty && decided.allSatisfy { range.contains($0.withoutPatch) }
     }

@@ -1,6 +1,6 @@
 /// The etcd whose form a response to clients has, where etcd 2 and 3 differ. `EtcdMode` chooses it.
 ///
-/// Peers always see `SemanticVersion.served`, which names the protocol between members.
+/// Peers see `PeerCompatibility.local`, which names the protocol between members.
 package enum Compatibility: String, Sendable {
     case etcd2
     case etcd3

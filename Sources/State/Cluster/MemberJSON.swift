@@ -80,7 +80,31 @@ package enum MemberJSON {
 
     /// Returns the body of the peer port's `GET /members`, with its newline.
     package static func peerList(_ members: [Member]) -> [UInt8] {
-        JSONObject.list(members.sorted { $0.id < $1.id }.map(peerObject)) + newline
+        JSONObject.list(members.sorted { $0.id < $1.id }.map(recordObject)) + newline
+    }
+
+    /// Returns a value of the bucket `members` in etcd 3's database.
+    package static func record(_ member: Member) -> [UInt8] { recordObject(member).bytes }
+
+    private static func recordObject(_ member: Member) -> JSONObject {
+        var object = peerObject(member)
+        if member.isEtcdLearner { object.flag("isLearner", true) }
+        return object
+    }
+
+    /// Returns the value of `downgrade` in the bucket `cluster` of etcd 3's database.
+    package static func downgrade(to target: SemanticVersion) -> [UInt8] {
+        var object = JSONObject()
+        object.string("target-version", "\(target)")
+        object.flag("enabled", true)
+        return object.bytes
+    }
+
+    package static func downgradeTarget(in bytes: [UInt8]) -> SemanticVersion? {
+        guard isSet("enabled", in: bytes) else { return nil }
+        return (try? JSONValue(parsing: bytes).string("target-version")).flatMap {
+            SemanticVersion($0)
+        }
     }
 
     package static func members(fromPeerList bytes: [UInt8]) throws(JSONError) -> [Member] {

@@ -111,7 +111,11 @@ package struct Membership: Equatable, Sendable {
 
     /// Validates and applies a committed conf change, and returns its effect. If the change is not
     /// allowed, it throws the error for the proposer and changes nothing.
-    package mutating func apply(_ change: ConfChange) throws(MembershipError) -> Effect {
+    ///
+    /// - Parameter etcdLearnersMax: set if the rules are etcd 3's, whose changes name no limit.
+    package mutating func apply(
+        _ change: ConfChange, etcdLearnersMax: Int? = nil
+    ) throws(MembershipError) -> Effect {
         let context = try Self.context(of: change)
         if change.isPromotion {
             return .updated(try promote(change.member))
@@ -119,8 +123,9 @@ package struct Membership: Equatable, Sendable {
         try validate(change.kind, change.member, context: context)
         switch (change.kind, context) {
         case (.add, var member?):
-            if change.isLearner { try checkRoom(forLearnerIn: change) }
+            if change.isLearner { try checkRoom(forLearnerIn: change, limit: etcdLearnersMax) }
             let wasEnrolled = enrolled(member.id) != nil
+            if wasEnrolled, etcdLearnersMax != nil { throw MembershipError(.idExists, member.id) }
             member.isEtcdLearner = change.isLearner
             insertOrReplace(member)
             return wasEnrolled ? .updated(member) : .added(member)
@@ -200,8 +205,9 @@ package struct Membership: Equatable, Sendable {
 
     /// The change names the limit, because all members must decide alike. etcd 3.4 and 3.5 name
     /// none, and refuse a second learner.
-    private func checkRoom(forLearnerIn change: ConfChange) throws(MembershipError) {
-        guard learners.count(where: \.isEtcdLearner) < MemberJSON.learnersMax(change.context) else {
+    private func checkRoom(forLearnerIn change: ConfChange, limit: Int?) throws(MembershipError) {
+        let limit = limit ?? MemberJSON.learnersMax(change.context)
+        guard learners.count(where: \.isEtcdLearner) < limit else {
             throw MembershipError(.tooManyLearners, change.member)
         }
         guard enrolled(change.member) == nil else {

@@ -12,10 +12,15 @@ package struct PeerCompatibility: Equatable, Sendable {
         case unreadable(String)
     }
 
-    package let local = SemanticVersion.served
+    /// The release of the etcds with which this member shares the log, or `served`.
+    package let local: SemanticVersion
+    /// Whether an `EtcdRelease` may connect.
+    package let acceptsEtcd3: Bool
     package let minimum = SemanticVersion.minimumCluster
 
-    package init() {}
+    package init(release: EtcdRelease? = nil, acceptsEtcd3: Bool = false) {
+        (local, self.acceptsEtcd3) = (release?.version ?? .served, acceptsEtcd3)
+    }
 
     /// Checks `X-Server-Version` and `X-Min-Cluster-Version`, either of which may be absent (nil).
     package func check(version: String?, minimumClusterVersion: String?) -> Result {
@@ -24,7 +29,8 @@ package struct PeerCompatibility: Equatable, Sendable {
         guard let peer = SemanticVersion(versionText) else { return .unreadable(versionText) }
         guard let required = SemanticVersion(minimumText) else { return .unreadable(minimumText) }
         if peer.withoutPatch < minimum.withoutPatch { return .peerTooOld(peer) }
-        if required.withoutPatch > local.withoutPatch { return .localTooOld(required: required) }
-        return .compatible
+        guard required.withoutPatch > .served else { return .compatible }
+        let isAccepted = acceptsEtcd3 && EtcdRelease(peer) != nil
+        return isAccepted ? .compatible : .localTooOld(required: required)
     }
 }

@@ -12,7 +12,9 @@ package final class MemberState {
     package let v3 = V3State()
     /// Agrees with `/0` of the store.
     package private(set) var membership = Membership()
-    package private(set) var clusterVersion: SemanticVersion?
+    package private(set) var clusterVersion: SemanticVersion? {
+        didSet { v3.isShareable = clusterVersion.map(EtcdRelease.canShare) ?? false }
+    }
     package private(set) var appliedIndex: UInt64 = 0
     package private(set) var appliedTerm: UInt64 = 0
     package var clock = ClusterClock()
@@ -35,9 +37,11 @@ package final class MemberState {
     /// See `dropKeys`.
     package private(set) var lacksKeys = false
     private var endedWatches: [WatcherID] = []
+    private let etcdLearnersMax: Int
 
     package init(options: StateOptions = StateOptions()) {
         (v2Store, etcdReplay) = (Store(options: options.v2), EtcdReplay(options))
+        etcdLearnersMax = options.etcdLearnersMax
     }
 
     package var readView: ReadView {
@@ -185,8 +189,12 @@ package final class MemberState {
                 return .unknown(problem: "\(error)")
             }
             if v3.awaitsAdoption {
-                guard let translated = translate(request, at: entry.index) else { return .nothing }
-                request = translated
+                switch translate(request, at: entry.index) {
+                case .success(let translated): request = translated
+                case .failure(let error):
+                    let refusal = CommandResult.v3(.failure(error))
+                    return .command(Applied.Outcome(id: request.header.id, result: refusal))
+                }
             }
             switch request.command {
             case .other:
@@ -291,7 +299,7 @@ package final class MemberState {
         v3.restore(view)
         for entry in missed {
             guard let decoded = try? V3Entry.decode(entry.data),
-                let request = translate(decoded, at: entry.index)
+                let request = try? translate(decoded, at: entry.index).get()
             else { continue }
             var budget = Int.max
             _ = v3.apply(request, index: entry.index, budget: &budget)
@@ -299,7 +307,19 @@ package final class MemberState {
         authRevision += 1
     }
 
-    private func translate(_ request: V3Entry, at index: UInt64) -> V3Entry? {
+    /// Applies entries as this release does from now on. A state without v3 begins with an empty
+    /// one, so it must not have passed a v3 write.
+    package func shareLog(with release: EtcdRelease) {
+        assert(!v3.isOn || v3.awaitsAdoption, "a log that was adopted is never shared again")
+        if !v3.isOn {
+            v3.restore(
+                V3View(keys: RevisionView(), users: UserTable(), skipsThrough: max(1, appliedIndex))
+            )
+        }
+        v3.sharedLog.release = release
+    }
+
+    private func translate(_ request: V3Entry, at index: UInt64) -> Result<V3Entry, V3Error> {
         etcdReplay.translate(
             request, at: index, in: v3.view, version: clusterVersion,
             hasPeers: membership.members.count > 1)
@@ -309,8 +329,15 @@ package final class MemberState {
     private func applyBeforeAdoption(_ entry: Entry, _ monotonic: Int64, _ wall: Int64) -> Applied?
     {
         if LogCommand(entry.data) == .v3 {
-            guard let command = EtcdAnnouncement(entry.data)?.command else { return nil }
-            let request = Entry(index: entry.index, data: command.entryData(id: 0))
+            guard let announcement = EtcdAnnouncement(entry.data) else { return nil }
+            switch announcement {
+            case .downgrade(let target): v3.sharedLog.downgradeTarget = target
+            case .attributes(let id, _) where membership.removed.contains(id): return .nothing
+            case .attributes, .version: break
+            }
+            guard let command = announcement.command else { return .nothing }
+            let id = (try? V3Entry.decode(entry.data).header.id) ?? 0
+            let request = Entry(index: entry.index, data: command.entryData(id: id))
             return applyNormal(request, monotonic: monotonic, wall: wall)
         }
         switch EtcdLogSign(entry) {
@@ -343,7 +370,8 @@ package final class MemberState {
         }
         let now = clusterTime(monotonic: monotonic, wall: wall)
         do throws(MembershipError) {
-            let effect = try membership.apply(change)
+            let limit = clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : etcdLearnersMax
+            let effect = try membership.apply(change, etcdLearnersMax: sharesLog ? limit : nil)
             writeDown(effect, now: now)
             // A forced cluster of one has only its own clock to go by.
             if membership.members.count > 1 { clock.membersChanged() }
@@ -416,7 +444,9 @@ package final class MemberState {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
         isV2Used = isV2Used || v2Store.hasTracesOfClients
+        let release = etcdRelease
         v3.restore(image.v3)
+        if let release, v3.awaitsAdoption { v3.sharedLog.release = release }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)
         let facts = ClusterFacts(v2Store.tree)

@@ -133,7 +133,8 @@ package struct StateDecoder: ~Copyable {
             case .dropped: readDropped(&reader)
             case .statistics: readStatistics(&reader)
             case .end: readEnd(&reader)
-            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends: break
+            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog:
+                break
             }
         } catch {
             throw self.error(.store(error), place)
@@ -381,7 +382,7 @@ extension StateFormat.Part {
         case .event, .dropped, .statistics: .events
         case .end: .end
         case .v3Begins: .start
-        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends: .v3
+        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog: .v3
         }
     }
 }

@@ -25,6 +25,7 @@ import V3Store
 ///     11 deletion   revision, sub, `KeyValue`          compaction; the revision is the difference
 ///     12 lease      id, TTL, remaining TTL             to the last one
 ///     13 alarm, 14 user, 15 role   etcd's message
+///     17 shared log etcd's release, downgrade target   texts; only while `SharedLog` has either
 ///     16 v3 ends    revision, `skipsThrough`, whether auth is on, auth revision
 ///
 /// Numbers are varints. Those that may be negative are zigzagged. Names, keys and values are their
@@ -50,7 +51,7 @@ enum StateFormat {
     enum Part: UInt8 {
         case file = 1
         case directory, close, treeEnds, event, statistics, end, dropped
-        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends
+        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends, sharedLog
     }
 
     enum Source: UInt8 {

@@ -81,7 +81,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
 
     func removedFromCluster() { state.withLock { $0.removalCount += 1 } }
 
-    func learnt(_ features: PeerFeatures, of peer: MemberID) {
+    func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID) {
         state.withLock { state in
             if state.features.isEmpty { state.firsts.append("learnt") }
             state.features[peer] = features

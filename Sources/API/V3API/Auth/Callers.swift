@@ -36,7 +36,9 @@ final class Callers {
         let token = header.hasPrefix("Bearer ") ? String(header.dropFirst(7)) : header
         if users.isEnabled, let caller = caller(of: token, users) { return then(.success(caller)) }
         // Another member may have given the token out, or even switched auth on, a moment ago.
-        if mayWait, let simple = SimpleToken(token), simple.index > v3.engine.appliedAt.raftIndex {
+        if mayWait, let simple = SimpleToken(token),
+            simple.index >= v3.engine.appliedAt.raftIndex + (v3.outline.sharesLog ? 0 : 1)
+        {
             return identifyAfterCatchingUp(metadata, then)
         }
         guard users.isEnabled else { return then(.success(Caller())) }

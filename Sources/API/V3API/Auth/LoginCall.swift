@@ -51,14 +51,15 @@ struct LoginCall {
 
     private func issueSimpleToken(_ hash: [UInt8]) {
         var token = SimpleToken()
-        let proof = token.proof
+        let sharesLog = v3.outline.sharesLog
+        let proof = sharesLog ? token.etcdProof : token.proof
         let entry = InternalAuthenticateRequest(name: request.name, simpleToken: proof)
         v3.propose(.auth(.authenticate(entry)), by: Caller(), for: call) {
             _, _ throws(V3Error) in
             guard let login = try users(with: hash).login(withProof: proof) else {
                 throw .authFailed
             }
-            token.index = login.index
+            token.index = sharesLog ? login.index - 1 : login.index
             authenticator.issued(login, now: MachineClock.monotonicNanoseconds)
             answer(token: token.text)
         }

@@ -38,7 +38,8 @@ extension V3Error {
         case .diskFull, .deletionTooLarge: self.init(code: 8, message: refusal.description)
         case .memoryFull:
             self.init(code: 8, message: "\(refusal). After deleting, compact to free the memory")
-        case .memberLacksV3, .memberLacksByteNames: self.init(code: 9, message: refusal.description)
+        case .memberLacksV3, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd:
+            self.init(code: 9, message: refusal.description)
         case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .loadingSnapshot, .memberUnheard,
             .abandoned,
             .mayLackWrites:

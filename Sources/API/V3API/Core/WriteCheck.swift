@@ -9,6 +9,7 @@ import V3Store
 ///
 ///     a write beyond the quota    would raise NOSPACE for all members from an old size
 ///     the grant of a lease        its user is not checked when it is applied
+///     a write into a shared log   must be one that all members apply alike
 final class WriteCheck {
     /// Grants share a linearizable read for so many nanoseconds.
     private static let grantSlack: Int64 = 100_000_000
@@ -25,8 +26,16 @@ final class WriteCheck {
     /// Whether `catchUp` has to precede the proposal of an entry of this size.
     func isNeeded(for entry: V3Entry, bytes: Int) -> Bool {
         if bytes > quotaBytes - v3.outline.quotaBytes { return true }
+        if v3.outline.sharesLog, dispute(of: entry) != nil { return true }
         guard case .leaseGrant = entry.command else { return false }
         return currentAt < v3.loop.clock.monotonic - Self.grantSlack
+    }
+
+    private func dispute(of entry: V3Entry) -> V3Error? {
+        // A view would make the engine copy its trees.
+        if case .put = entry.command, !v3.outline.users.isEnabled { return nil }
+        do throws(V3Error) { try v3.view.checkIsUndisputed(entry) } catch { return error }
+        return nil
     }
 
     /// Calls `then` with nil if the entry may be proposed.
@@ -35,6 +44,7 @@ final class WriteCheck {
         let ticket = v3.ticket { [self] outcome in
             if case .refused(let refusal) = outcome { return then(V3Error(refusal)) }
             currentAt = max(currentAt, askedAt)
+            if v3.outline.sharesLog, let error = dispute(of: entry) { return then(error) }
             guard case .leaseGrant = entry.command else { return then(nil) }
             do throws(V3Error) { try v3.outline.users.authorizeUser(entry.header.caller) } catch {
                 return then(error)

@@ -130,6 +130,9 @@ package struct GatewayRoute: Sendable {
             [.manyAnswers, .endless])
         add("election/resign", "Resign", ResignRequest.self, ResignResponse.self)
 
+        service = "kvd.Cluster"
+        add("kvd/adopt", "Adopt", EmptyMessage.self, HeaderResponse.self)
+
         for path in ["lease/revoke", "lease/timetolive", "lease/leases"] {
             routes["kv/" + path] = routes[path]
         }

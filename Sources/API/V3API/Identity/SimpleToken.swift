@@ -1,9 +1,11 @@
 import CCrypto
 import Passwords
+import V3Store
 
 /// etcd's simple token: 16 random letters, a dot, and the index of the login's entry.
 ///
-/// The entry has only a hash of the letters, so a copy of the log lets no reader in.
+/// The entry has only a hash of the letters, so a copy of the log lets no reader in. In a log
+/// that is shared with etcd it has the letters, and the token has the index before the entry's.
 package struct SimpleToken: Equatable, Sendable {
     private static let lettersCount = 16
     private static let alphabet = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ".utf8)
@@ -28,7 +30,17 @@ package struct SimpleToken: Equatable, Sendable {
         self.index = index
     }
 
-    package var text: String { "\(String(decoding: letters, as: UTF8.self)).\(index)" }
+    package var text: String { "\(etcdProof).\(index)" }
+
+    /// The text for an entry of a shared log.
+    var etcdProof: String { String(decoding: letters, as: UTF8.self) }
+
+    /// Whether this is the token of a login. It compares hashes, so its duration tells nothing
+    /// about the letters.
+    func belongs(to login: Login) -> Bool {
+        login.index == index
+            ? login.proof == proof : SimpleToken("\(login.proof).0")?.proof == proof
+    }
 
     /// The text for the entry.
     package var proof: String {

@@ -47,13 +47,11 @@ package struct TokenVerifier {
 
     private func verify(simple text: String, _ users: UserTable, _ now: Int64) -> (Caller, Int64)? {
         let until = now + min(authenticator.lifetimeSeconds * Self.second / 8, Self.second)
-        guard let token = SimpleToken(text),
-            let login = authenticator.ages.withLock({
-                $0.login(at: token.index, in: users, now: now)
-            }),
-            // The comparison is of hashes, so its duration tells nothing about the letters.
-            login.proof == token.proof
-        else { return nil }
+        guard let token = SimpleToken(text) else { return nil }
+        let logins = authenticator.ages.withLock { ages in
+            [token.index, token.index &+ 1].compactMap { ages.login(at: $0, in: users, now: now) }
+        }
+        guard let login = logins.first(where: token.belongs) else { return nil }
         authenticator.ages.withLock { $0.renew(login, at: until) }
         return (Caller(username: login.username, authRevision: users.revision), until)
     }

@@ -74,7 +74,10 @@ final class MaintenanceService: V3Service {
     }
 
     private func downgrade(_ call: any Call, _ request: DowngradeRequest, _ caller: Caller) {
-        readAsRoot(call, caller) { _ throws(V3Error) in
+        readAsRoot(call, caller) { view throws(V3Error) in
+            guard !view.awaitsAdoption else {
+                throw .failedPrecondition("kvd follows a downgrade; send this call to an etcd")
+            }
             guard request.action != .cancel else {
                 throw .failedPrecondition("no inflight downgrade job")
             }

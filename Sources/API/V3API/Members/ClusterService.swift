@@ -3,6 +3,7 @@ import ClientPort
 import Cluster
 import GRPCServer
 import MemberEngine
+import NIOCore
 import Platform
 import RaftModel
 import StateMachine
@@ -25,6 +26,7 @@ final class ClusterService: V3Service {
             "/etcdserverpb.Cluster/MemberRemove": v3.unary(remove),
             "/etcdserverpb.Cluster/MemberUpdate": v3.unary(update),
             "/etcdserverpb.Cluster/MemberPromote": v3.unary(promote),
+            "/kvd.Cluster/Adopt": v3.unary(adopt),
         ]
     }
 
@@ -120,6 +122,26 @@ final class ClusterService: V3Service {
         v3.ask(.isCaughtUp(id), for: call) { [self] answer throws(V3Error) in
             guard answer == 1 else { throw .learnerNotReady }
             propose(.promoting(id), for: call) { [self] in call.reply(listing) }
+        }
+    }
+
+    /// Ends the sharing of the log with etcd 3: see `EtcdAdoption`.
+    private func adopt(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) {
+        asRoot(call, caller) { [self] in adopt(for: call, attemptsLeft: 20) }
+    }
+
+    private func adopt(for call: any Call, attemptsLeft: Int) {
+        guard v3.outline.sharesLog else {
+            return call.reply(HeaderResponse(header: v3.header(revision: v3.outline.revision)))
+        }
+        guard attemptsLeft > 0, call.isOpen else { return call.finish(V3Error.timedOut) }
+        call.mayCommit = true
+        v3.inspect(for: call, { $0.adoptLog() }) { [self] refusal throws(V3Error) in
+            if let refusal { throw V3Error(refusal) }
+            v3.engine.requestTurn()
+            v3.schedule(in: .milliseconds(250)) { [self] in
+                adopt(for: call, attemptsLeft: attemptsLeft - 1)
+            }
         }
     }
 

@@ -17,13 +17,15 @@ struct Publication {
     var isDue: Bool { state == .due }
     var isApplied: Bool { state == .applied }
 
-    mutating func begin(_ configuration: EngineConfiguration, _ membership: Membership)
+    mutating func begin(_ configuration: EngineConfiguration, _ state: MemberState)
         -> ClusterCommand
     {
         assert(isDue, "one proposal at a time")
-        state = .proposed
-        isFirst = isFirst || membership.enrolled(configuration.member)?.clientURLs.isEmpty == true
-        return .publish(configuration.member, configuration.attributes)
+        self.state = .proposed
+        let (member, attributes) = (configuration.member, configuration.attributes)
+        isFirst = isFirst || state.membership.enrolled(member)?.clientURLs.isEmpty == true
+        return state.sharesLog
+            ? .announce(.attributes(member, attributes)) : .publish(member, attributes)
     }
 
     /// The proposal may be lost.

@@ -23,8 +23,6 @@ package struct V3Duties {
     private var compaction: AutoCompaction?
     private var quota: SpaceQuota
     private var support = V3Support()
-    /// The last term in which this member has proposed the `EtcdAdoption`.
-    private var adoptionTerm: UInt64 = 0
 
     init(_ configuration: EngineConfiguration, now: Int64, wall: Int64) {
         self.configuration = configuration
@@ -50,14 +48,6 @@ package struct V3Duties {
             return support.refusalOfByteNames(state.membership, own: configuration.member)
         }
         return proposal.switchesV3On ? support.refusal(state.membership, configuration) : nil
-    }
-
-    /// Must be called before any other command of a term is proposed: see `EtcdAdoption`.
-    mutating func proposeAdoption(_ raft: inout Raft, _ state: MemberState) {
-        guard state.awaitsAdoption, raft.isLeader, adoptionTerm != raft.term,
-            (try? raft.propose([Entry(data: EtcdAdoption.entryData)])) != nil
-        else { return }
-        adoptionTerm = raft.term
     }
 
     // MARK: Input
@@ -110,7 +100,7 @@ package struct V3Duties {
         _ raft: inout Raft, _ state: MemberState, standing: Standing, now: Int64,
         into effects: inout Effects
     ) -> [V3Command] {
-        guard !raft.needsStateTransfer, !state.awaitsAdoption else { return [] }
+        guard !raft.needsStateTransfer, !state.awaitsAdoption || state.sharesLog else { return [] }
         let commands = quota.tick(state, raft, standing: standing, now: now)
         guard state.usesV3 else { return commands }
         followRole(raft)
@@ -131,7 +121,7 @@ package struct V3Duties {
     mutating func serve(
         _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
     ) {
-        guard state.usesV3, !state.awaitsAdoption else { return }
+        guard state.usesV3, !state.awaitsAdoption || state.sharesLog else { return }
         followRole(raft)
         send(repeatsOverdue: false, raft, now: now, into: &effects)
         leader?.advance(state, now: now)

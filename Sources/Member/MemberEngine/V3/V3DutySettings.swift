@@ -16,6 +16,8 @@ package struct V3DutySettings: Sendable {
     package var checkpointInterval: Duration?
     /// `--max-learners`: the limit that this member's additions of learners name.
     package var learnersMax = Defaults.learnersMax
+    /// `--enable-v2`. An etcd without it may end at a snapshot with v2 keys.
+    package var writesV2BesideEtcd = false
 
     package init() {}
 }

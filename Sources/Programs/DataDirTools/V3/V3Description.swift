@@ -185,6 +185,7 @@ extension V3Description {
     private static func describe(_ announcement: EtcdAnnouncement) -> Self {
         switch announcement {
         case .version(let version): Self("version", ["version": .word("\(version)")])
+        case .downgrade(let target): Self("downgrade", ["to": .word(target?.description ?? "none")])
         case .attributes(let member, let attributes):
             Self(
                 "publish",

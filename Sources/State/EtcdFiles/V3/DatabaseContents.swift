@@ -1,3 +1,4 @@
+package import Cluster
 package import StorageIO
 import V3Model
 package import V3Store
@@ -13,6 +14,7 @@ package struct DatabaseContents: Sendable {
     /// Whether the file ends with a SHA-256, as a snapshot does. A copied database has none.
     package private(set) var hasChecksum = false
     package private(set) var fileBytes = 0
+    package private(set) var downgradeTarget: SemanticVersion?
 
     /// Whether the file at `path` is meant to be a database, even if it is damaged.
     package static func recognizes(_ path: String, storage: some FileStorage) -> Bool {
@@ -44,6 +46,11 @@ package struct DatabaseContents: Sendable {
         let settings = try DatabaseSettings(database)
         consistentIndex = settings.consistentIndex
         mayBeAheadOfIndex = consistentIndex > 0 && !settings.hasTerm
+        try database.forEach(in: DatabaseFormat.cluster) { key, value in
+            guard key.elementsEqual(DatabaseFormat.downgrade) else { return true }
+            downgradeTarget = MemberJSON.downgradeTarget(in: Array(value))
+            return false
+        }
         let accounts: [User] = try database.messages(in: DatabaseFormat.users)
         let roles: [Role] = try database.messages(in: DatabaseFormat.roles)
         guard (accounts.map(\.name) + roles.map(\.name)).allSatisfy({ !$0.isEmpty }) else {

@@ -11,6 +11,8 @@ import V3Model
 ///     authUsers   name                                  User
 ///     authRoles   name                                  Role
 ///     alarm       AlarmMember                           empty
+///     members     id in hexadecimal                     JSON; `members_removed` has `removed`
+///     cluster     clusterVersion; downgrade             text; JSON
 ///
 /// A revision is main i64, `_`, sub i64. Source: `docs/reference/disk-format.md` §9.
 enum DatabaseFormat {
@@ -26,6 +28,8 @@ enum DatabaseFormat {
     static let cluster = "cluster"
 
     static let consistentIndex = Array("consistent_index".utf8)
+    static let clusterVersion = Array("clusterVersion".utf8)
+    static let downgrade = Array("downgrade".utf8)
     static let term = Array("term".utf8)
     static let compactRevisions = ["scheduledCompactRev", "finishedCompactRev"].map {
         Array($0.utf8)

@@ -1,3 +1,6 @@
+package import Cluster
+import RaftModel
+package import StateMachine
 import V3Model
 package import V3Store
 
@@ -20,6 +23,28 @@ package struct DatabaseStream {
                 + empty.map { BoltBucket($0, []) })
     }
 
+    /// Makes the database that a leader sends to an etcd. It has the members, and no checksum.
+    package init(forPeer image: StateImage, _ membership: Membership, version: SemanticVersion?) {
+        func key(_ id: MemberID) -> [UInt8] { Array("\(id)".utf8) }
+        let (v3, target) = (image.v3, image.v3.sharedLog.downgradeTarget)
+        let cluster = [
+            version.map { (DatabaseFormat.clusterVersion, Array("\($0)".utf8)) },
+            target.map { (DatabaseFormat.downgrade, MemberJSON.downgrade(to: $0)) },
+        ]
+        let members = membership.listed.map { (key($0.id), MemberJSON.record($0)) }
+        let removed = membership.removed.map { (key($0), Array("removed".utf8)) }
+        let ofCluster = [
+            BoltBucket(DatabaseFormat.members, members),
+            BoltBucket(DatabaseFormat.removedMembers, removed),
+            BoltBucket(DatabaseFormat.cluster, cluster.compactMap(\.self)),
+        ]
+        let index = max(image.index, v3.skipsThrough)
+        writer = BoltWriter(
+            Self.buckets(of: v3.keys, index: index, term: image.term) + Self.buckets(of: v3.users)
+                + ofCluster)
+        hash = nil
+    }
+
     /// The size of the file without its checksum.
     package var databaseBytes: Int { writer.sizeBytes }
 
@@ -30,12 +55,15 @@ package struct DatabaseStream {
         return piece
     }
 
-    private static func buckets(of keys: RevisionView, index: UInt64) -> [BoltBucket] {
+    private static func buckets(of keys: RevisionView, index: UInt64, term: UInt64? = nil)
+        -> [BoltBucket]
+    {
         // The compact revision also keeps the store's revision when its last record is gone.
         let compaction = DatabaseFormat.compactRevisions.map {
             ($0, StoredRevision(main: keys.compactRevision).encoded)
         }
-        let applied = (DatabaseFormat.consistentIndex, DatabaseFormat.bytes(index))
+        var applied = [(DatabaseFormat.consistentIndex, DatabaseFormat.bytes(index))]
+        if let term { applied.append((DatabaseFormat.term, DatabaseFormat.bytes(term))) }
         let leases = keys.leases.map { lease in
             (
                 DatabaseFormat.bytes(UInt64(bitPattern: lease.id)),
@@ -46,7 +74,7 @@ package struct DatabaseStream {
         return [
             BoltBucket(DatabaseFormat.keys) { records(of: keys) },
             BoltBucket(
-                DatabaseFormat.meta, keys.compactRevision < 0 ? [applied] : compaction + [applied]),
+                DatabaseFormat.meta, keys.compactRevision < 0 ? applied : compaction + applied),
             BoltBucket(DatabaseFormat.leases, leases),
             BoltBucket(DatabaseFormat.alarms, keys.alarms.map { ($0.encoded(), []) }),
         ]

@@ -5,7 +5,7 @@ import V3Store
 
 /// A command that a member proposes on its own behalf.
 ///
-/// Each but `v3` is encoded as a request of the v2 API, so that an etcd 2.3 can apply it.
+/// Each but `v3` and `announce` is a request of the v2 API, so that an etcd 2.3 can apply it.
 package enum ClusterCommand {
     /// Carries the leader's time, by which keys expire. With a `stepEnd`, they expire only up to
     /// that earlier time.
@@ -20,11 +20,14 @@ package enum ClusterCommand {
     case barrier
     /// Runs with all rights. It must not be proposed before v3 is on.
     case v3(V3Command)
+    /// Has an effect only in a shared log.
+    case announce(EtcdAnnouncement)
 
     package func entryData(id: UInt64) -> [UInt8] {
         if case .v3(let command) = self {
             return Proposal(.v3(V3Entry(command, by: .member))).entryData(id: id)
         }
+        if case .announce(let announcement) = self { return announcement.entryData(id: id) }
         return request.withView { view in
             var view = view
             view.id = id
@@ -54,7 +57,7 @@ package enum ClusterCommand {
             return request
         case .removeLearner(let id): return Self.put(StorePath.learner(id), Learner.removedValue)
         case .reportHash(let report): return report.request
-        case .v3: preconditionFailure("`entryData` encodes it")
+        case .v3, .announce: preconditionFailure("`entryData` encodes it")
         case .barrier:
             var request = Request(method: .quorumGet, path: Array(StorePath.keys.utf8))
             request.quorum = true

@@ -6,6 +6,8 @@ package struct StateOptions: Sendable {
     /// etcd 3 raises the TTL of a lease to this when it applies the grant: 1.5 election timeouts,
     /// in whole seconds.
     package var etcdLeaseTTLMin: Int64 = 2
+    /// `--max-learners`, which each member of an etcd 3.6 checks when it applies an addition.
+    package var etcdLearnersMax = 1
 
     package init() { v2 = Store.Options() }
 

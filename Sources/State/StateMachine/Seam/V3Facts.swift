@@ -1,3 +1,4 @@
+package import Cluster
 internal import ProtoWire
 package import RaftModel
 internal import V3Model
@@ -28,6 +29,12 @@ extension MemberState {
 
     /// Whether the state was imported, and the log has not decided on it: see `EtcdAdoption`.
     package var awaitsAdoption: Bool { v3.awaitsAdoption }
+
+    /// Whether entries and their effects must be those of etcd 3: see `SharedLog`.
+    package var sharesLog: Bool { v3.sharesLog }
+
+    /// See `SharedLog.release`.
+    package var etcdRelease: EtcdRelease? { v3.sharedLog.release }
 
     /// The last entry that an imported state has, which can be after `appliedIndex`; or 0.
     package var importedIndex: UInt64 { v3.skipsThrough }

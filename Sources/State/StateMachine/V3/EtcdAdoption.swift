@@ -1,8 +1,9 @@
 /// The entry by which a cluster continues the v3 state of an etcd 3.
 ///
 /// Each member imports that state from its own database, at an index of its own. A member may also
-/// lack it, and a kvd before 0.3 may have continued the cluster without it. So the log decides: a
-/// leader with an imported state proposes this entry before anything else.
+/// lack it, and a kvd before 0.3 may have continued the cluster without it. So the log decides. A
+/// leader with an imported state proposes this entry once it knows that no member runs etcd. In a
+/// cluster that has shared its log with etcds, only an operator does: see `SharedLog`.
 ///
 ///     the first of these in the log          member with the import     member without it
 ///     this entry                             goes on                    fetches the leader's state

@@ -7,6 +7,9 @@ import V3Store
 /// etcd's releases differ in what they refuse, and the log names only the minor version. A write
 /// that takes effect reaches the database within 100 ms, or at a clean stop. A refused one can stay
 /// behind its end for ever. So an entry that any release refuses is refused, and noted as a doubt.
+///
+/// In a `SharedLog` the release is known. Each entry then has the effect that it has on an etcd of
+/// that release which has not proposed it.
 package struct EtcdReplay: Sendable {
     private static let doubtsMax = 20
     /// From this version on, all releases and members make all checks.
@@ -17,14 +20,14 @@ package struct EtcdReplay: Sendable {
     private let leaseTTLMin: Int64
     private var doubts: [EtcdDoubt] = []
     /// An entry that takes several turns is asked for in each of them.
-    private var last: (index: UInt64, translation: V3Entry?)?
+    private var last: (index: UInt64, translation: Result<V3Entry, V3Error>)?
 
     init(_ options: StateOptions) { leaseTTLMin = options.etcdLeaseTTLMin }
 
     /// Returns the first doubts since the last call.
     package mutating func takeDoubts() -> [EtcdDoubt] { exchange(&doubts, with: []) }
 
-    /// Returns the entry to apply in place of etcd's, or nil if it is refused.
+    /// Returns the entry to apply in place of etcd's, or its refusal.
     ///
     /// - Parameters:
     ///   - view: the state before the entry.
@@ -32,7 +35,7 @@ package struct EtcdReplay: Sendable {
     mutating func translate(
         _ entry: V3Entry, at index: UInt64, in view: V3View, version: SemanticVersion?,
         hasPeers: Bool
-    ) -> V3Entry? {
+    ) -> Result<V3Entry, V3Error> {
         if let last, last.index == index { return last.translation }
         let result = translation(of: entry, at: index, in: view, version, hasPeers: hasPeers)
         last = (index, result)
@@ -42,26 +45,57 @@ package struct EtcdReplay: Sendable {
     private mutating func translation(
         of entry: V3Entry, at index: UInt64, in view: V3View, _ version: SemanticVersion?,
         hasPeers: Bool
-    ) -> V3Entry? {
+    ) -> Result<V3Entry, V3Error> {
+        let release = view.sharedLog.release
+        let version = release?.version ?? version
         let isStrict = version.map { $0 >= Self.strictVersion } ?? false
         var entry = entry
+        if let release, !view.keys.alarms.isEmpty, release.version < Self.rightsUnderAlarmVersion {
+            entry.waiveRights()
+        }
         switch entry.command {
         case .leaseGrant(var grant):
             grant.ttl = max(grant.ttl, leaseTTLMin)
             entry.command = .leaseGrant(grant)
         case .leaseRevoke(let request) where view.keys.keyCount(ofLease: request.id) == 0:
             // etcd checks only the rights for the keys.
-            entry = V3Entry(entry.command, by: .member)
+            entry.waiveRights()
         case .txn(let txn) where hasPeers && !isStrict && txn.hasWrites:
             guard txn.hasFailingRange(for: entry.header.caller, in: view) else { break }
             // The members that have not proposed it drop the ranges, as they need no answer.
             entry.command = .txn(txn.mapped { if case .range = $0 { .empty } else { $0 } })
-            note(.failingRange, at: index)
+            if release == nil { note(.failingRange, at: index) }
         default: break
         }
-        guard let kind = Self.disputedRefusal(of: entry, in: view, version) else { return entry }
+        if let release { return Self.follow(release.rules, for: entry, in: view) }
+        guard let kind = Self.disputedRefusal(of: entry, in: view, version) else {
+            return .success(entry)
+        }
         if !isStrict || kind == .nestedPutWithoutSpace { note(kind, at: index) }
-        return nil
+        return .failure(kind == .nestedPutWithoutSpace ? .noSpace : .permissionDenied)
+    }
+
+    private static func follow(
+        _ rules: EtcdRelease.Rules, for entry: V3Entry, in view: V3View
+    ) -> Result<V3Entry, V3Error> {
+        switch entry.command {
+        case .txn(let txn):
+            if rules.refusesNestedPutWithoutSpace, view.keys.hasAlarm(.noSpace),
+                txn.hasOnlyNestedPuts
+            {
+                return .failure(.noSpace)
+            }
+            guard view.users.isEnabled, !rules.checksPutDetails else { break }
+            let checked = txn.withPlainPuts(keepsNested: rules.checksNestedRights)
+            guard view.permits(.txn(checked), for: entry.header.caller) else { break }
+            var permitted = entry
+            permitted.waiveRights()
+            return .success(permitted)
+        case .auth(.roleGrantPermission(let request)) where request.perm?.namesNoKey == true:
+            return .failure(.invalidAuthManagement)
+        default: break
+        }
+        return .success(entry)
     }
 
     /// Returns why only some releases refuse the entry, or nil if all treat it alike.
@@ -71,7 +105,7 @@ package struct EtcdReplay: Sendable {
         let caller = entry.header.caller
         guard view.permits(entry.command, for: caller) else {
             if case .txn(let txn) = entry.command,
-                view.permits(.txn(txn.checkedByAllReleases), for: caller)
+                view.permits(.txn(txn.withPlainPuts(keepsNested: false)), for: caller)
             {
                 return .rightsInTransaction
             }
@@ -82,8 +116,7 @@ package struct EtcdReplay: Sendable {
         case .txn(let txn) where view.keys.hasAlarm(.noSpace) && txn.hasOnlyNestedPuts:
             return .nestedPutWithoutSpace
         case .auth(.roleGrantPermission(let request)):
-            guard let permission = request.perm else { return nil }
-            return permission.key.isEmpty || permission.range.isEmpty ? .emptyPermission : nil
+            return request.perm?.namesNoKey == true ? .emptyPermission : nil
         default: return nil
         }
     }
@@ -93,6 +126,18 @@ package struct EtcdReplay: Sendable {
         guard doubts.count < Self.doubtsMax, doubts.last?.index != index else { return }
         doubts.append(EtcdDoubt(index: index, kind: kind))
     }
+}
+
+extension V3Entry {
+    fileprivate mutating func waiveRights() {
+        (header.username, header.authRevision) = (
+            Caller.member.username, Caller.member.authRevision
+        )
+    }
+}
+
+extension Permission {
+    fileprivate var namesNoKey: Bool { key.isEmpty || range.isEmpty }
 }
 
 extension V3View {
@@ -111,11 +156,12 @@ extension TxnRequest {
     }
 
     /// Older releases skip nested transactions, and `prev_kv` and the lease of a put.
-    fileprivate var checkedByAllReleases: TxnRequest {
+    fileprivate func withPlainPuts(keepsNested: Bool) -> TxnRequest {
         mapped { operation in
             switch operation {
             case .put(let put): .put(PutRequest(key: put.key))
-            case .txn: .empty
+            case .txn(let inner):
+                keepsNested ? .txn(inner.withPlainPuts(keepsNested: true)) : .empty
             default: operation
             }
         }
@@ -130,7 +176,7 @@ extension TxnRequest {
     }
 
     /// Decoding has limited the depth.
-    fileprivate var hasOnlyNestedPuts: Bool {
+    var hasOnlyNestedPuts: Bool {
         !hasOwnPut
             && operations.contains {
                 if case .txn(let inner) = $0 {

@@ -10,13 +10,16 @@ package final class V3Outline: Sendable {
     package let isOn: Bool
     /// Whether this member may propose v3 commands.
     package let takesWrites: Bool
+    /// See `MemberState.sharesLog`.
+    package let sharesLog: Bool
     /// See `RevisionView.quotaBytes`.
     package let quotaBytes: Int
     package let leaseCount: Int
 
     init(_ state: V3State) {
         (history, users, isOn) = (state.store.history, state.users, state.isOn)
-        takesWrites = state.isOn && !state.awaitsAdoption
+        sharesLog = state.sharesLog
+        takesWrites = state.isOn && (!state.awaitsAdoption || sharesLog)
         (quotaBytes, leaseCount) = (state.store.quotaBytes, state.store.leaseCount)
     }
 

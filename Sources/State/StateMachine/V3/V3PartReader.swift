@@ -1,3 +1,4 @@
+import Cluster
 import V3Model
 import V3Store
 
@@ -9,6 +10,7 @@ struct V3PartReader {
     private var nextEarlier: Record?
     private var users: [User] = []
     private var roles: [Role] = []
+    private var sharedLog = SharedLog()
     private var lastRevision: Int64 = 0
     private var batch: RecordBatch?
 
@@ -28,6 +30,12 @@ struct V3PartReader {
         case .alarm: if let alarm: AlarmMember = try message(&reader) { builder.add(alarm) }
         case .user: if let user: User = try message(&reader) { users.append(user) }
         case .role: if let role: Role = try message(&reader) { roles.append(role) }
+        case .sharedLog:
+            let versions = [reader.sized(), reader.sized()].map {
+                SemanticVersion(String(decoding: $0, as: UTF8.self))
+            }
+            sharedLog = SharedLog(
+                release: versions[0].flatMap(EtcdRelease.init), downgradeTarget: versions[1])
         default: return try readEnd(&reader)
         }
         return nil
@@ -82,6 +90,6 @@ struct V3PartReader {
             keys: try builder.finish(revision: revision),
             users: UserTable(
                 isEnabled: isEnabled, revision: authRevision, users: users, roles: roles),
-            skipsThrough: skipsThrough)
+            skipsThrough: skipsThrough, sharedLog: sharedLog)
     }
 }

@@ -1,3 +1,4 @@
+import Cluster
 import V3Model
 import V3Store
 
@@ -43,6 +44,7 @@ struct V3PartWriter {
         } else if let role = roles.next() {
             write(role, .role, to: &bytes)
         } else {
+            writeSharedLog(to: &bytes)
             writeEnd(to: &bytes)
             return false
         }
@@ -67,6 +69,14 @@ struct V3PartWriter {
     ) {
         bytes.byte(part.rawValue)
         message.encoded().withUnsafeBytes { bytes.sized($0) }
+    }
+
+    private func writeSharedLog(to bytes: inout PieceWriter) {
+        guard view.sharedLog != SharedLog() else { return }
+        bytes.byte(StateFormat.Part.sharedLog.rawValue)
+        for version in [view.sharedLog.release?.version, view.sharedLog.downgradeTarget] {
+            Array((version?.description ?? "").utf8).withUnsafeBytes { bytes.sized($0) }
+        }
     }
 
     private func writeEnd(to bytes: inout PieceWriter) {

@@ -9,6 +9,11 @@ package final class V3State {
     package private(set) var isOn = false
     /// See `V3View.skipsThrough`.
     package private(set) var skipsThrough: UInt64 = 0
+    package internal(set) var sharedLog = SharedLog() { didSet { newest = nil } }
+    /// Whether the cluster's version is one whose log kvd can share.
+    var isShareable = false { didSet { newestOutline = nil } }
+    /// The keys before the last compaction of a shared log, and its revision.
+    private var compacted: (keys: RevisionView, revision: Int64)?
     package private(set) var counts = V3Counts()
     /// Dropped before each change, so that the store need not copy what only this refers to.
     private var newest: V3View? = .off { didSet { newestOutline = nil } }
@@ -27,7 +32,9 @@ package final class V3State {
 
     package var view: V3View {
         if let newest { return newest }
-        let view = V3View(keys: store.view, users: users, isOn: isOn, skipsThrough: skipsThrough)
+        let view = V3View(
+            keys: store.view, users: users, isOn: isOn, skipsThrough: skipsThrough,
+            sharedLog: sharedLog)
         newest = view
         return view
     }
@@ -42,10 +49,15 @@ package final class V3State {
     /// See `V3View.awaitsAdoption`.
     package var awaitsAdoption: Bool { skipsThrough > 0 }
 
+    var sharesLog: Bool { awaitsAdoption && (isShareable || sharedLog.release != nil) }
+
+    /// etcds compare the hashes that they take just before each compaction.
+    package func takeCompacted() -> (keys: RevisionView, revision: Int64)? { compacted.take() }
+
     /// Whether a command has begun and goes on in the next turn.
     package var isWithinCommand: Bool { store.isWithinCommand }
 
-    func switchOn() { (isOn, skipsThrough, newest) = (true, 0, nil) }
+    func switchOn() { (isOn, skipsThrough, sharedLog) = (true, 0, SharedLog()) }
 
     /// Returns nil if the budget ends before the entry. The state is then unchanged, and the next
     /// call must bring the same entry.
@@ -74,7 +86,7 @@ package final class V3State {
 
     /// Returns nil, and changes nothing, if the entry's general form has to be applied.
     func apply(_ put: PlainPut, budget: inout Int) -> CommandResult? {
-        guard budget > 0, !awaitsAdoption, !users.isEnabled else { return nil }
+        guard budget > 0, !users.isEnabled else { return nil }
         newest = nil
         guard let revision = store.apply(put, budget: &budget) else { return nil }
         let result = PlainPutResult(revision: revision, isOfTxn: put.modRevision != nil)
@@ -92,8 +104,11 @@ package final class V3State {
         switch command {
         case .auth(let command): try users.apply(command, index: index)
         case .other: break
-        case .compaction:
+        case .compaction(let request):
             keepForWatchers()
+            if sharedLog.release != nil, request.revision > store.view.compactRevision {
+                compacted = (store.view, request.revision)
+            }
             return try store.apply(command, budget: &budget)
         default:
             // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
@@ -126,6 +141,7 @@ package final class V3State {
     /// Frees all that compactions have dropped. There must be no watchers.
     package func tidyAll() {
         beforeCompactions.removeAll()
+        compacted = nil
         while tidy() {}
     }
 
@@ -152,6 +168,7 @@ package final class V3State {
         if isOn { garbage = store.view }
         store.restore(view.keys)
         (users, isOn, skipsThrough) = (view.users, view.isOn, view.skipsThrough)
+        sharedLog = view.sharedLog
         (newest, isReplaced) = (view, true)
     }
 }

@@ -11,12 +11,15 @@ package final class V3View: Sendable {
     /// The v3 entries up to this index are in the state already, because it came from etcd's
     /// database. 0 from the `EtcdAdoption` on.
     package let skipsThrough: UInt64
+    package let sharedLog: SharedLog
 
     package static let off = V3View(keys: RevisionView(), users: UserTable(), isOn: false)
 
     package init(
-        keys: RevisionView, users: UserTable, isOn: Bool = true, skipsThrough: UInt64 = 0
+        keys: RevisionView, users: UserTable, isOn: Bool = true, skipsThrough: UInt64 = 0,
+        sharedLog: SharedLog = SharedLog()
     ) {
+        self.sharedLog = sharedLog
         (self.keys, self.users, self.isOn, self.skipsThrough) = (keys, users, isOn, skipsThrough)
     }
 

@@ -70,7 +70,9 @@ struct SpaceQuota {
             return []
         }
         raisingUntil = .min
-        let ended = space.fullMembers.filter { raft.isLeader || $0 == member.rawValue }
+        // An etcd's file stays full until it is defragmented.
+        let endsAll = raft.isLeader && !state.sharesLog
+        let ended = space.fullMembers.filter { endsAll || $0 == member.rawValue }
         // A member that replays its log sees alarms that have long ended.
         guard isCurrent else { return [] }
         guard !ended.isEmpty, now >= endingUntil, space.compactRevision != compactedBefore,

@@ -29,7 +29,8 @@ extension MemberDriver {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
         let isLeftBehind =
             engine.state.usesV3
-            ? !engine.state.awaitsAdoption
+            ? !engine.state.awaitsAdoption || isBesideEtcd3
+                || (engine.state.sharesLog && batches.contains { !$0.entries.isEmpty })
             : batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }
         let path = name.path(in: files.directory.snapPath)
@@ -45,18 +46,19 @@ extension MemberDriver {
         }
     }
 
-    /// Members that were silent at the start can turn out to be etcds. This member would never hear
-    /// of their writes, so it stops.
+    /// Members that were silent at the start can turn out to be etcds with which this member
+    /// shares no log. It would never hear of their writes, so it stops.
     func lookForEtcd3() {
         let now = io.clocks.monotonic
         guard engine.leader == .none, let due = takeover?.nextInquiryAt, now >= due else { return }
         takeover?.nextInquiryAt = now + 1_000_000_000
         let voters = engine.membership.members
         io.askVersions(of: voters.filter { $0.id != ownID }) { [weak self] versions in
-            let etcdCount = versions.values.count {
-                ($0?.server).map(ClusterVersion.isOfEtcd3) == true
+            guard let self else { return }
+            let etcdCount = versions.values.compactMap { $0?.server }.count { [engine] in
+                ClusterVersion.isOfEtcd3($0) && !(engine.state.sharesLog && EtcdRelease($0) != nil)
             }
-            guard let self, etcdCount > voters.count / 2, engine.leader == .none else { return }
+            guard etcdCount > voters.count / 2, engine.leader == .none else { return }
             log.critical("\(StopReason.majorityRunsEtcd3)")
             stopSoon(for: .majorityRunsEtcd3)
         }

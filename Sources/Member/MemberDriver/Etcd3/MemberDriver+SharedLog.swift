@@ -1,0 +1,134 @@
+import Cluster
+import EtcdFiles
+import Logging
+import MemberEngine
+import Raft
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// A member among etcds 3: see `SharedLog`.
+extension MemberDriver {
+    /// The smallest keys take this many times as much memory as in etcd's database.
+    private static var memoryPerDatabaseByte: Int { 5 }
+
+    var isBesideEtcd3: Bool { engine.state.etcdRelease != nil }
+
+    func isEtcd3(_ member: MemberID) -> Bool { isBesideEtcd3 && !engine.isKvd(member) }
+
+    // MARK: The release
+
+    /// Follows the lowest etcd, so that an upgrade of the etcds can pass.
+    func updateRelease() {
+        let (state, membership) = (engine.state, engine.membership)
+        guard state.sharesLog else { return }
+        let heard = abilities.filter { !membership.removed.contains($0.key) }.values
+        let unheard = membership.listed.filter { $0.id != ownID && abilities[$0.id] == nil }
+        let areAllHeard = engine.isMember && unheard.isEmpty
+        // An older kvd cannot wait for the adoption.
+        engine.setIsWithoutEtcd(
+            heard.contains { $0.isKvd && !$0.sharesLogs }
+                || (areAllHeard && heard.allSatisfy(\.isKvd)))
+        let (own, etcds) = (state.etcdRelease, heard.filter { !$0.isKvd }.compactMap(\.release))
+        let mayRise = areAllHeard && heard.allSatisfy { $0.isKvd || $0.version != nil }
+        let told = heard.compactMap(\.release).filter {
+            own == nil || $0.version.withoutPatch == state.clusterVersion
+        }
+        guard let found = etcds.min() ?? (told + [own].compactMap(\.self)).max() else { return }
+        let release = mayRise ? found : min(found, own ?? found)
+        engine.shareLog(with: release, highest: etcds.max())
+        if release != own { note(release) }
+    }
+
+    private func note(_ release: EtcdRelease) {
+        writeNote { directory throws(StorageError) in
+            try SharedLogFile(in: directory.memberPath, storage: directory.storage).save(release)
+        } then: { [log] error in
+            if let error { log.warning("etcd's release could not be noted: \(error)") }
+        }
+    }
+
+    /// Only a kvd repairs a member.
+    func stopUnlessRepairable() {
+        guard engine.isDamaged || engine.isRejoining, !hasGivenUp,
+            abilities[engine.leader]?.isKvd == false
+        else { return }
+        hasGivenUp = true
+        log.critical("\(StopReason.notRepairedByEtcd)")
+        // The note about the damage is written first.
+        io.run(.writeNote) {
+        } then: { [weak self] in
+            self?.stopSoon(for: .notRepairedByEtcd)
+        }
+    }
+
+    // MARK: Messages
+
+    /// Returns the messages in the form that their receivers read. Questions go by other ways.
+    func translateForEtcds(_ messages: [Message]) -> [Message] {
+        let now = io.clocks.monotonic
+        return messages.compactMap { message in
+            guard !engine.isKvd(message.to) else { return message }
+            guard message.readPurpose == .questions else {
+                return dialect.outgoing(message, now: now)
+            }
+            if message.kind == .readIndex {
+                if let batch = QuestionBatch(message) { etcdIO?.ask(batch, of: message.to) }
+            } else if let answers = QuestionBatch.answers(in: message) {
+                etcdIO?.answered(message.index, with: answers)
+            }
+            return nil
+        }
+    }
+
+    // MARK: Snapshots
+
+    /// An etcd gets the present state, because an older one may not name it.
+    func sendDatabase(to member: MemberID) {
+        let (state, membership) = (engine.state, engine.membership)
+        guard !state.isWithinEntry, !engine.needsStateTransfer else {
+            return engine.reportSnapshot(member, succeeded: false)
+        }
+        let (image, version) = (state.image(), state.clusterVersion)
+        var metadata = image.metadata
+        metadata.confState.etcdLearners = membership.learners.map(\.id)
+        holds.restart(member, after: image.index, now: io.clocks.monotonic)
+        files.urgency.hurry()
+        io.run(.findSnapshot) {
+            let stream = DatabaseStream(forPeer: image, membership, version: version)
+            return (EtcdSnapshot.encodeStore(image), OutgoingDatabase(stream))
+        } then: { [weak self, metadata] store, database in
+            guard let self else { return }
+            advance()
+            defer { needsTurn() }
+            guard let etcdIO, var message = engine.snapshotMessage(metadata, to: member) else {
+                return snapshotFinished(member, succeeded: false)
+            }
+            feeds.sentSnapshot(at: metadata.index, to: member)
+            message.snapshot?.data = store
+            etcdIO.send(database, with: message)
+        }
+    }
+
+    func receive(_ database: IncomingDatabase<IO.Disk>, _ snapshot: Snapshot, of message: Message) {
+        let isNeeded = engine.needsSnapshot(of: message)
+        guard let release = engine.state.etcdRelease, isNeeded, !engine.isTakingSnapshot else {
+            if !isNeeded { engine.declineSnapshot(of: message) }
+            return io.run(.upkeep) {
+                database.abandon()
+            } then: { _ in
+            }
+        }
+        let (files, createdAt) = (files, io.clocks.wall)
+        let clusterTime = engine.state.clock.synced ?? 0
+        let job: SnapshotLoad = {
+            try files.importEtcdSnapshot(
+                snapshot, v3: (database, release), createdAt: createdAt, clusterTime: clusterTime)
+        }
+        let fits = database.sizeBytes * Self.memoryPerDatabaseByte <= engine.roomForSnapshot ?? .max
+        guard fits else { return reload(snapshot.metadata, of: message, by: job) }
+        importSnapshot(of: message, by: job)
+    }
+}

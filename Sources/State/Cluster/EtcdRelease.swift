@@ -1,0 +1,43 @@
+/// A release of etcd 3 with which kvd can share a log.
+package struct EtcdRelease: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The checks that only some releases make when they apply an entry.
+    package struct Rules: Hashable, Sendable {
+        package let checksNestedRights: Bool
+        /// `prev_kv` and the lease of a put in a transaction need rights.
+        package let checksPutDetails: Bool
+        package let refusesNestedPutWithoutSpace: Bool
+    }
+
+    package static let supportedText = "3.5.16 to 3.7"
+    /// The first minor version that has no v2 store, and ends at a v2 entry.
+    package static let firstWithoutV2 = SemanticVersion(3, 6)
+
+    package let version: SemanticVersion
+
+    /// Returns nil for a release beside which kvd has not been run.
+    package init?(_ version: SemanticVersion) {
+        guard version >= SemanticVersion(3, 5, 16), Self.canShare(clusterVersion: version) else {
+            return nil
+        }
+        self.version = version
+    }
+
+    package static func canShare(clusterVersion version: SemanticVersion) -> Bool {
+        version.major == 3 && (5...7).contains(version.minor)
+    }
+
+    package var rules: Rules {
+        Rules(
+            checksNestedRights: isAtLeast(28, 9, 0), checksPutDetails: isAtLeast(30, 11, 0),
+            refusesNestedPutWithoutSpace: isAtLeast(33, 14, 1))
+    }
+
+    /// Takes a patch release of 3.5, of 3.6 and of 3.7.
+    private func isAtLeast(_ patches: Int...) -> Bool {
+        version.patch >= patches[version.minor - 5]
+    }
+
+    package var description: String { version.description }
+
+    package static func < (a: EtcdRelease, b: EtcdRelease) -> Bool { a.version < b.version }
+}

@@ -1,0 +1,16 @@
+package import Cluster
+package import StateMachine
+package import V3Store
+
+extension DatabaseContents {
+    /// Returns the state with which a member continues etcd's log.
+    ///
+    /// - Parameter keys: those at the database's index, if they differ from its own.
+    package func view(after index: UInt64, keys: RevisionView? = nil, release: EtcdRelease? = nil)
+        -> V3View
+    {
+        V3View(
+            keys: keys ?? self.keys, users: users, skipsThrough: max(1, consistentIndex, index),
+            sharedLog: SharedLog(release: release, downgradeTarget: downgradeTarget))
+    }
+}
