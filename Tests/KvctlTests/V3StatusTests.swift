@@ -12,9 +12,10 @@ import Testing
         defer { withExtendedLifetime(cluster) {} }
         let put = "head -c 300000 /dev/zero | etcdctl put k"
         let row = try session.run("\(put); kvctl status | tail -1").output.split(separator: " ")
-        try #require(row.count == 11)
+        try #require(row.count == 12)
         #expect(row[7] == "2" && row[8].hasSuffix("kB") && row[9] == "1.0MB", "\(row)")
         #expect(row[10].contains("MB"))
+        #expect(row[11].hasSuffix("s\n"), "\(row)")
         try waitUntil("the quota") { try session.run(put).status != 0 }
         try waitUntil("the verdict") {
             try session.run("kvctl status").output.hasPrefix("The quota is used up")
@@ -38,6 +39,18 @@ import Testing
         try waitUntil("the end of the refusal") {
             try !session.run("kvctl status").output.contains("v3 writes")
         }
+    }
+
+    @Test func aClusterThatSharesNoLogHasNothingToAdopt() throws {
+        let (cluster, session) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        for option in ["--yes", "--dry-run", "</dev/null"] {
+            try session.expect(
+                "kvctl cluster adopt \(option)",
+                "There is nothing to adopt: the cluster does not share its log with etcd.\n")
+        }
+        let status = try session.run("kvctl status -o json").output
+        #expect(status.contains("cpuSeconds") && !status.contains("sharedLog"), "\(status)")
     }
 
     @Test func theLogCountsTheKeysOfV3() throws {

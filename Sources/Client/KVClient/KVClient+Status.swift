@@ -30,6 +30,22 @@ extension KVClient {
         public let v3: V3Figures?
         /// nil for a kvd that does not report it.
         public let memory: Memory?
+        /// The processor time since the member's start; nil for a kvd that does not report it.
+        public let cpuSeconds: Double?
+        /// nil unless the cluster applies its log by the rules of etcd 3.
+        public let sharedLog: SharedLog?
+
+        /// The state of a member that shares its log with etcd 3.
+        public struct SharedLog: Equatable, Sendable, Codable {
+            /// The release whose rules apply; nil while the members wait to hear each other.
+            public let etcd: String?
+            /// The result of the last comparison of keys: `pending`, `equal` or `unclear`.
+            public let check: String
+            /// The revision of that comparison.
+            public let revision: Int64
+            /// The IDs of the members whose keys differ.
+            public let differing: [String]
+        }
 
         /// The state of the v3 key space.
         public struct V3Figures: Equatable, Sendable, Decodable {

@@ -40,7 +40,8 @@ struct Kvctl: AsyncParsableCommand {
             CommandGroup(
                 name: "Cluster",
                 subcommands: [
-                    StatusCommand.self, Top.self, Ping.self, MemberGroup.self, UserGroup.self,
+                    StatusCommand.self, Top.self, Ping.self, MemberGroup.self, ClusterGroup.self,
+                    UserGroup.self,
                     RoleGroup.self, AuthGroup.self, Check.self, Recover.self,
                 ]),
             CommandGroup(name: "Help", subcommands: [Completion.self, Manual.self]),

@@ -34,6 +34,8 @@ extension KVClient.V3 {
         public let quota: Int?
         /// Alarms and other problems, as text.
         public let errors: [String]
+        /// Whether it follows the log without a vote.
+        public let isLearner: Bool
     }
 
     public func listMembers() async throws(V3ClientError) -> [Member] {
@@ -62,6 +64,14 @@ extension KVClient.V3 {
         try await change("cluster/member/remove", MemberRemoveRequest(id: id))
     }
 
+    /// Ends the sharing of the log with etcd 3, for good. All members must be kvd. It changes
+    /// nothing in a cluster that does not share its log.
+    ///
+    /// - Parameter endpoint: the client URL of a kvd; nil for any member.
+    public func adopt(at endpoint: String? = nil) async throws(V3ClientError) {
+        let _: HeaderResponse = try await write("kvd/adopt", EmptyMessage(), at: endpoint)
+    }
+
     /// - Parameter endpoint: one of ``KVClient/endpoints``; nil for any member.
     public func status(of endpoint: String? = nil) async throws(V3ClientError) -> Status {
         let status: StatusResponse = try await read(
@@ -70,7 +80,8 @@ extension KVClient.V3 {
             member: status.header.memberID, leader: status.leader == 0 ? nil : status.leader,
             version: status.version, revision: status.header.revision, raftTerm: status.raftTerm,
             raftIndex: status.raftIndex, size: Int(status.dbSize),
-            quota: status.dbSizeQuota > 0 ? Int(status.dbSizeQuota) : nil, errors: status.errors)
+            quota: status.dbSizeQuota > 0 ? Int(status.dbSizeQuota) : nil, errors: status.errors,
+            isLearner: status.isLearner)
     }
 
     /// Returns the bytes of a snapshot file of etcd's format, piece by piece. The file is whole

@@ -10,7 +10,9 @@ extension Kvctl {
             discussion: """
                 A verdict in one line, the problems with the gravest first, and all members. \
                 REVISION, SIZE and QUOTA are those of the v3 keys. MEMORY is followed by its \
-                limit, if there is one. Exit code 1 if there is a problem.
+                limit, if there is one. CPU is the processor time since the start. A kvd that \
+                shares its log with etcd says whether its keys have kept equal. Exit code 1 if \
+                there is a problem.
                 """, aliases: ["cluster-health"])
         @OptionGroup var connection: ConnectionOptions
 
@@ -35,10 +37,11 @@ extension Kvctl {
             let lines =
                 [report.wayOut, report.v3Refusal].compactMap(\.self)
                 + report.problems.map { $0.text + $0.adviceWithQuorum }
-            Console.print(lines: lines.map { Array("- \($0)".utf8) } + [[]])
+            let comparisons: [String] = report.members.compactMap(\.comparison)
+            Console.print(lines: (lines + comparisons).map { Array("- \($0)".utf8) } + [[]])
             var table = Table(
                 "NAME", "ID", "STATE", "TERM", "RAFT INDEX", "STORE INDEX", "CLIENT URL",
-                "REVISION", "SIZE", "QUOTA", "MEMORY")
+                "REVISION", "SIZE", "QUOTA", "MEMORY", "CPU")
             for member in report.members {
                 let limit = member.memoryLimitBytes.map { "/" + Self.size($0) } ?? ""
                 table.add(
@@ -47,9 +50,16 @@ extension Kvctl {
                     member.storeIndex.map(String.init) ?? "-", member.url ?? "-",
                     member.revision.map(String.init) ?? "-", Self.size(member.sizeBytes),
                     Self.size(member.quotaBytes), Self.size(member.memoryBytes) + limit,
+                    Self.time(member.cpuSeconds),
                     isAlarming: member.state == .unreachable || member.state == .unhealthy)
             }
             table.show()
+        }
+
+        private static func time(_ seconds: Double?) -> String {
+            guard let seconds else { return "-" }
+            let rounded: Double = (seconds * 10).rounded() / 10
+            return "\(rounded)s"
         }
 
         /// One word, such as `1.5MB`, so that a script can split the row at spaces.

@@ -3,7 +3,9 @@ internal import KVClient
 
 /// The current state of one member, as the member reports it.
 struct MemberReport: Encodable, Sendable {
-    enum State: String, Encodable { case leader, follower, unhealthy, unreachable, unstarted }
+    enum State: String, Encodable {
+        case leader, follower, learner, unhealthy, unreachable, unstarted
+    }
 
     let id: String
     let name: String
@@ -17,6 +19,8 @@ struct MemberReport: Encodable, Sendable {
     var quotaBytes: Int?
     var memoryBytes: Int?
     var memoryLimitBytes: Int?
+    var cpuSeconds: Double?
+    var sharedLog: KVClient.Status.SharedLog?
     /// The reason why the cluster cannot take its first v3 write.
     var v3Refusal: String?
     var problems: [Problem] = []
@@ -42,6 +46,7 @@ struct MemberReport: Encodable, Sendable {
     private enum CodingKeys: CodingKey {
         case id, name, state, url, term, raftIndex, storeIndex, problems
         case revision, sizeBytes, quotaBytes, memoryBytes, memoryLimitBytes, v3Refusal
+        case cpuSeconds, sharedLog
     }
 
     init(_ member: Member, _ client: KVClient) async {
@@ -83,6 +88,25 @@ struct MemberReport: Encodable, Sendable {
 
     var answers: Bool { state != .unreachable && state != .unstarted }
 
+    /// A sentence on whether this kvd has the keys of the members that it shares the log with.
+    var comparison: String? {
+        guard let sharedLog else { return nil }
+        guard let etcd = sharedLog.etcd else {
+            return "\(name) has taken over from an etcd, and waits to hear the other members."
+        }
+        let start = "\(name) shares the log by the rules of etcd \(etcd)"
+        let revision = "revision \(sharedLog.revision)"
+        guard sharedLog.differing.isEmpty else {
+            let others = sharedLog.differing.joined(separator: ", ")
+            return "\(start). Its keys differ from those of \(others) at \(revision)."
+        }
+        return switch sharedLog.check {
+        case "equal": "\(start), and has kept equal up to \(revision)."
+        case "pending": "\(start), and has not compared its keys yet."
+        default: "\(start). Its last comparison of keys had no clear result."
+        }
+    }
+
     /// Returns whether a quorum read succeeds; nil if the member refuses it, or has no v2 API.
     static func hasQuorum(_ endpoint: String, _ client: KVClient) async -> Bool? {
         guard let answer = try? await client.ask(endpoint, "/v2/keys/_kvctl?quorum=true") else {
@@ -98,6 +122,7 @@ struct MemberReport: Encodable, Sendable {
             knowsLeader = status.knowsLeader
             (term, raftIndex, storeIndex) = (status.term, status.raftIndex, status.storeIndex)
             (memoryBytes, memoryLimitBytes) = (status.memory?.usedBytes, status.memory?.limitBytes)
+            (cpuSeconds, sharedLog) = (status.cpuSeconds, status.sharedLog)
             if let v3 = status.v3 {
                 (revision, sizeBytes, quotaBytes) = (v3.revision, v3.sizeBytes, v3.quotaBytes)
                 v3Refusal = v3.refusal
@@ -105,6 +130,11 @@ struct MemberReport: Encodable, Sendable {
                 await askForFigures(endpoint, client)
             }
             state = status.leader == id ? .leader : .follower
+            if knowsLeader,
+                status.problems.contains(where: { $0.name == "learner \(status.member)" })
+            {
+                state = .learner
+            }
             problems = status.problems.map { problem in
                 let help = problem.help.prefix(1).uppercased() + problem.help.dropFirst()
                 return Problem(
@@ -122,7 +152,8 @@ struct MemberReport: Encodable, Sendable {
         }
         // A leader notices only after an election timeout that its followers are gone.
         if knowsLeader { hasQuorum = await Self.hasQuorum(endpoint, client) ?? true }
-        guard !isHealthy else { return }
+        // The health check of a learner fails because a learner refuses the read that it makes.
+        guard !isHealthy, state != .learner else { return }
         state = .unhealthy
         if problems.isEmpty {
             problems = [Problem(name: "no-leader", text: "\(name) answers, but knows no leader.")]
@@ -142,6 +173,7 @@ struct MemberReport: Encodable, Sendable {
     private mutating func askByV3(_ endpoint: String, _ client: KVClient) async {
         guard let status = await askForFigures(endpoint, client) else { return }
         if status.leader == status.member { state = .leader }
+        if status.isLearner, status.leader != nil { state = .learner }
         (term, raftIndex) = (status.raftTerm, status.raftIndex)
         storeIndex = storeIndex ?? UInt64(clamping: status.revision)
         let kinds = ["NOSPACE": "alarm-nospace", "CORRUPT": "alarm-corrupt"]
@@ -155,13 +187,17 @@ struct MemberReport: Encodable, Sendable {
     private mutating func readMetrics(_ endpoint: String, _ client: KVClient) async {
         guard let page = try? await client.ask(endpoint, "/metrics") else { return }
         let lines = page.body.split(separator: UInt8(ascii: "\n"))
-        func value(_ name: String) -> Int? {
+        func number(_ name: String) -> Double? {
             guard let line = lines.first(where: { $0.starts(with: "\(name) ".utf8) }) else {
                 return nil
             }
-            let number = Double(String(decoding: line.dropFirst(name.count + 1), as: UTF8.self))
-            return number.flatMap { $0 > 0 ? Int(exactly: $0.rounded()) : nil }
+            let text = String(decoding: line.dropFirst(name.count + 1), as: UTF8.self)
+            return Double(text).flatMap { $0.isFinite ? $0 : nil }
         }
+        func value(_ name: String) -> Int? {
+            number(name).flatMap { $0 > 0 ? Int(exactly: $0.rounded()) : nil }
+        }
+        cpuSeconds = number("process_cpu_seconds_total")
         memoryBytes = value("process_resident_memory_bytes")
         quotaBytes = quotaBytes ?? value("etcd_server_quota_backend_bytes")
     }
