@@ -65,6 +65,12 @@ install_etcd35() {
     "$folder/usr/bin/etcd" --version >/dev/null 2>&1 && echo "$folder/usr/bin/etcd"
 }
 
+# offer_etcd3: names the etcd with which kvd shares a log in SharedLogTests. They skip themselves without one.
+offer_etcd3() {
+    [ -n "${ETCD3_BIN:-}" ] || ETCD3_BIN=$(install_etcd35) || return 0
+    export ETCD3_BIN
+}
+
 # expand_folder FILTER: if its first word NAMETests is no target but a target's folder NAME, sets `filter` to
 # the suites in that folder, and tells Package.swift to build only their target. Fails otherwise.
 expand_folder() {
@@ -182,6 +188,7 @@ run_groups() {
         [ -z "${group_skip[$group]:-}" ] || words+=(--skip "${group_skip[$group]}")
         [ "$group" != faults ] || words+=(--no-parallel)
         [ "$group" != ui ] || apt_install chromium || say "skipped: chromium could not be installed"
+        [[ $group != v3 || " ${conditions[*]} " = *" KVD_QUICK=1 "* ]] || offer_etcd3
         run_tests "running the tests of ${group_text[$group]}" "${words[@]}"
         grep -a '^differential:' "$log" >&2 || true
         wanted=$(tests_of "$group" <<<"$all" | wc -l)

@@ -653,8 +653,7 @@ extension Engine {
     /// Applies entries as `lowest` does from now on. The state must await its adoption.
     package func shareLog(with lowest: EtcdRelease, highest: EtcdRelease?) {
         sharing.highestRelease = highest
-        guard state.etcdRelease != lowest else { return }
-        state.shareLog(with: lowest)
+        guard state.shareLog(with: lowest) else { return }
         log.notice("this member shares the log with etcd \(lowest), and follows its rules")
         wantSnapshot(always: true)
     }

@@ -34,7 +34,7 @@ package protocol PeerTransportDelegate: AnyObject {
     /// `peer` is a kvd (`features` is not empty) or an etcd. Called when this is first known and
     /// when it changes, before the messages that came with it are received.
     func learnt(_ features: PeerFeatures, version: SemanticVersion?, of peer: MemberID)
-    /// Serves a request of an etcd 3. Called only while `PeerTransport.compatibility` has a release.
+    /// Serves a request of an etcd 3, while `PeerTransport.compatibility` has a release.
     func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void)
     func standing(of member: MemberID) -> PeerStanding
     /// For `GET /members`.

@@ -125,9 +125,10 @@ struct ClusterProbe {
             known.allSatisfy({ $0.cluster.map(EtcdRelease.canShare) ?? true })
         else { return nil }
         guard Set(releases.map(\.rules)).count < 2 else {
+            let names = Set(releases).sorted().map(\.description).joined(separator: " and ")
             throw StartError(
                 "etcdmain",
-                "the members run etcd \(Set(releases).sorted().map(\.description).joined(separator: " and ")), "
+                "the members run etcd \(names), "
                     + "which apply some transactions differently. Bring all to one release, and "
                     + "start this member again. Its data dir is unchanged")
         }

@@ -37,11 +37,12 @@ package final class MemberState {
     /// See `dropKeys`.
     package private(set) var lacksKeys = false
     private var endedWatches: [WatcherID] = []
-    private let etcdLearnersMax: Int
+    private let etcdFlags: SharedLog.Flags
 
     package init(options: StateOptions = StateOptions()) {
         (v2Store, etcdReplay) = (Store(options: options.v2), EtcdReplay(options))
-        etcdLearnersMax = options.etcdLearnersMax
+        etcdFlags = SharedLog.Flags(
+            leaseTTLMin: options.etcdLeaseTTLMin, learnersMax: options.etcdLearnersMax)
     }
 
     package var readView: ReadView {
@@ -308,15 +309,18 @@ package final class MemberState {
     }
 
     /// Applies entries as this release does from now on. A state without v3 begins with an empty
-    /// one, so it must not have passed a v3 write.
-    package func shareLog(with release: EtcdRelease) {
+    /// one, so it must not have passed a v3 write. Returns whether the rules have changed.
+    @discardableResult
+    package func shareLog(with release: EtcdRelease) -> Bool {
+        let before = v3.sharedLog
         assert(!v3.isOn || v3.awaitsAdoption, "a log that was adopted is never shared again")
         if !v3.isOn {
             v3.restore(
                 V3View(keys: RevisionView(), users: UserTable(), skipsThrough: max(1, appliedIndex))
             )
         }
-        v3.sharedLog.release = release
+        (v3.sharedLog.release, v3.sharedLog.flags) = (release, etcdFlags)
+        return v3.sharedLog != before
     }
 
     private func translate(_ request: V3Entry, at index: UInt64) -> Result<V3Entry, V3Error> {
@@ -370,7 +374,9 @@ package final class MemberState {
         }
         let now = clusterTime(monotonic: monotonic, wall: wall)
         do throws(MembershipError) {
-            let limit = clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : etcdLearnersMax
+            let flags = v3.sharedLog.flags ?? etcdFlags
+            let limit =
+                clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : flags.learnersMax
             let effect = try membership.apply(change, etcdLearnersMax: sharesLog ? limit : nil)
             writeDown(effect, now: now)
             // A forced cluster of one has only its own clock to go by.
@@ -446,7 +452,7 @@ package final class MemberState {
         isV2Used = isV2Used || v2Store.hasTracesOfClients
         let release = etcdRelease
         v3.restore(image.v3)
-        if let release, v3.awaitsAdoption { v3.sharedLog.release = release }
+        if let release, v3.awaitsAdoption { shareLog(with: release) }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)
         let facts = ClusterFacts(v2Store.tree)

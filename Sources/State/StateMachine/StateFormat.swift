@@ -25,7 +25,8 @@ import V3Store
 ///     11 deletion   revision, sub, `KeyValue`          compaction; the revision is the difference
 ///     12 lease      id, TTL, remaining TTL             to the last one
 ///     13 alarm, 14 user, 15 role   etcd's message
-///     17 shared log etcd's release, downgrade target   texts; only while `SharedLog` has either
+///     17 shared log etcd's release and downgrade target as texts, least TTL and most learners or
+///                   -1; only while the `SharedLog` is not empty
 ///     16 v3 ends    revision, `skipsThrough`, whether auth is on, auth revision
 ///
 /// Numbers are varints. Those that may be negative are zigzagged. Names, keys and values are their

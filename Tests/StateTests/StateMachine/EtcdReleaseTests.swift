@@ -41,7 +41,7 @@ import V3Store
         let entry = replay.translate(
             V3Entry(command, by: caller), at: 2, in: view, version: SemanticVersion(3, minor),
             hasPeers: hasPeers)
-        return (entry, replay.takeDoubts().map(\.kind))
+        return (try? entry.get(), replay.takeDoubts().map(\.kind))
     }
 
     private func expectRefusal(_ command: V3Command, in view: V3View, _ kind: EtcdDoubt.Kind) {
@@ -59,7 +59,8 @@ import V3Store
         for _ in 0..<3 {
             let result = replay.translate(
                 entry, at: 2, in: try view(), version: SemanticVersion(3, 5), hasPeers: true)
-            #expect(result?.command == .txn(TxnRequest(success: [.empty, txn.success[1]])))
+            #expect(
+                try result.get().command == .txn(TxnRequest(success: [.empty, txn.success[1]])))
             doubts += replay.takeDoubts().map(\.kind)
         }
         #expect(doubts == [.failingRange])

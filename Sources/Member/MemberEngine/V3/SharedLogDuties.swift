@@ -62,7 +62,7 @@ struct SharedLogDuties {
         for others: [MemberID: MemberVersions?], _ state: MemberState
     ) -> EtcdAnnouncement? {
         guard let release = state.etcdRelease else { return nil }
-        let (current, target) = (state.clusterVersion, state.v3.sharedLog.downgradeTarget)
+        let (current, target) = (state.clusterVersion, state.downgradeTarget)
         if let target, let current, current > target { return .version(target) }
         let minors = others.values.compactMap { $0?.server.withoutPatch }
         guard minors.count == others.count else { return nil }

@@ -4,7 +4,7 @@ internal import NIOHTTP1
 internal import RaftModel
 internal import Sockets
 
-/// Sends `EtcdCall`s to one peer. It keeps connections, because each keepalive of a lease is a call.
+/// Sends `EtcdCall`s to one peer. It keeps connections, because each keepalive is a call.
 final class CallPool {
     /// Gets nil if no response came.
     typealias Completion = (EtcdCall.Response?) -> Void

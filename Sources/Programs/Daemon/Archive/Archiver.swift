@@ -40,7 +40,7 @@ final class Archiver: Sendable {
     /// Only the thread `rounds` uses it.
     private final class Own: @unchecked Sendable {
         let writer: ArchiveWriter<PosixStorage>
-        var historyNumber: UInt64?
+        var historyNumber: UInt64 = 0
         var prunedAt: Int64 = 0
 
         init(_ writer: ArchiveWriter<PosixStorage>) { self.writer = writer }
@@ -124,7 +124,7 @@ final class Archiver: Sendable {
 
     private func run(_ round: Round) throws(DumpError) {
         let (writer, mark) = (own.writer, round.mark)
-        if own.historyNumber ?? round.historyNumber != round.historyNumber {
+        if own.historyNumber != round.historyNumber {
             writer.abandonFolder()
         }
         own.historyNumber = round.historyNumber

@@ -1,3 +1,4 @@
+import Cluster
 import DataDirTools
 import MemberEngine
 import Monitoring
@@ -26,6 +27,8 @@ final class LiveArchive {
     private var segmentsAtArchivedIndex: UInt64 = 0
     /// The member and the archive may each need the log after an index.
     private var release = (wanted: UInt64(0), done: UInt64(0))
+    /// The rules of a shared log, and the number of their changes.
+    private var rules: (last: SharedLog, changeCount: UInt64)
     var pressure = SpacePressure.none
 
     /// SYNCs alone are archived so seldom, in nanoseconds.
@@ -38,6 +41,7 @@ final class LiveArchive {
         walPath: String, continuesFolder: Bool
     ) {
         (self.engine, self.log, interval) = (engine, log, settings.interval.inNanoseconds)
+        rules = (engine.state.v3.sharedLog, 0)
         identity = WALMetadata(memberID: engine.memberID, clusterID: engine.clusterID)
         archiver = Archiver(settings, walPath: walPath, of: identity, continuesFolder)
     }
@@ -90,9 +94,16 @@ final class LiveArchive {
             state.appliedIndex > 0, isCurrent || progress.index > 0
         else { return nil }
         let mark = ArchiveMark(state, of: identity, now: WallClock.unixNanoseconds)
+        // A restore follows the rules of its snapshot, so it cannot pass a change of them.
+        let shared = state.v3.sharedLog
+        if shared.release != nil,
+            (shared.release, shared.flags) != (rules.last.release, rules.last.flags)
+        {
+            rules = (shared, rules.changeCount + 1)
+        }
         let hasSnapshot = progress.wantsSnapshot && isCurrent
         return Archiver.Round(
-            mark: mark, historyNumber: state.historyNumber,
+            mark: mark, historyNumber: state.historyNumber + rules.changeCount,
             snapshot: hasSnapshot ? ArchivedState(state.image(), mark.header) : nil)
     }
 

@@ -36,6 +36,9 @@ extension MemberState {
     /// See `SharedLog.release`.
     package var etcdRelease: EtcdRelease? { v3.sharedLog.release }
 
+    /// The version to which an operator has told the cluster of etcds to go back.
+    package var downgradeTarget: SemanticVersion? { v3.sharedLog.downgradeTarget }
+
     /// The last entry that an imported state has, which can be after `appliedIndex`; or 0.
     package var importedIndex: UInt64 { v3.skipsThrough }
 

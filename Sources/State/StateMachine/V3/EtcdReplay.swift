@@ -55,7 +55,7 @@ package struct EtcdReplay: Sendable {
         }
         switch entry.command {
         case .leaseGrant(var grant):
-            grant.ttl = max(grant.ttl, leaseTTLMin)
+            grant.ttl = max(grant.ttl, view.sharedLog.flags?.leaseTTLMin ?? leaseTTLMin)
             entry.command = .leaseGrant(grant)
         case .leaseRevoke(let request) where view.keys.keyCount(ofLease: request.id) == 0:
             // etcd checks only the rights for the keys.

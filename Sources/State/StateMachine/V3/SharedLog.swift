@@ -6,10 +6,19 @@ package import Cluster
 /// The gate is `MemberState.sharesLog`. While it holds, entries and their effects are etcd's, also
 /// if all members are kvds. The `EtcdAdoption` ends it.
 package struct SharedLog: Equatable, Sendable {
+    /// The flags of a member that etcd consults when it applies an entry.
+    package struct Flags: Equatable, Sendable {
+        /// See `StateOptions.etcdLeaseTTLMin`.
+        let leaseTTLMin: Int64
+        let learnersMax: Int
+    }
+
     /// The lowest release among the etcds. nil until this member has met one, or a kvd that has.
     package var release: EtcdRelease?
     /// Set while etcd's downgrade runs.
     package var downgradeTarget: SemanticVersion?
+    /// Set with the release. A tool that replays the log does not have them otherwise.
+    package internal(set) var flags: Flags?
 
     package init(release: EtcdRelease? = nil, downgradeTarget: SemanticVersion? = nil) {
         (self.release, self.downgradeTarget) = (release, downgradeTarget)

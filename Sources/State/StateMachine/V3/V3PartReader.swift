@@ -36,6 +36,8 @@ struct V3PartReader {
             }
             sharedLog = SharedLog(
                 release: versions[0].flatMap(EtcdRelease.init), downgradeTarget: versions[1])
+            let (ttl, count) = (reader.zigzag(), Int(clamping: reader.zigzag()))
+            sharedLog.flags = count < 0 ? nil : .init(leaseTTLMin: ttl, learnersMax: count)
         default: return try readEnd(&reader)
         }
         return nil

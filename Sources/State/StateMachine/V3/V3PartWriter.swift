@@ -77,6 +77,8 @@ struct V3PartWriter {
         for version in [view.sharedLog.release?.version, view.sharedLog.downgradeTarget] {
             Array((version?.description ?? "").utf8).withUnsafeBytes { bytes.sized($0) }
         }
+        bytes.zigzag(view.sharedLog.flags?.leaseTTLMin ?? -1)
+        bytes.zigzag(Int64(view.sharedLog.flags?.learnersMax ?? -1))
     }
 
     private func writeEnd(to bytes: inout PieceWriter) {

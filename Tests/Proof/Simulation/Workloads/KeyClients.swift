@@ -319,7 +319,7 @@ final class KeyClients: Workload {
             switch refusal {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
                 .stateIsVoid, .loadingSnapshot, .deletionTooLarge, .memberLacksV3, .memberUnheard,
-                .quotaExceeded, .memberLacksByteNames:
+                .quotaExceeded, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,

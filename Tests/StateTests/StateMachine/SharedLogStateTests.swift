@@ -1,0 +1,209 @@
+import Cluster
+import EtcdFiles
+import RaftModel
+import StorageIO
+import Testing
+import V3Model
+import V3Store
+
+@testable import StateMachine
+
+/// A state that shares its log with a known release of etcd 3.
+@Suite struct SharedLogStateTests {
+    private static let user = Caller(username: "u", authRevision: 5)
+    private static let noSpace = V3Command.alarm(AlarmRequest(action: .activate, alarm: .noSpace))
+
+    /// The user may read and write the key 1, and write the key 3.
+    private static let users = UserTable(
+        isEnabled: true, revision: 5, users: [User(name: [0x75], roles: ["r"])],
+        roles: [
+            Role(
+                name: [0x72],
+                keyPermission: [
+                    Permission(permType: .readWrite, key: [1]),
+                    Permission(permType: .write, key: [3]),
+                ])
+        ])
+
+    private static func put(_ key: UInt8) -> V3Command { .put(PutRequest(key: [key])) }
+
+    private static func nested(_ key: UInt8) -> V3Command {
+        .txn(TxnRequest(success: [.txn(TxnRequest(success: [.put(PutRequest(key: [key]))]))]))
+    }
+
+    private func release(_ text: String) throws -> EtcdRelease {
+        try #require(SemanticVersion(text).flatMap(EtcdRelease.init))
+    }
+
+    private func apply(_ data: [UInt8], to state: MemberState) {
+        let entry = Entry(term: 1, index: state.appliedIndex + 1, data: data)
+        _ = state.apply(entry, monotonic: 0, wall: 0)
+        #expect(state.appliedIndex == entry.index)
+    }
+
+    private func announce(_ announcement: EtcdAnnouncement, to state: MemberState) {
+        apply(ClusterCommand.announce(announcement).entryData(id: 9), to: state)
+    }
+
+    private func state(_ text: String, after commands: [V3Command] = []) throws -> MemberState {
+        let (state, store, release) = (MemberState(), RevisionStore(), try release(text))
+        apply(ClusterCommand.setVersion(release.version.withoutPatch).entryData(id: 1), to: state)
+        for command in commands { _ = try store.apply(command) }
+        let view = V3View(keys: store.view, users: Self.users, skipsThrough: 1)
+        state.importEtcdData(view, missed: [])
+        state.shareLog(with: release)
+        return state
+    }
+
+    /// Whether the user's command makes a revision.
+    private func writes(_ command: V3Command, in state: MemberState) -> Bool {
+        let before = state.v3.view.keys.revision
+        apply(Proposal(.v3(V3Entry(command, by: Self.user))).entryData(id: 1), to: state)
+        return state.v3.view.keys.revision > before
+    }
+
+    // MARK: Releases
+
+    @Test(arguments: ["2.3.8", "3.4.37", "3.5.15", "3.8.0", "4.5.20"])
+    func otherReleasesAreUnknown(_ text: String) throws {
+        #expect(EtcdRelease(try #require(SemanticVersion(text))) == nil)
+    }
+
+    @Test(arguments: [
+        ("3.5.16", 0), ("3.5.27", 0), ("3.5.28", 1), ("3.5.29", 1), ("3.5.30", 2), ("3.5.32", 2),
+        ("3.5.33", 3), ("3.6.8", 0), ("3.6.9", 1), ("3.6.10", 1), ("3.6.11", 2), ("3.6.13", 2),
+        ("3.6.14", 3), ("3.7.0", 2), ("3.7.1", 3),
+    ])
+    func eachCheckBeginsWithItsRelease(_ text: String, checkCount: Int) throws {
+        let rules = try release(text).rules
+        #expect(rules.checksNestedRights == (checkCount > 0))
+        #expect(rules.checksPutDetails == (checkCount > 1))
+        #expect(rules.refusesNestedPutWithoutSpace == (checkCount > 2))
+
+        let withOldValue = TxnRequest(success: [.put(PutRequest(key: [3], prevKv: true))])
+        let (plain, full) = (try state(text), try state(text, after: [Self.noSpace]))
+        #expect(writes(Self.nested(1), in: plain) && !writes(Self.put(2), in: plain))
+        #expect(writes(Self.nested(2), in: plain) == (checkCount < 1))
+        #expect(writes(.txn(withOldValue), in: plain) == (checkCount < 2))
+        #expect(writes(Self.nested(1), in: full) == (checkCount < 3))
+        #expect(plain.etcdReplay.takeDoubts().isEmpty && full.etcdReplay.takeDoubts().isEmpty)
+    }
+
+    @Test(arguments: [("3.5.30", true), ("3.6.0", false)])
+    func onlyEtcd35ChecksNoRightsUnderAnAlarm(_ text: String, isDeleted: Bool) throws {
+        let full = try state(text, after: [Self.put(2), Self.noSpace])
+        #expect(writes(.deleteRange(DeleteRangeRequest(key: [2])), in: full) == isDeleted)
+    }
+
+    @Test func disputedEntriesAreKeptOut() throws {
+        func error(_ command: V3Command, after commands: [V3Command] = []) throws -> V3Error? {
+            let view = try state("3.5.16", after: commands).v3.view
+            do throws(V3Error) {
+                try view.checkIsUndisputed(V3Entry(command, by: Self.user))
+            } catch { return error }
+            return nil
+        }
+        func reading(_ revision: Int64) -> V3Command {
+            .txn(TxnRequest(failure: [.range(RangeRequest(key: [1], revision: revision))]))
+        }
+        let history = [Self.put(1), Self.put(1), .compaction(CompactionRequest(revision: 3))]
+        let deletedAndPut = TxnRequest(success: [
+            .txn(TxnRequest(success: [.deleteRange(DeleteRangeRequest(key: [1]))])),
+            .put(PutRequest(key: [1])),
+        ])
+        #expect(try error(Self.nested(1)) == nil)
+        #expect(try error(Self.nested(2)) == .permissionDenied)
+        #expect(try error(Self.nested(1), after: [Self.noSpace]) == .noSpace)
+        #expect(try error(reading(2), after: history) == .compacted)
+        #expect(try error(reading(3), after: history) == nil)
+        #expect(try error(reading(4), after: history) == .futureRevision)
+        #expect(try error(.txn(deletedAndPut)) == .duplicateKey)
+    }
+
+    @Test func onlyKnownReleasesMayConnect() throws {
+        let sharing = PeerCompatibility(release: try release("3.5.16"), acceptsEtcd3: true)
+        func check(_ own: PeerCompatibility, _ version: String) -> PeerCompatibility.Result {
+            own.check(version: version, minimumClusterVersion: "3.0.0")
+        }
+        let refusal = PeerCompatibility.Result.localTooOld(required: SemanticVersion(3, 0))
+        #expect(sharing.local == SemanticVersion(3, 5, 16))
+        #expect(check(sharing, "3.5.16") == .compatible && check(sharing, "3.7.0") == .compatible)
+        #expect(check(sharing, "3.4.23") == refusal && check(sharing, "3.8.0") == refusal)
+        #expect(check(PeerCompatibility(), "3.5.16") == refusal)
+    }
+
+    // MARK: The gate
+
+    @Test func theSharingLastsUntilTheAdoption() throws {
+        let state = MemberState()
+        #expect(!state.sharesLog)
+        state.shareLog(with: try release("3.6.4"))
+        apply([], to: state)
+        #expect(state.sharesLog && state.v3.outline.takesWrites)
+        #expect(writes(Self.put(1), in: state))
+        apply(EtcdAdoption.entryData, to: state)
+        #expect(!state.sharesLog && state.etcdRelease == nil && state.v3.view.keys.revision == 2)
+    }
+
+    @Test func announcementsComeBackFromTheirEntries() throws {
+        let attributes = MemberAttributes(name: "m", clientURLs: ["http://a:1", "http://b:2"])
+        let announcements: [EtcdAnnouncement] = [
+            .version(SemanticVersion(3, 6)), .attributes(MemberID(.max), attributes),
+            .downgrade(SemanticVersion(3, 5)), .downgrade(nil),
+        ]
+        for announcement in announcements {
+            let data = ClusterCommand.announce(announcement).entryData(id: 9)
+            #expect(EtcdAnnouncement(data).map { "\($0)" } == "\(announcement)")
+            #expect(try V3Entry.decode(data).header.id == 9)
+        }
+    }
+
+    @Test func announcementsSetTheVersionAndTheDowngrade() throws {
+        let state = try state("3.6.4")
+        announce(.downgrade(SemanticVersion(3, 5)), to: state)
+        #expect(state.v3.sharedLog.downgradeTarget == SemanticVersion(3, 5))
+        announce(.version(SemanticVersion(3, 5)), to: state)
+        announce(.downgrade(nil), to: state)
+        #expect(state.clusterVersion == SemanticVersion(3, 5))
+        #expect(state.v3.sharedLog.downgradeTarget == nil)
+    }
+
+    // MARK: Snapshots
+
+    private func downgrading() throws -> MemberState {
+        let state = try state("3.6.4", after: [Self.put(1), Self.put(2)])
+        announce(.downgrade(SemanticVersion(3, 5)), to: state)
+        return state
+    }
+
+    @Test func aSnapshotKeepsTheReleaseAndTheDowngrade() throws {
+        let image = try downgrading().image()
+        var decoder = StateDecoder()
+        try StateEncoder.bytes(image).withUnsafeBytes { try decoder.append($0) }
+        let decoded = try decoder.finish(
+            index: image.index, term: image.term, confState: image.confState,
+            clusterTime: image.clusterTime)
+        let restored = MemberState()
+        restored.restore(decoded, monotonic: 0)
+        let expected = SharedLog(
+            release: try release("3.6.4"), downgradeTarget: SemanticVersion(3, 5))
+        #expect(restored.sharesLog && restored.v3.sharedLog == expected)
+    }
+
+    @Test func theDatabaseForAnEtcdIsReadBack() throws {
+        let (state, storage) = (try downgrading(), SimulatedStorage(seed: 1))
+        let member = Member(id: MemberID(1), peerURLs: ["http://a:1"])
+        var stream = DatabaseStream(
+            forPeer: state.image(), Membership([member], removed: [MemberID(2)]),
+            version: state.clusterVersion)
+        var bytes: [UInt8] = []
+        while let piece = stream.next(bytesMin: 4096) { bytes += piece }
+        #expect(bytes.count == stream.databaseBytes)
+        storage.replaceContents(of: "/db", with: bytes)
+        let contents = try DatabaseContents("/db", storage: storage)
+        #expect(contents.consistentIndex == state.appliedIndex && !contents.mayBeAheadOfIndex)
+        #expect(contents.keys.revision == 3 && contents.users.isEnabled && !contents.hasChecksum)
+        let view = contents.view(after: state.appliedIndex, release: state.etcdRelease)
+        #expect(view.sharedLog == state.v3.sharedLog)
+    }
+}

@@ -1,0 +1,194 @@
+import Foundation
+import Platform
+import ProcessSupport
+import TestSupport
+import Testing
+
+/// kvd as a member of a running cluster of the etcd in `ETCD3_BIN`.
+@Suite(.enabled(if: MixedCluster.etcd3 != nil, "no etcd in ETCD3_BIN"))
+struct SharedLogTests {
+    private typealias JSON = MixedCluster.JSON
+
+    private let cluster: MixedCluster
+
+    init() throws { cluster = try MixedCluster() }
+
+    /// Each member must serve what another one has made: a key, a lease and a token.
+    private func expectService(under leader: Int, lease: Int) throws {
+        try cluster.makeLeader(leader)
+        for n in cluster.members {
+            let (key, other) = ("u\(lease)-\(n)", (n + 1) % cluster.members.count)
+            try cluster.call("lease/grant", ["ID": lease + n, "TTL": 600], on: n, or: "exists")
+            try cluster.put(key, lease: lease + n, on: n)
+            #expect(try cluster.keys(on: other).contains(key))
+            let renewal = try cluster.call("lease/keepalive", ["ID": lease + n], on: other)
+            #expect((renewal["result"] as? JSON)?["TTL"] as? String == "600", "\(renewal)")
+            let time = try cluster.call(
+                "lease/timetolive", ["ID": lease + n, "keys": true], on: other)
+            #expect(time["keys"] as? [String] == [MixedCluster.bytes(key)], "\(time)")
+
+            let token = try cluster.token(of: "u", on: n)
+            // An etcd waits only for the entry before the login's.
+            _ = try cluster.keys(on: other)
+            for (key, status) in [("u", 200), ("x", 403)] {
+                let request = ["key": MixedCluster.bytes(key)]
+                let response = cluster.send("kv/put", request, on: other, token: token)
+                #expect(response?.status == status, "\(n) to \(other): \(response?.text ?? "")")
+            }
+        }
+    }
+
+    @Test func aKvdJoinsAsLearnerLeadsAndTakesAnEtcdIn() throws {
+        try cluster.found(count: 1)
+        for number in 0..<20 { try cluster.put("k\(number % 7)", on: 0) }
+        let learner = try cluster.add(1, asLearner: true, through: 0)
+        try cluster.start(1, asKvd: true)
+        try cluster.requireEqualHashes()
+        try cluster.wait("the learner's check") {
+            cluster.sharing(on: 1)?["check"] as? String == "equal"
+        }
+        try cluster.call("cluster/member/promote", ["ID": learner], on: 0)
+        try cluster.enableAuth(on: 0)
+        try expectService(under: 0, lease: 10)
+        try expectService(under: 1, lease: 20)
+
+        // A kvd that leads starts each etcd from a snapshot.
+        try cluster.call("kv/compaction", ["revision": 10], on: 1)
+        let second = try cluster.add(2, asLearner: true, through: 1)
+        try cluster.start(2, asKvd: false)
+        try cluster.requireEqualHashes()
+        try cluster.call("cluster/member/promote", ["ID": second], on: 0)
+
+        let keys = try cluster.keys(on: 2)
+        try cluster.restart(1, after: SIGKILL)
+        #expect(try cluster.keys(on: 1) == keys && cluster.sharing(on: 1) != nil)
+        try expectService(under: 2, lease: 30)
+        try cluster.requireEqualHashes()
+    }
+
+    @Test func etcdsAreReplacedInPlaceAndTheLogIsAdopted() throws {
+        func writeV2(on n: Int) throws -> HTTPResponse {
+            try HTTPConnection(port: cluster.setups[n].clientPort)
+                .request("PUT", "/v2/keys/k", form: "value=1")
+        }
+        try cluster.found(count: 3)
+        for n in 0..<3 {
+            try cluster.put("k\(n)", on: n)
+            try cluster.restart(n, after: n == 1 ? SIGKILL : SIGTERM, asKvd: true)
+            try cluster.requireEqualHashes()
+            guard n < 2 else { break }
+            #expect(cluster.attempt("kvd/adopt", on: n)?.json["code"] as? Int == 9)
+        }
+        try cluster.restart(0, after: SIGKILL)
+        for n in 0..<3 {
+            #expect((cluster.sharing(on: n)?["etcd"] as? String)?.hasPrefix("3.") == true)
+            #expect(try writeV2(on: n).text.contains("shares its log"))
+        }
+
+        try cluster.enableAuth(on: 0)
+        let token = try cluster.token(of: "u", on: 1)
+        #expect(cluster.send("kvd/adopt", on: 1, token: token)?.status == 403)
+        try cluster.call("kvd/adopt", on: 1)
+        try cluster.call("auth/disable", on: 1)
+        try cluster.restart(2, after: SIGKILL)
+        for n in 0..<3 {
+            try cluster.wait("a v2 write on member \(n)") { try writeV2(on: n).status / 100 == 2 }
+            #expect(cluster.sharing(on: n) == nil)
+        }
+    }
+
+    // MARK: Chaos
+
+    private enum Fault: CaseIterable {
+        case killedKvd, killedEtcd, kvdLeads, etcdLeads, compaction, noSpace, authChange
+    }
+
+    /// Sends requests of the user `u` on which releases differ. Their results do not matter.
+    private func sendDisputed(_ name: String) throws {
+        func put(_ key: String) -> JSON { ["request_put": ["key": MixedCluster.bytes(key)]] }
+        func nested(_ key: String) -> JSON { ["request_txn": ["success": [put(key)]]] }
+        let foreignRange: JSON = ["request_range": ["key": MixedCluster.bytes("x")]]
+        let token = try cluster.token(of: "u", on: 0)
+        for n in cluster.members {
+            let (own, foreign) = ("u\(name)-\(n)", "x\(name)-\(n)")
+            for branch in [[put(foreign)], [nested(foreign)], [nested(own)], [foreignRange]] {
+                _ = cluster.send("kv/txn", ["success": branch], on: n, token: token)
+            }
+        }
+    }
+
+    private func inject(_ fault: Fault, _ name: String, using random: inout SplitMix64) throws {
+        let kvd = try #require(cluster.kvds.sorted().randomElement(using: &random))
+        let etcds = cluster.members.filter { !cluster.kvds.contains($0) }
+        let etcd = try #require(etcds.randomElement(using: &random))
+        let (one, other) = Bool.random(using: &random) ? (kvd, etcd) : (etcd, kvd)
+        switch fault {
+        case .killedKvd: try cluster.restart(kvd, after: SIGKILL)
+        case .killedEtcd: try cluster.restart(etcd, after: SIGKILL)
+        case .kvdLeads: try cluster.makeLeader(kvd)
+        case .etcdLeads: try cluster.makeLeader(etcd)
+        case .compaction:
+            let revision = try cluster.put("mark", on: other)
+            try cluster.call("kv/compaction", ["revision": revision], on: one, or: "compacted")
+        case .noSpace:
+            var alarm: JSON = ["action": "ACTIVATE", "memberID": 7, "alarm": "NOSPACE"]
+            try cluster.call("maintenance/alarm", alarm, on: one)
+            try sendDisputed("full\(name)")
+            alarm["action"] = "DEACTIVATE"
+            try cluster.call("maintenance/alarm", alarm, on: other)
+        case .authChange:
+            try cluster.call("auth/role/add", ["name": name], on: one, or: "exists")
+            try cluster.call("auth/user/grant", ["user": "u", "role": name], on: other)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func faultsLeaveAllMembersEqual(usesJWT: Bool) throws {
+        if usesJWT {
+            let path = cluster.folder.path("jwt.key")
+            try String(repeating: "k", count: 32)
+                .write(toFile: path, atomically: false, encoding: .utf8)
+            cluster.flags.append("--auth-token=jwt,sign-method=HS256,priv-key=\(path)")
+        }
+        try cluster.found(count: 3)
+        try cluster.enableAuth(on: 0)
+        for n in usesJWT ? [1, 2] : [2] { try cluster.restart(n, after: SIGTERM, asKvd: true) }
+
+        var random = SplitMix64(seed: usesJWT ? 2 : 1)
+        var acknowledged: Set<String> = []
+        let faults = (Fault.allCases + Fault.allCases).shuffled(using: &random)
+        for (round, fault) in faults.enumerated() {
+            try inject(fault, "r\(round)", using: &random)
+            for n in cluster.members {
+                try cluster.put("k\(round)-\(n)", on: n)
+                acknowledged.insert("k\(round)-\(n)")
+            }
+            try sendDisputed("r\(round)")
+        }
+        try cluster.requireEqualHashes()
+        for n in cluster.members {
+            #expect(try acknowledged.subtracting(cluster.keys(on: n)) == [])
+            #expect(try cluster.call("maintenance/alarm", on: n)["alarms"] == nil)
+        }
+    }
+}
+
+@Suite(.enabled(if: ExternalPrograms.etcd != nil, "no etcd"))
+struct UnsharedLogTests {
+    @Test func aKvdDoesNotJoinAnEtcd34() throws {
+        let cluster = try MixedCluster(etcd: ExternalPrograms.etcd)
+        try cluster.found(count: 1)
+        // `ETCD_BIN` can name a later release.
+        let version = cluster.get("/version", on: 0)?["etcdserver"] as? String
+        guard version?.hasPrefix("3.4.") == true else { return }
+        try cluster.add(1, asLearner: true, through: 0)
+        try cluster.start(1, asKvd: true)
+        let kvd = try #require(cluster.processes[1])
+        try kvd.waitForLog("it runs etcd 3.4.")
+        #expect(kvd.wait() > 0)
+        let path = cluster.setups[1].dataDirectory
+        let names = FileManager.default.subpaths(atPath: path) ?? []
+        #expect(!names.contains { $0.contains("wal/") || $0.contains("etcd3-peers") }, "\(names)")
+        try cluster.put("k", on: 0)
+    }
+}
