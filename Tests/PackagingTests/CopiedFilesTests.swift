@@ -59,6 +59,15 @@ import Testing
         try put("a", count: 5)
         try shell("cp -r m1.etcd copy")
         try put("b", count: 5)
+        // A tick writes the mark, and the first change can be one that began before the copy.
+        let path = cluster.folder.path("m1.etcd/member/mark")
+        for _ in 0..<2 {
+            let before = FileManager.default.contents(atPath: path)
+            try waitUntil("a newer mark") {
+                try put("b", count: 1)
+                return FileManager.default.contents(atPath: path) != before
+            }
+        }
         stop()
         try shell("cp m1.etcd/member/mark copy/member; cp -r copy/. m1.etcd")
         try start()

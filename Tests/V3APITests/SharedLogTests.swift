@@ -57,7 +57,8 @@ struct SharedLogTests {
         let second = try cluster.add(2, asLearner: true, through: 1)
         try cluster.start(2, asKvd: false)
         try cluster.requireEqualHashes()
-        try cluster.call("cluster/member/promote", ["ID": second], on: 0)
+        // Before 3.5.28 an etcd forwards a promotion without the caller's token.
+        try cluster.call("cluster/member/promote", ["ID": second], on: 1)
 
         let keys = try cluster.keys(on: 2)
         try cluster.restart(1, after: SIGKILL)

@@ -30,9 +30,11 @@ import Testing
 
     private var caller: PeerCaller {
         get throws {
-            PeerCaller(
+            var caller = PeerCaller(
                 member: MemberID(2), features: .readIndex,
                 urls: [try EndpointURL("http://a:1"), try EndpointURL("http://b:2")])
+            caller.version = SemanticVersion(2, 3, 8)
+            return caller
         }
     }
 

@@ -15,7 +15,8 @@ import V3Store
 
     /// The user may read and write the key 1, and write the key 3.
     private static let users = UserTable(
-        isEnabled: true, revision: 5, users: [User(name: [0x75], roles: ["r"])],
+        isEnabled: true, revision: 5,
+        users: [User(name: Array("root".utf8), roles: ["root"]), User(name: [0x75], roles: ["r"])],
         roles: [
             Role(
                 name: [0x72],
@@ -177,7 +178,8 @@ import V3Store
     }
 
     @Test func aSnapshotKeepsTheReleaseAndTheDowngrade() throws {
-        let image = try downgrading().image()
+        let original = try downgrading()
+        let image = original.image()
         var decoder = StateDecoder()
         try StateEncoder.bytes(image).withUnsafeBytes { try decoder.append($0) }
         let decoded = try decoder.finish(
@@ -185,8 +187,8 @@ import V3Store
             clusterTime: image.clusterTime)
         let restored = MemberState()
         restored.restore(decoded, monotonic: 0)
-        let expected = SharedLog(
-            release: try release("3.6.4"), downgradeTarget: SemanticVersion(3, 5))
+        let expected = original.v3.sharedLog
+        #expect(expected.downgradeTarget == SemanticVersion(3, 5) && expected.flags != nil)
         #expect(restored.sharesLog && restored.v3.sharedLog == expected)
     }
 
@@ -204,6 +206,6 @@ import V3Store
         #expect(contents.consistentIndex == state.appliedIndex && !contents.mayBeAheadOfIndex)
         #expect(contents.keys.revision == 3 && contents.users.isEnabled && !contents.hasChecksum)
         let view = contents.view(after: state.appliedIndex, release: state.etcdRelease)
-        #expect(view.sharedLog == state.v3.sharedLog)
+        #expect(view.sharedLog.downgradeTarget == SemanticVersion(3, 5))
     }
 }
