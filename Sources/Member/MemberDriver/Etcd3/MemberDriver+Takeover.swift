@@ -27,10 +27,11 @@ extension MemberDriver {
     /// the life of a data dir, because neither the log nor an answer may come first.
     func continueTakeover(before batches: [Raft.PersistBatch]) {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
+        let isGrowing = batches.contains { !$0.entries.isEmpty || $0.snapshot != nil }
         let isLeftBehind =
             engine.state.usesV3
             ? !engine.state.awaitsAdoption || isBesideEtcd3
-                || (engine.state.sharesLog && batches.contains { !$0.entries.isEmpty })
+                || (engine.state.sharesLog && isGrowing)
             : batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }
         let path = name.path(in: files.directory.snapPath)

@@ -72,7 +72,11 @@ extension Host {
         {
             throw Violation("no kvd serves beside a majority of etcd 3", "\(id) goes on")
         }
-        guard process.engine.state.v3.outline.takesWrites else { return }
+        let state = process.engine.state
+        // In a shared log, the database may stay until the state has an entry that etcd lacked.
+        guard state.v3.outline.takesWrites,
+            !state.awaitsAdoption || state.appliedIndex > process.lastIndexAtStart
+        else { return }
         process.hasTakenOver = true
         guard (try? storage.kind(of: Self.databasePath)) == .file else { return }
         throw Violation("etcd's database loses its name", "\(id) takes v3 writes beside it")

@@ -38,6 +38,7 @@ final class MemberProcess {
     var keyDropsCount = 0
     /// Set once it takes v3 writes on a data dir that was etcd's.
     var hasTakenOver = false
+    let lastIndexAtStart: UInt64
     var firstLogIndex: UInt64 = 0
     /// The sizes of the entries that it has sent as the leader.
     var sentBytes: [UInt64: Int] = [:]
@@ -51,6 +52,7 @@ final class MemberProcess {
         _ group: GroupCommit<SimulatedStorage>
     ) {
         (self.driver, self.files, self.group) = (driver, files, group)
+        lastIndexAtStart = driver.engine.lastLogIndex
     }
 
     var engine: Engine { driver.engine }
