@@ -76,13 +76,16 @@ package final class ArchiveWriter<IO: FileStorage> {
         do throws(DumpError) {
             _ = try folder.write(file) { () throws(DumpError) in
                 guard next <= mark.point.index else { return nil }
-                let entries: [Entry]
-                do throws(LogCursorError) { entries = try read(from: next, mark) } catch {
+                do throws(LogCursorError) {
+                    try read(from: next, mark) { entry in
+                        encoder.add(entry)
+                        next = entry.index + 1
+                    }
+                } catch {
                     gap = error
                     throw DumpError("\(error)")
                 }
-                next += UInt64(entries.count)
-                return try encoder.encode(entries, isLast: next > mark.point.index)
+                return try encoder.takeBytes(isLast: next > mark.point.index)
             }
         } catch {
             cursor = nil
@@ -126,13 +129,14 @@ package final class ArchiveWriter<IO: FileStorage> {
 
     private func close() { (folder, lock, last, cursor) = (nil, nil, nil, nil) }
 
-    private func read(from first: UInt64, _ mark: ArchiveMark) throws(LogCursorError) -> [Entry] {
+    private func read(
+        from first: UInt64, _ mark: ArchiveMark, take: @escaping (EntryView) -> Void
+    ) throws(LogCursorError) {
         var reader = cursor.take() ?? LogCursor(walPath, storage: storage)
         let request = LogCursor<IO>.Request(
             first...mark.point.index, lastTerm: mark.header.term, bytesMax: 1 << 20)
-        let entries = try reader.read(request).entries
+        _ = try reader.read(request, take: take)
         cursor = reader
-        return entries
     }
 
     // MARK: Folders
@@ -174,7 +178,7 @@ package final class ArchiveWriter<IO: FileStorage> {
             var own: ArraySlice<Entry> = []
             while let entry = try archived.next() {
                 guard entry.index + Self.comparedCount > file.end.index else { continue }
-                if own.isEmpty { own = try read(from: entry.index, mark)[...] }
+                if own.isEmpty { try read(from: entry.index, mark) { own.append($0.entry) } }
                 guard own.popFirst() == entry else { return false }
             }
             return true
