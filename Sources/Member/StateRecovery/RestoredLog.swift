@@ -1,6 +1,4 @@
-import Cluster
 import RaftModel
-import StateMachine
 import Storage
 import StorageIO
 
@@ -42,12 +40,5 @@ struct RestoredLog {
 extension LogRecord {
     fileprivate var isByEtcdRestore: Bool {
         (try? Entry.decode(data)).map { $0.kind == .confChange && $0.term == 1 } ?? false
-    }
-}
-
-extension MemberState {
-    /// Whether no member has started with this state, as after a restore.
-    var hasOnlyUnstartedMembers: Bool {
-        !membership.members.isEmpty && membership.members.allSatisfy(\.clientURLs.isEmpty)
     }
 }

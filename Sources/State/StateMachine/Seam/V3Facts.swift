@@ -39,6 +39,11 @@ extension MemberState {
     /// The version to which an operator has told the cluster of etcds to go back.
     package var downgradeTarget: SemanticVersion? { v3.sharedLog.downgradeTarget }
 
+    /// Whether no member has started with this state, as after a restore.
+    package var hasOnlyUnstartedMembers: Bool {
+        !membership.members.isEmpty && membership.members.allSatisfy(\.clientURLs.isEmpty)
+    }
+
     /// The last entry that an imported state has, which can be after `appliedIndex`; or 0.
     package var importedIndex: UInt64 { v3.skipsThrough }
 

@@ -53,7 +53,7 @@ final class V3Checker {
         let kind = LogCommand(entry.data)
         if kind == .adoption, !isOn { coverage.count(.etcdDataAdopted) }
         if kind.isV3Switch || kind == .adoption { return try switchOn(reference.membership) }
-        guard let request = entry.v3 else { return }
+        guard let request = entry.v3, EtcdAnnouncement(entry.data) == nil else { return }
         guard isOn else {
             throw Violation("v3 is switched on before its first write", "entry \(entry.index)")
         }
