@@ -596,7 +596,7 @@ extension Engine {
         raft.setFeatures(features)
         configuration.raftLog.info(
             areKvd
-                ? "all members are kvds: pre-votes, quorum checks and read rounds are on"
+                ? "all members are kvds or etcds 3: pre-votes, quorum checks and read rounds are on"
                 : "not all members are known to be kvds: saying only what etcd 2.3 knows")
     }
 
@@ -854,7 +854,7 @@ extension Engine {
             // The next entry would free it on this thread.
             if state.hasGarbage, let old = state.collectGarbage() { effects.garbage.append(old) }
             switch applied {
-            case .nothing: break
+            case .nothing: if state.hasMissedEtcdData(in: entry) { fetchEtcdData() }
             case .unfinished:
                 unapplied = entries[position...]
                 break applying
@@ -864,9 +864,7 @@ extension Engine {
                 return stopServing(.unknownCommand(index: entry.index, problem: problem))
             case .conflict(.abandonedByCluster):
                 return stopServing(.etcdDataAbandoned(index: entry.index))
-            case .conflict(.missingHere):
-                log.warning("\(EtcdDataConflict.missingHere): it fetches the leader's state")
-                return requestStateTransfer()
+            case .conflict(.missingHere): return fetchEtcdData()
             }
             let entryBytes = entry.data.count + SnapshotPolicy.entryOverheadBytes
             snapshots.applied(entryBytes: entryBytes)
@@ -879,6 +877,11 @@ extension Engine {
         state.moveChanges(into: &effects.changes)
         guard !entries.isEmpty, stopReason == nil, !needsStateTransfer else { return }
         raft.applied(through: appliedIndex)
+    }
+
+    private func fetchEtcdData() {
+        log.warning("\(EtcdDataConflict.missingHere): it fetches the leader's state")
+        requestStateTransfer()
     }
 
     private func commandApplied(_ command: Applied.Outcome, _ entry: Entry) {

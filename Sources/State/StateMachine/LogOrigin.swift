@@ -3,7 +3,7 @@ package struct LogOrigin: Sendable {
     /// A file's time can be rounded down by this much, as in an archive.
     private static let fileTimeError: Int64 = 2_000_000_000
 
-    private let lastIndex: UInt64
+    let lastIndex: UInt64
     private let isEtcds: Bool
     private let writtenAt: Int64?
 

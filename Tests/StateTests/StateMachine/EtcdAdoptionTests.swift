@@ -83,6 +83,15 @@ import V3Store
         #expect(apply(EtcdAdoption.entryData, to: state) == .missingHere)
     }
 
+    @Test func aMemberWithoutTheDataNoticesAWriteInASharedLog() {
+        let (state, write) = (MemberState(), Entry(index: 2, data: Self.data(Self.put(1))))
+        apply(Self.version(3, 5), to: state)
+        #expect(state.hasMissedEtcdData(in: write))
+        #expect(!state.hasMissedEtcdData(in: Entry(index: 2, data: Self.version(3, 5))))
+        state.logOrigin = LogOrigin(lastIndex: 2, isEtcds: true, writtenAt: nil)
+        #expect(!state.hasMissedEtcdData(in: write))
+    }
+
     @Test func anEntryThatNewerEtcdsRefuseIsRefusedAndReported() throws {
         let role = Role(name: [0x72], keyPermission: [Permission(permType: .readWrite, key: [1])])
         let users = UserTable(

@@ -39,6 +39,13 @@ extension MemberState {
     /// The version to which an operator has told the cluster of etcds to go back.
     package var downgradeTarget: SemanticVersion? { v3.sharedLog.downgradeTarget }
 
+    /// Whether an entry that this state has skipped shows that the cluster has v3 data. A shared
+    /// log has no adoption to show it. The import has judged the entries that the start found.
+    package func hasMissedEtcdData(in entry: Entry) -> Bool {
+        !v3.isOn && LogCommand(entry.data) == .v3 && entry.index > logOrigin?.lastIndex ?? 0
+            && clusterVersion.map(EtcdRelease.canShare) != false
+    }
+
     /// Whether no member has started with this state, as after a restore.
     package var hasOnlyUnstartedMembers: Bool {
         !membership.members.isEmpty && membership.members.allSatisfy(\.clientURLs.isEmpty)

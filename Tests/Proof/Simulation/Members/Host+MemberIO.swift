@@ -232,9 +232,9 @@ extension Host: MemberIO {
         case .snapshotFailed: simulator.coverage.count(.snapshotFailed)
         case .logRead(let error): noteLogRead(error)
         case .stateIsVoid where hasDiverged: break
-        // A new member has got etcd's entries from the log, and fetches the imported keys.
+        // A member without an import has got etcd's entries from the log, and fetches the keys.
         case .stateIsVoid
-        where !isFounder && !process.engine.state.usesV3
+        where !process.engine.state.usesV3
             && simulator.scenario.profile.has(.etcdImport):
             isVoid = true
         case .stateIsVoid:
