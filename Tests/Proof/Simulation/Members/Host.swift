@@ -307,6 +307,8 @@ final class Host {
             ordersProposals: !conditions.speaksEtcd)
         if member == simulator.checker.v3.oldMember { abilities.supportsV3 = false }
         abilities.keepsByteNames = abilities.supportsV3
+        // Such members share an imported log until the leader has heard all of them.
+        abilities.sharesLogs = abilities.supportsV3 && simulator.scenario.seed.isMultiple(of: 2)
         process.driver.learnt(abilities, of: member)
         process.engine.setToleratesExpirySteps(member, conditions.toleratesExpirySteps)
     }

@@ -14,6 +14,8 @@ final class V3Checker {
     private(set) var model = V3Reference()
     private(set) var access = AccessReference()
     private(set) var isOn = false
+    /// An imported state takes writes before its adoption.
+    private var isImported = false
     /// nil while auth is off.
     private(set) var authEnabledAt: Int64?
     /// The work of the longest deletion or compare in an entry, by its index. Deleting one key and
@@ -40,6 +42,7 @@ final class V3Checker {
     // MARK: The log
 
     func begins(with history: EtcdHistory) {
+        isImported = true
         for (index, command) in history.effects {
             _ = try? model.apply(command)
             revisions.append((index, model.revision, model.compactRevision))
@@ -53,10 +56,11 @@ final class V3Checker {
         let kind = LogCommand(entry.data)
         if kind == .adoption, !isOn { coverage.count(.etcdDataAdopted) }
         if kind.isV3Switch || kind == .adoption { return try switchOn(reference.membership) }
-        guard let request = entry.v3, EtcdAnnouncement(entry.data) == nil else { return }
-        guard isOn else {
+        guard var request = entry.v3, EtcdAnnouncement(entry.data) == nil else { return }
+        guard isOn || isImported else {
             throw Violation("v3 is switched on before its first write", "entry \(entry.index)")
         }
+        if !isOn { request.command = asOnEtcd(request.command, reference.membership) }
         let result =
             try applyRights(request, reference, at: entry.index, now: now)
             ?? Result { () throws(V3Error) in try model.apply(request.command) }
@@ -80,6 +84,29 @@ final class V3Checker {
         noteCompares(in: request.command, response, at: entry.index)
         noteDeletions(in: response, at: entry.index)
         try noteSuccess(of: request, reference.v3Keys, now: now)
+    }
+
+    /// etcd has a least TTL, and its followers do not read the ranges of a write.
+    private func asOnEtcd(_ command: V3Command, _ membership: Membership) -> V3Command {
+        switch command {
+        case .leaseGrant(var grant):
+            grant.ttl = max(grant.ttl, StateOptions().etcdLeaseTTLMin)
+            return .leaseGrant(grant)
+        case .txn(var txn) where membership.members.count > 1:
+            let operations = txn.success + txn.failure
+            let revisions = operations.compactMap {
+                if case .range(let r) = $0 { r.revision } else { nil }
+            }
+            guard revisions.count < operations.count,
+                revisions.contains(where: {
+                    $0 > model.revision || ($0 > 0 && $0 < model.compactRevision)
+                })
+            else { return command }
+            func drop(_ op: RequestOp) -> RequestOp { if case .range = op { .empty } else { op } }
+            (txn.success, txn.failure) = (txn.success.map(drop), txn.failure.map(drop))
+            return .txn(txn)
+        default: return command
+        }
     }
 
     /// Returns the store's error if the rights refuse the entry, or nil if it goes on to the keys.
