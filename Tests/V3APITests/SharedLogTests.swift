@@ -98,6 +98,20 @@ struct SharedLogTests {
         }
     }
 
+    /// The long heartbeat makes the member serve well before its next tick.
+    @Test func aMemberThatHasJustStartedTakesNewTokens() throws {
+        cluster.flags += ["--heartbeat-interval=400", "--election-timeout=2000"]
+        try cluster.found(count: 3)
+        try cluster.enableAuth(on: 0)
+        try cluster.makeLeader(0)
+        for _ in 0..<3 {
+            try cluster.restart(2, after: SIGKILL, asKvd: true)
+            let token = try cluster.token(of: "u", on: 0)
+            let put = cluster.send("kv/put", ["key": MixedCluster.bytes("u")], on: 2, token: token)
+            #expect(put?.status == 200, "\(put?.text ?? "")")
+        }
+    }
+
     // MARK: Chaos
 
     private enum Fault: CaseIterable {

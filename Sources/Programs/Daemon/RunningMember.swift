@@ -82,6 +82,17 @@ final class RunningMember {
         reportPublication()
     }
 
+    /// Calls `body` once, with the applied index, before clients learn that the member has caught
+    /// up. A tick would come too late: they can act in between.
+    func onceCaughtUp(_ body: @escaping (UInt64) -> Void) {
+        io.beforeDelivery = { [engine, unowned io] in
+            guard engine.standing == .caughtUp else { return }
+            io.beforeDelivery = nil
+            body(engine.appliedIndex)
+        }
+        io.beforeDelivery?()
+    }
+
     private func reportPublication() {
         guard let body = whenPublished, engine.isPublished else { return }
         whenPublished = nil

@@ -98,13 +98,11 @@ final class Server: Sendable {
             let memory = MemoryWatcher(flag: configuration.memoryBytesMax) { use in
                 loop.execute { running.value.node.driver.memoryMeasured(use) }
             }
-            try serve(reservation.ports, security, running, loop)
             loop.execute { [authenticator = security.authenticator] in
-                running.value.node.oncePublished {
-                    authenticator.caughtUp(appliedIndex: running.value.node.engine.appliedIndex)
-                    ReadyLines.write(configuration)
-                }
+                running.value.node.onceCaughtUp(authenticator.caughtUp)
             }
+            try serve(reservation.ports, security, running, loop)
+            loop.execute { running.value.node.oncePublished { ReadyLines.write(configuration) } }
             security.watchFiles(on: loop)
             let scrubber = try startScrubbing(configuration, running, loop)
             return Server(

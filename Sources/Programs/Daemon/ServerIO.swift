@@ -28,6 +28,7 @@ final class ServerIO: MemberIO {
     }
 
     var parts: Parts?
+    var beforeDelivery: (() -> Void)?
     weak var driver: MemberDriver<ServerIO>?
     private let garbageBin = GarbageBin()
     let statistics = SnapshotStatistics()
@@ -128,6 +129,7 @@ final class ServerIO: MemberIO {
     // MARK: Clients
 
     func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {
+        if let beforeDelivery { beforeDelivery() }
         parts?.clients.deliver(answers: answers, changes: changes)
     }
 

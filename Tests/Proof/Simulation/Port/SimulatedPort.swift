@@ -98,8 +98,9 @@ final class SimulatedPort {
     }
 
     private func noteStanding() {
-        if engine.standing == .caughtUp { hasCaughtUp = true }
-        if engine.isPublished { authenticator.caughtUp(appliedIndex: engine.appliedIndex) }
+        guard engine.standing == .caughtUp else { return }
+        hasCaughtUp = true
+        authenticator.caughtUp(appliedIndex: engine.appliedIndex)
     }
 
     // MARK: Clients
