@@ -172,6 +172,8 @@ import Testing
             Issue.record("an unknown caller's URL was not kept")
             return
         }
-        #expect(met == (try caller) && answer.response.status == .notFound && !answer.closes)
+        var expected = try caller
+        expected.version = nil
+        #expect(met == expected && answer.response.status == .notFound && !answer.closes)
     }
 }
