@@ -55,15 +55,6 @@ package struct LogCursor<IO: FileStorage>: Sendable {
     package mutating func read(
         _ request: Request
     ) throws(LogCursorError) -> (entries: [Entry], previousTerm: UInt64) {
-        var entries: [Entry] = []
-        let previousTerm = try read(request) { entries.append($0.entry) }
-        return (entries, previousTerm)
-    }
-
-    /// Passes the same entries to `take` without copying them. A view is valid during that call.
-    package mutating func read(
-        _ request: Request, take: @escaping (EntryView) -> Void
-    ) throws(LogCursorError) -> UInt64 {
         let first = request.indices.lowerBound
         if map.firstIndex.map({ $0 >= first }) ?? true {
             (map, provedIndex, end) = (EntryMap(), 0, nil)
@@ -72,8 +63,7 @@ package struct LogCursor<IO: FileStorage>: Sendable {
         guard let previousTerm = map.term(at: first - 1) else { throw .gone }
         map.forget(before: first)
         let last = min(provedIndex, request.indices.upperBound)
-        try pass(first...last, bytesMax: request.bytesMax, to: take)
-        return previousTerm
+        return (try entries(first...last, bytesMax: request.bytesMax), previousTerm)
     }
 
     // MARK: The map
@@ -136,10 +126,10 @@ package struct LogCursor<IO: FileStorage>: Sendable {
 
     // MARK: The entries
 
-    private func pass(
-        _ indices: ClosedRange<UInt64>, bytesMax: Int, to take: @escaping (EntryView) -> Void
-    ) throws(LogCursorError) {
-        var replay = RunReplay(next: indices.lowerBound, roomBytes: max(1, bytesMax), take: take)
+    private func entries(
+        _ indices: ClosedRange<UInt64>, bytesMax: Int
+    ) throws(LogCursorError) -> [Entry] {
+        var replay = RunReplay(next: indices.lowerBound, roomBytes: max(1, bytesMax))
         var open: (segment: WALSegmentName, scanner: SegmentScanner)?
         while replay.next <= indices.upperBound, replay.roomBytes > 0 {
             guard let (run, lastIndex) = map.run(at: replay.next) else { throw .gone }
@@ -156,6 +146,7 @@ package struct LogCursor<IO: FileStorage>: Sendable {
             guard stop == .enough else { throw damage(stop, scanner, segment) }
             open = (segment, scanner)
         }
+        return replay.entries
     }
 
     private func makeScanner(
@@ -241,17 +232,17 @@ private struct MapReplay: RecordReplay {
     }
 }
 
-/// Passes on consecutive entries, one run after the other.
+/// Collects consecutive entries, one run after the other.
 private struct RunReplay: RecordReplay {
     var next: UInt64
     var roomBytes: Int
-    let take: (EntryView) -> Void
+    var entries: [Entry] = []
     /// The offset of the run's first record, its term, and the last wanted index.
     var run: (offset: Int, term: UInt64, lastIndex: UInt64) = (0, 0, 0)
 
     var indices: ClosedRange<UInt64>? { nil }
     var isDone: Bool { next > run.lastIndex || roomBytes <= 0 }
-    var silent: RunReplay { RunReplay(next: next, roomBytes: roomBytes, take: { _ in }, run: run) }
+    var silent: RunReplay { self }
 
     mutating func begin(_ run: EntryMap.Run, through lastIndex: UInt64) {
         self.run = (run.position.offset, run.term, lastIndex)
@@ -262,7 +253,7 @@ private struct RunReplay: RecordReplay {
         guard let entry = try? EntryView(frame.data), entry.index <= next, entry.term == run.term
         else { return .corrupt(.message) }
         guard entry.index == next else { return nil }
-        take(entry)
+        entries.append(entry.entry)
         next += 1
         roomBytes -= frame.sizeBytes
         return nil

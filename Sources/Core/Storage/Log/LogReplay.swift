@@ -229,11 +229,11 @@ private struct EntryTerms {
 }
 
 /// An entry that is decoded without copying its data.
-package struct EntryView {
-    package private(set) var kind = Entry.Kind.normal
-    package private(set) var term: UInt64 = 0
-    package private(set) var index: UInt64 = 0
-    package private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
+struct EntryView {
+    private(set) var kind = Entry.Kind.normal
+    private(set) var term: UInt64 = 0
+    private(set) var index: UInt64 = 0
+    private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
 
     /// Accepts exactly what `Entry.decode` accepts.
     init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {
@@ -254,5 +254,5 @@ package struct EntryView {
         }
     }
 
-    package var entry: Entry { Entry(kind: kind, term: term, index: index, data: Array(data)) }
+    var entry: Entry { Entry(kind: kind, term: term, index: index, data: Array(data)) }
 }

@@ -76,16 +76,13 @@ package final class ArchiveWriter<IO: FileStorage> {
         do throws(DumpError) {
             _ = try folder.write(file) { () throws(DumpError) in
                 guard next <= mark.point.index else { return nil }
-                do throws(LogCursorError) {
-                    try read(from: next, mark) { entry in
-                        encoder.add(entry)
-                        next = entry.index + 1
-                    }
-                } catch {
+                let entries: [Entry]
+                do throws(LogCursorError) { entries = try read(from: next, mark) } catch {
                     gap = error
                     throw DumpError("\(error)")
                 }
-                return try encoder.takeBytes(isLast: next > mark.point.index)
+                next += UInt64(entries.count)
+                return try encoder.encode(entries, isLast: next > mark.point.index)
             }
         } catch {
             cursor = nil
@@ -129,14 +126,13 @@ package final class ArchiveWriter<IO: FileStorage> {
 
     private func close() { (folder, lock, last, cursor) = (nil, nil, nil, nil) }
 
-    private func read(
-        from first: UInt64, _ mark: ArchiveMark, take: @escaping (EntryView) -> Void
-    ) throws(LogCursorError) {
+    private func read(from first: UInt64, _ mark: ArchiveMark) throws(LogCursorError) -> [Entry] {
         var reader = cursor.take() ?? LogCursor(walPath, storage: storage)
         let request = LogCursor<IO>.Request(
             first...mark.point.index, lastTerm: mark.header.term, bytesMax: 1 << 20)
-        _ = try reader.read(request, take: take)
+        let entries = try reader.read(request).entries
         cursor = reader
+        return entries
     }
 
     // MARK: Folders
@@ -178,7 +174,7 @@ package final class ArchiveWriter<IO: FileStorage> {
             var own: ArraySlice<Entry> = []
             while let entry = try archived.next() {
                 guard entry.index + Self.comparedCount > file.end.index else { continue }
-                if own.isEmpty { try read(from: entry.index, mark) { own.append($0.entry) } }
+                if own.isEmpty { own = try read(from: entry.index, mark)[...] }
                 guard own.popFirst() == entry else { return false }
             }
             return true

@@ -25,19 +25,17 @@ final class EntryEncoder {
         container.start { packed += $0 }
     }
 
-    func add(_ entry: EntryView) {
-        let size = UInt32(entry.data.count).littleEndian
-        withUnsafeBytes(of: (size, entry.kind.rawValue)) { plain += $0 }
-        withUnsafeBytes(of: (entry.term.littleEndian, entry.index.littleEndian)) { plain += $0 }
-        plain += entry.data
-    }
-
-    /// Returns the next bytes of the file, with the entries that were added since the last call.
-    func takeBytes(isLast: Bool) throws(DumpError) -> [UInt8] {
-        var packed = exchange(&self.packed, with: [])
-        packed.reserveCapacity(plain.count)
+    /// Returns the next bytes of the file.
+    func encode(_ entries: [Entry], isLast: Bool) throws(DumpError) -> [UInt8] {
+        var (plain, packed) = (exchange(&self.plain, with: []), exchange(&self.packed, with: []))
+        plain.reserveCapacity(entries.reduce(8) { $0 + EntryFormat.headBytes + $1.data.count })
+        for entry in entries {
+            withUnsafeBytes(of: UInt32(entry.data.count).littleEndian) { plain += $0 }
+            plain.append(entry.kind.rawValue)
+            withUnsafeBytes(of: (entry.term.littleEndian, entry.index.littleEndian)) { plain += $0 }
+            plain += entry.data
+        }
         plain.withUnsafeBytes { bytes in container.append(bytes) { packed += $0 } }
-        plain.removeAll(keepingCapacity: true)
         if isLast { container.finish { packed += $0 } }
         if let failure = container.failure { throw DumpError("\(failure)") }
         return packed
