@@ -7,34 +7,15 @@ import V3Store
 
 /// Entries of etcd's log on which its releases differ.
 @Suite struct EtcdReleaseTests {
-    private static let user = Caller(username: "u", authRevision: 5)
-    private static let noSpace = V3Command.alarm(AlarmRequest(action: .activate, alarm: .noSpace))
-
-    /// The user may read and write the key 1, and write the key 3.
-    private static let users = UserTable(
-        isEnabled: true, revision: 5, users: [User(name: [0x75], roles: ["r"])],
-        roles: [
-            Role(
-                name: [0x72],
-                keyPermission: [
-                    Permission(permType: .readWrite, key: [1]),
-                    Permission(permType: .write, key: [3]),
-                ])
-        ])
-
-    private static func nested(_ key: UInt8) -> V3Command {
-        .txn(TxnRequest(success: [.txn(TxnRequest(success: [.put(PutRequest(key: [key]))]))]))
-    }
-
     private func view(after commands: V3Command...) throws -> V3View {
         let store = RevisionStore()
         for command in commands { _ = try store.apply(command) }
-        return V3View(keys: store.view, users: Self.users, skipsThrough: 1)
+        return V3View(keys: store.view, users: Disputed.users, skipsThrough: 1)
     }
 
     /// Returns the command that is applied in place of the user's, and the doubts about it.
     private func translate(
-        _ command: V3Command, by caller: Caller = user, in view: V3View, minor: Int = 5,
+        _ command: V3Command, by caller: Caller = Disputed.user, in view: V3View, minor: Int = 5,
         hasPeers: Bool = false
     ) -> (entry: V3Entry?, doubts: [EtcdDoubt.Kind]) {
         var replay = EtcdReplay(StateOptions())
@@ -54,7 +35,7 @@ import V3Store
         let txn = TxnRequest(success: [
             .range(RangeRequest(key: [1], revision: 99)), .put(PutRequest(key: [1])),
         ])
-        let entry = V3Entry(.txn(txn), by: Self.user)
+        let entry = V3Entry(.txn(txn), by: Disputed.user)
         var doubts: [EtcdDoubt.Kind] = []
         for _ in 0..<3 {
             let result = replay.translate(
@@ -68,16 +49,16 @@ import V3Store
 
     @Test func rightsThatOnlySomeReleasesCheckAreCheckedAndReported() throws {
         let withOldValue = TxnRequest(success: [.put(PutRequest(key: [3], prevKv: true))])
-        expectRefusal(Self.nested(2), in: try view(), .rightsInTransaction)
+        expectRefusal(Disputed.nested(2), in: try view(), .rightsInTransaction)
         expectRefusal(.txn(withOldValue), in: try view(), .rightsInTransaction)
-        #expect(translate(Self.nested(1), in: try view()).entry != nil)
-        #expect(translate(Self.nested(2), in: try view(), minor: 7).doubts == [])
+        #expect(translate(Disputed.nested(1), in: try view()).entry != nil)
+        #expect(translate(Disputed.nested(2), in: try view(), minor: 7).doubts == [])
         #expect(translate(.put(PutRequest(key: [2])), in: try view()).doubts == [])
     }
 
     @Test func entriesThatOnlySomeReleasesRefuseUnderAnAlarmAreRefused() throws {
-        let full = try view(after: Self.noSpace)
-        expectRefusal(Self.nested(1), in: full, .nestedPutWithoutSpace)
+        let full = try view(after: Disputed.noSpace)
+        expectRefusal(Disputed.nested(1), in: full, .nestedPutWithoutSpace)
         expectRefusal(.deleteRange(DeleteRangeRequest(key: [2])), in: full, .rightsUnderAlarm)
     }
 

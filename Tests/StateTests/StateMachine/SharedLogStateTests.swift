@@ -10,28 +10,6 @@ import V3Store
 
 /// A state that shares its log with a known release of etcd 3.
 @Suite struct SharedLogStateTests {
-    private static let user = Caller(username: "u", authRevision: 5)
-    private static let noSpace = V3Command.alarm(AlarmRequest(action: .activate, alarm: .noSpace))
-
-    /// The user may read and write the key 1, and write the key 3.
-    private static let users = UserTable(
-        isEnabled: true, revision: 5,
-        users: [User(name: Array("root".utf8), roles: ["root"]), User(name: [0x75], roles: ["r"])],
-        roles: [
-            Role(
-                name: [0x72],
-                keyPermission: [
-                    Permission(permType: .readWrite, key: [1]),
-                    Permission(permType: .write, key: [3]),
-                ])
-        ])
-
-    private static func put(_ key: UInt8) -> V3Command { .put(PutRequest(key: [key])) }
-
-    private static func nested(_ key: UInt8) -> V3Command {
-        .txn(TxnRequest(success: [.txn(TxnRequest(success: [.put(PutRequest(key: [key]))]))]))
-    }
-
     private func release(_ text: String) throws -> EtcdRelease {
         try #require(SemanticVersion(text).flatMap(EtcdRelease.init))
     }
@@ -50,7 +28,7 @@ import V3Store
         let (state, store, release) = (MemberState(), RevisionStore(), try release(text))
         apply(ClusterCommand.setVersion(release.version.withoutPatch).entryData(id: 1), to: state)
         for command in commands { _ = try store.apply(command) }
-        let view = V3View(keys: store.view, users: Self.users, skipsThrough: 1)
+        let view = V3View(keys: store.view, users: Disputed.users, skipsThrough: 1)
         state.importEtcdData(view, missed: [])
         state.shareLog(with: release)
         return state
@@ -59,7 +37,7 @@ import V3Store
     /// Whether the user's command makes a revision.
     private func writes(_ command: V3Command, in state: MemberState) -> Bool {
         let before = state.v3.view.keys.revision
-        apply(Proposal(.v3(V3Entry(command, by: Self.user))).entryData(id: 1), to: state)
+        apply(Proposal(.v3(V3Entry(command, by: Disputed.user))).entryData(id: 1), to: state)
         return state.v3.view.keys.revision > before
     }
 
@@ -82,17 +60,17 @@ import V3Store
         #expect(rules.refusesNestedPutWithoutSpace == (checkCount > 2))
 
         let withOldValue = TxnRequest(success: [.put(PutRequest(key: [3], prevKv: true))])
-        let (plain, full) = (try state(text), try state(text, after: [Self.noSpace]))
-        #expect(writes(Self.nested(1), in: plain) && !writes(Self.put(2), in: plain))
-        #expect(writes(Self.nested(2), in: plain) == (checkCount < 1))
+        let (plain, full) = (try state(text), try state(text, after: [Disputed.noSpace]))
+        #expect(writes(Disputed.nested(1), in: plain) && !writes(Disputed.put(2), in: plain))
+        #expect(writes(Disputed.nested(2), in: plain) == (checkCount < 1))
         #expect(writes(.txn(withOldValue), in: plain) == (checkCount < 2))
-        #expect(writes(Self.nested(1), in: full) == (checkCount < 3))
+        #expect(writes(Disputed.nested(1), in: full) == (checkCount < 3))
         #expect(plain.etcdReplay.takeDoubts().isEmpty && full.etcdReplay.takeDoubts().isEmpty)
     }
 
     @Test(arguments: [("3.5.30", true), ("3.6.0", false)])
     func onlyEtcd35ChecksNoRightsUnderAnAlarm(_ text: String, isDeleted: Bool) throws {
-        let full = try state(text, after: [Self.put(2), Self.noSpace])
+        let full = try state(text, after: [Disputed.put(2), Disputed.noSpace])
         #expect(writes(.deleteRange(DeleteRangeRequest(key: [2])), in: full) == isDeleted)
     }
 
@@ -100,21 +78,23 @@ import V3Store
         func error(_ command: V3Command, after commands: [V3Command] = []) throws -> V3Error? {
             let view = try state("3.5.16", after: commands).v3.view
             do throws(V3Error) {
-                try view.checkIsUndisputed(V3Entry(command, by: Self.user))
+                try view.checkIsUndisputed(V3Entry(command, by: Disputed.user))
             } catch { return error }
             return nil
         }
         func reading(_ revision: Int64) -> V3Command {
             .txn(TxnRequest(failure: [.range(RangeRequest(key: [1], revision: revision))]))
         }
-        let history = [Self.put(1), Self.put(1), .compaction(CompactionRequest(revision: 3))]
+        let history = [
+            Disputed.put(1), Disputed.put(1), .compaction(CompactionRequest(revision: 3)),
+        ]
         let deletedAndPut = TxnRequest(success: [
             .txn(TxnRequest(success: [.deleteRange(DeleteRangeRequest(key: [1]))])),
             .put(PutRequest(key: [1])),
         ])
-        #expect(try error(Self.nested(1)) == nil)
-        #expect(try error(Self.nested(2)) == .permissionDenied)
-        #expect(try error(Self.nested(1), after: [Self.noSpace]) == .noSpace)
+        #expect(try error(Disputed.nested(1)) == nil)
+        #expect(try error(Disputed.nested(2)) == .permissionDenied)
+        #expect(try error(Disputed.nested(1), after: [Disputed.noSpace]) == .noSpace)
         #expect(try error(reading(2), after: history) == .compacted)
         #expect(try error(reading(3), after: history) == nil)
         #expect(try error(reading(4), after: history) == .futureRevision)
@@ -141,7 +121,7 @@ import V3Store
         state.shareLog(with: try release("3.6.4"))
         apply([], to: state)
         #expect(state.sharesLog && state.v3.outline.takesWrites)
-        #expect(writes(Self.put(1), in: state))
+        #expect(writes(Disputed.put(1), in: state))
         apply(EtcdAdoption.entryData, to: state)
         #expect(!state.sharesLog && state.etcdRelease == nil && state.v3.view.keys.revision == 2)
     }
@@ -172,7 +152,7 @@ import V3Store
     // MARK: Snapshots
 
     private func downgrading() throws -> MemberState {
-        let state = try state("3.6.4", after: [Self.put(1), Self.put(2)])
+        let state = try state("3.6.4", after: [Disputed.put(1), Disputed.put(2)])
         announce(.downgrade(SemanticVersion(3, 5)), to: state)
         return state
     }

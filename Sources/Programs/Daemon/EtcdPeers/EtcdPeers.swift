@@ -54,7 +54,7 @@ final class EtcdPeers: EtcdPeerIO {
         case .downgrade:
             // The asker takes the first response, so a member that may be behind gives none.
             guard engine.standing == .caughtUp else { return then(.init(500, text: "no leader")) }
-            then(.init(200, Array("\(engine.state.v3.sharedLog.downgradeTarget != nil)".utf8)))
+            then(.init(200, Array("\(engine.state.downgradeTarget != nil)".utf8)))
         }
     }
 
