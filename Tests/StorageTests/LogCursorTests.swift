@@ -44,6 +44,13 @@ import Testing
         return .success(all)
     }
 
+    private mutating func pass(_ indices: ClosedRange<UInt64>, lastTerm: UInt64) throws -> [Entry] {
+        var pass = try cursor.pass(.init(indices, lastTerm: lastTerm, bytesMax: .max))
+        var all: [Entry] = []
+        while !pass.isAtEnd { try cursor.advance(&pass) { all.append($0.entry) } }
+        return all
+    }
+
     private mutating func renewCursor() {
         cursor = Cursor(LogFixture.directory, storage: fixture.storage)
     }
@@ -64,6 +71,10 @@ import Testing
             let (indices2, lastTerm) = (
                 UInt64(first)...UInt64(commit), model.entries[commit - 1].term
             )
+            if random.coin() {
+                let found = try pass(indices2, lastTerm: lastTerm)
+                #expect(found == Array(model.entries[first - 1..<commit]))
+            }
             #expect(
                 read(indices2, lastTerm: lastTerm)
                     == .success(Array(model.entries[first - 1..<commit])))

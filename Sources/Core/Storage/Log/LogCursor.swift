@@ -34,6 +34,22 @@ package struct LogCursor<IO: FileStorage>: Sendable {
         }
     }
 
+    /// The position of a reader within a request. It keeps one segment open, with its buffer.
+    package struct Pass {
+        /// The index of the next entry.
+        package fileprivate(set) var next: UInt64
+        fileprivate let lastIndex: UInt64
+        fileprivate var roomBytes: Int
+        fileprivate var open: (segment: WALSegmentName, scanner: SegmentScanner)?
+
+        fileprivate init(_ request: Request, _ provedIndex: UInt64) {
+            (next, roomBytes) = (request.indices.lowerBound, max(1, request.bytesMax))
+            lastIndex = min(provedIndex, request.indices.upperBound)
+        }
+
+        package var isAtEnd: Bool { next > lastIndex || roomBytes <= 0 }
+    }
+
     private let storage: IO
     private let directory: String
     private let isCancelled: @Sendable () -> Bool
@@ -55,18 +71,59 @@ package struct LogCursor<IO: FileStorage>: Sendable {
     package mutating func read(
         _ request: Request
     ) throws(LogCursorError) -> (entries: [Entry], previousTerm: UInt64) {
+        let previousTerm = try prove(request.indices.lowerBound, of: request)
+        var (pass, entries) = (Pass(request, provedIndex), [Entry]())
+        while !pass.isAtEnd { try advance(&pass) { entries.append($0.entry) } }
+        return (entries, previousTerm)
+    }
+
+    /// Begins a pass over all entries of the request, for a reader that needs no copies of them.
+    /// The cursor must not be used after an error.
+    package mutating func pass(_ request: Request) throws(LogCursorError) -> Pass {
+        _ = try prove(request.indices.upperBound, of: request)
+        return Pass(request, provedIndex)
+    }
+
+    /// Shows the next entries of the pass: some hundred KB of them, and at least one.
+    package func advance(
+        _ pass: inout Pass, _ visit: (EntryView) -> Void
+    ) throws(LogCursorError) {
+        guard let (run, lastIndex) = map.run(at: pass.next) else { throw .gone }
+        let segment = run.position.segment
+        let kept = pass.open.take().flatMap { $0.segment == segment ? $0.scanner : nil }
+        var scanner = if let kept { kept } else { try makeScanner(segment, crc: nil) }
+        scanner.skip(to: run.position.batchOffset)
+        let stop: SegmentScanner.Stop
+        do throws(StorageError) {
+            stop = try withoutActuallyEscaping(visit) { visit throws(StorageError) in
+                var replay = RunReplay(
+                    run: run, next: pass.next, lastIndex: min(lastIndex, pass.lastIndex),
+                    roomBytes: pass.roomBytes, visit: visit)
+                defer { (pass.next, pass.roomBytes) = (replay.next, replay.roomBytes) }
+                return try scanner.run(&replay)
+            }
+        } catch {
+            throw LogCursorError(error)
+        }
+        guard stop == .enough else { throw damage(stop, scanner, segment) }
+        pass.open = (segment, scanner)
+    }
+
+    // MARK: The map
+
+    /// Proves the map from the request's first entry through `index`. Returns the term before them.
+    private mutating func prove(
+        _ index: UInt64, of request: Request
+    ) throws(LogCursorError) -> UInt64 {
         let first = request.indices.lowerBound
         if map.firstIndex.map({ $0 >= first }) ?? true {
             (map, provedIndex, end) = (EntryMap(), 0, nil)
         }
-        if first > provedIndex { try extendMap(for: request) }
+        if index > provedIndex { try extendMap(for: request) }
         guard let previousTerm = map.term(at: first - 1) else { throw .gone }
         map.forget(before: first)
-        let last = min(provedIndex, request.indices.upperBound)
-        return (try entries(first...last, bytesMax: request.bytesMax), previousTerm)
+        return previousTerm
     }
-
-    // MARK: The map
 
     private mutating func extendMap(for request: Request) throws(LogCursorError) {
         let limit = end == nil ? request.limit : nil
@@ -124,30 +181,7 @@ package struct LogCursor<IO: FileStorage>: Sendable {
         }
     }
 
-    // MARK: The entries
-
-    private func entries(
-        _ indices: ClosedRange<UInt64>, bytesMax: Int
-    ) throws(LogCursorError) -> [Entry] {
-        var replay = RunReplay(next: indices.lowerBound, roomBytes: max(1, bytesMax))
-        var open: (segment: WALSegmentName, scanner: SegmentScanner)?
-        while replay.next <= indices.upperBound, replay.roomBytes > 0 {
-            guard let (run, lastIndex) = map.run(at: replay.next) else { throw .gone }
-            let segment = run.position.segment
-            let kept = open?.segment == segment ? open?.scanner : nil
-            var scanner: SegmentScanner
-            if let kept { scanner = kept } else { scanner = try makeScanner(segment, crc: nil) }
-            scanner.skip(to: run.position.batchOffset)
-            replay.begin(run, through: min(lastIndex, indices.upperBound))
-            let stop: SegmentScanner.Stop
-            do throws(StorageError) { stop = try scanner.run(&replay) } catch {
-                throw LogCursorError(error)
-            }
-            guard stop == .enough else { throw damage(stop, scanner, segment) }
-            open = (segment, scanner)
-        }
-        return replay.entries
-    }
+    // MARK: Segments
 
     private func makeScanner(
         _ segment: WALSegmentName, crc: CRC32C?
@@ -232,28 +266,24 @@ private struct MapReplay: RecordReplay {
     }
 }
 
-/// Collects consecutive entries, one run after the other.
+/// Shows the entries of one run.
 private struct RunReplay: RecordReplay {
+    let run: EntryMap.Run
     var next: UInt64
+    let lastIndex: UInt64
     var roomBytes: Int
-    var entries: [Entry] = []
-    /// The offset of the run's first record, its term, and the last wanted index.
-    var run: (offset: Int, term: UInt64, lastIndex: UInt64) = (0, 0, 0)
+    let visit: (EntryView) -> Void
 
     var indices: ClosedRange<UInt64>? { nil }
-    var isDone: Bool { next > run.lastIndex || roomBytes <= 0 }
+    var isDone: Bool { next > lastIndex || roomBytes <= 0 }
     var silent: RunReplay { self }
 
-    mutating func begin(_ run: EntryMap.Run, through lastIndex: UInt64) {
-        self.run = (run.position.offset, run.term, lastIndex)
-    }
-
     mutating func apply(_ frame: WALFrame, at offset: Int, number: Int) -> WALError.Code? {
-        guard frame.type == .entry, offset >= run.offset else { return nil }
+        guard frame.type == .entry, offset >= run.position.offset else { return nil }
         guard let entry = try? EntryView(frame.data), entry.index <= next, entry.term == run.term
         else { return .corrupt(.message) }
         guard entry.index == next else { return nil }
-        entries.append(entry.entry)
+        visit(entry)
         next += 1
         roomBytes -= frame.sizeBytes
         return nil

@@ -228,12 +228,12 @@ private struct EntryTerms {
     }
 }
 
-/// An entry that is decoded without copying its data.
-struct EntryView {
-    private(set) var kind = Entry.Kind.normal
-    private(set) var term: UInt64 = 0
-    private(set) var index: UInt64 = 0
-    private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
+/// An entry that is decoded without copying its data. Valid as long as the bytes of its record.
+package struct EntryView {
+    package private(set) var kind = Entry.Kind.normal
+    package private(set) var term: UInt64 = 0
+    package private(set) var index: UInt64 = 0
+    package private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
 
     /// Accepts exactly what `Entry.decode` accepts.
     init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {

@@ -54,7 +54,9 @@ final class LZ4Compressor {
     private var preferences = LZ4Frame.preferences
     private let output: UnsafeMutableRawBufferPointer
 
-    init() throws(LZ4Error) {
+    /// - Parameter acceleration: 1 packs best. Higher values look for matches in fewer places.
+    init(acceleration: Int32 = 1) throws(LZ4Error) {
+        preferences.compressionLevel = 1 - acceleration
         var context: OpaquePointer?
         _ = try LZ4Frame.size(LZ4F_createCompressionContext(&context, UInt32(LZ4F_VERSION)))
         guard let context else { throw .outOfMemory }

@@ -16,7 +16,10 @@ public final class SnapshotEncoder {
     /// file has no trailer and no reader accepts it.
     package private(set) var failure: StorageError?
 
-    public init(_ header: SnapshotHeader) {
+    public convenience init(_ header: SnapshotHeader) { self.init(header, acceleration: 1) }
+
+    /// - Parameter acceleration: LZ4's. Values above 1 save time, and give a larger file.
+    package init(_ header: SnapshotHeader, acceleration: Int32) {
         self.header = header
         let memberCount = header.confState.members.count
         guard memberCount <= SnapshotFormat.membersMax else {
@@ -26,7 +29,8 @@ public final class SnapshotEncoder {
                     + "snapshot has room for \(SnapshotFormat.membersMax). Remove members.")
             return
         }
-        do throws(LZ4Error) { compressor = try LZ4Compressor() } catch { fail(ENOMEM) }
+        compressor = try? LZ4Compressor(acceleration: acceleration)
+        if compressor == nil { fail(ENOMEM) }
     }
 
     public func start<Failure: Error>(

@@ -72,24 +72,29 @@ package final class ArchiveWriter<IO: FileStorage> {
         guard mark.point.index > last.end.index else { return .unchanged }
         let file = ArchiveFile(end: mark.point, firstIndex: last.end.index + 1)
         let encoder = EntryEncoder(mark.header)
-        var (next, gap) = (last.end.index + 1, LogCursorError?.none)
+        var (pass, gap) = (LogCursor<IO>.Pass?.none, LogCursorError?.none)
+        var reader = cursor.take() ?? LogCursor(walPath, storage: storage)
+        let wanted = request(from: last.end.index + 1, mark, bytesMax: .max)
         do throws(DumpError) {
             _ = try folder.write(file) { () throws(DumpError) in
-                guard next <= mark.point.index else { return nil }
-                let entries: [Entry]
-                do throws(LogCursorError) { entries = try read(from: next, mark) } catch {
+                guard pass?.isAtEnd != true else { return nil }
+                do throws(LogCursorError) {
+                    var running = if let pass { pass } else { try reader.pass(wanted) }
+                    try reader.advance(&running, encoder.add)
+                    pass = running
+                } catch {
                     gap = error
                     throw DumpError("\(error)")
                 }
-                next += UInt64(entries.count)
-                return try encoder.encode(entries, isLast: next > mark.point.index)
+                return try encoder.piece(isLast: pass?.isAtEnd == true)
             }
         } catch {
-            cursor = nil
             guard let gap else { throw error }
             self.last = nil
+            let next = pass?.next ?? last.end.index + 1
             return .needsSnapshot(reason: "entry \(next) cannot be archived: \(gap)")
         }
+        cursor = reader
         self.last = file
         snapshot.logBytes += encoder.entryBytes
         return .wrote(file)
@@ -126,13 +131,10 @@ package final class ArchiveWriter<IO: FileStorage> {
 
     private func close() { (folder, lock, last, cursor) = (nil, nil, nil, nil) }
 
-    private func read(from first: UInt64, _ mark: ArchiveMark) throws(LogCursorError) -> [Entry] {
-        var reader = cursor.take() ?? LogCursor(walPath, storage: storage)
-        let request = LogCursor<IO>.Request(
-            first...mark.point.index, lastTerm: mark.header.term, bytesMax: 1 << 20)
-        let entries = try reader.read(request).entries
-        cursor = reader
-        return entries
+    private func request(
+        from first: UInt64, _ mark: ArchiveMark, bytesMax: Int
+    ) -> LogCursor<IO>.Request {
+        .init(first...mark.point.index, lastTerm: mark.header.term, bytesMax: bytesMax)
     }
 
     // MARK: Folders
@@ -167,14 +169,17 @@ package final class ArchiveWriter<IO: FileStorage> {
     private func logContinues(
         _ file: ArchiveFile, in folder: ArchiveFolder<IO>, upTo mark: ArchiveMark
     ) -> Bool {
-        defer { cursor = nil }
         guard file.end.index <= mark.point.index else { return false }
         do {
             var archived = try EntryReader(file, in: folder)
+            var log = LogCursor(walPath, storage: storage)
             var own: ArraySlice<Entry> = []
             while let entry = try archived.next() {
                 guard entry.index + Self.comparedCount > file.end.index else { continue }
-                if own.isEmpty { own = try read(from: entry.index, mark)[...] }
+                if own.isEmpty {
+                    let wanted = request(from: entry.index, mark, bytesMax: 1 << 20)
+                    own = try log.read(wanted).entries[...]
+                }
                 guard own.popFirst() == entry else { return false }
             }
             return true

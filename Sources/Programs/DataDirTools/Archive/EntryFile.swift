@@ -11,31 +11,37 @@ private enum EntryFormat {
     static let headBytes = 21
 }
 
-/// Encodes a `.klog` file piece by piece.
+/// Encodes a `.klog` file piece by piece. It reuses its buffers, because fresh pages would cost as
+/// much as the compression.
 final class EntryEncoder {
     private let container: SnapshotEncoder
     private var plain = EntryFormat.magic
     private var packed: [UInt8] = []
+    private var isStarted = false
 
     /// The size of the entries before compression.
     var entryBytes: Int { Int(container.stateBytes) }
 
-    init(_ header: SnapshotHeader) {
-        container = SnapshotEncoder(header)
-        container.start { packed += $0 }
+    /// Every write of the cluster passes here, so time counts for more than size.
+    init(_ header: SnapshotHeader) { container = SnapshotEncoder(header, acceleration: 4) }
+
+    func add(_ entry: EntryView) {
+        withUnsafeTemporaryAllocation(byteCount: EntryFormat.headBytes, alignment: 1) { head in
+            head.storeBytes(of: UInt32(entry.data.count).littleEndian, as: UInt32.self)
+            head[4] = entry.kind.rawValue
+            head.storeBytes(of: entry.term.littleEndian, toByteOffset: 5, as: UInt64.self)
+            head.storeBytes(of: entry.index.littleEndian, toByteOffset: 13, as: UInt64.self)
+            plain += UnsafeRawBufferPointer(head)
+        }
+        plain += entry.data
     }
 
-    /// Returns the next bytes of the file.
-    func encode(_ entries: [Entry], isLast: Bool) throws(DumpError) -> [UInt8] {
-        var (plain, packed) = (exchange(&self.plain, with: []), exchange(&self.packed, with: []))
-        plain.reserveCapacity(entries.reduce(8) { $0 + EntryFormat.headBytes + $1.data.count })
-        for entry in entries {
-            withUnsafeBytes(of: UInt32(entry.data.count).littleEndian) { plain += $0 }
-            plain.append(entry.kind.rawValue)
-            withUnsafeBytes(of: (entry.term.littleEndian, entry.index.littleEndian)) { plain += $0 }
-            plain += entry.data
-        }
+    /// Returns the next bytes of the file. The caller drops them before it asks for more.
+    func piece(isLast: Bool) throws(DumpError) -> [UInt8] {
+        packed.removeAll(keepingCapacity: true)
+        if !exchange(&isStarted, with: true) { container.start { packed += $0 } }
         plain.withUnsafeBytes { bytes in container.append(bytes) { packed += $0 } }
+        plain.removeAll(keepingCapacity: true)
         if isLast { container.finish { packed += $0 } }
         if let failure = container.failure { throw DumpError("\(failure)") }
         return packed
