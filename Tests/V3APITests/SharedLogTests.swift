@@ -112,6 +112,26 @@ struct SharedLogTests {
         }
     }
 
+    @Test func aVoterAtItsMemoryLimitStopsTheWritesOfAnEtcdThatLeads() throws {
+        try cluster.found(count: 3)
+        cluster.flags += ["--max-memory-bytes=\(64 << 20)"]
+        try cluster.restart(2, after: SIGTERM, asKvd: true)
+        try cluster.makeLeader(0)
+        let value = MixedCluster.bytes(String(repeating: "v", count: 100_000))
+        // Their values are twice the limit.
+        let refused = (0..<1300).first { number in
+            let request = ["key": MixedCluster.bytes("k\(number)"), "value": value]
+            return cluster.send("kv/put", request, on: 0)?.text.contains("space exceeded") == true
+        }
+        try #require(refused ?? 0 > 50, "\(cluster.logs)")
+        try cluster.processes[2]?.waitForLog("alarm NOSPACE: this member is at its memory limit")
+
+        let all = ["key": "AA==", "range_end": "AA=="]
+        let header = try cluster.call("kv/deleterange", all, on: 0)["header"] as? JSON
+        try cluster.call("kv/compaction", ["revision": header?["revision"] ?? 0], on: 0)
+        try cluster.requireEqualHashes()
+    }
+
     // MARK: Chaos
 
     private enum Fault: CaseIterable {

@@ -154,9 +154,9 @@ extension Engine {
         promoteLearner()
         yieldToLeadersHash()
         let standing = standing
-        for command in v3.tick(&raft, state, standing: standing, now: now, into: &effects) {
-            proposals.add(.v3(command), now: now)
-        }
+        let commands = v3.tick(
+            &raft, state, standing: standing, isMemoryFull: memory.isFull, now: now, into: &effects)
+        for command in commands { proposals.add(.v3(command), now: now) }
     }
 
     /// Fills `out` with the effects of all calls since the last pump. Call `advance` before.

@@ -97,11 +97,12 @@ package struct V3Duties {
 
     /// Returns commands that can be proposed under any leader.
     mutating func tick(
-        _ raft: inout Raft, _ state: MemberState, standing: Standing, now: Int64,
-        into effects: inout Effects
+        _ raft: inout Raft, _ state: MemberState, standing: Standing, isMemoryFull: Bool,
+        now: Int64, into effects: inout Effects
     ) -> [V3Command] {
         guard !raft.needsStateTransfer, !state.awaitsAdoption || state.sharesLog else { return [] }
-        let commands = quota.tick(state, raft, standing: standing, now: now)
+        let commands = quota.tick(
+            state, raft, standing: standing, isMemoryFull: isMemoryFull, now: now)
         guard state.usesV3 else { return commands }
         followRole(raft)
         send(repeatsOverdue: true, raft, now: now, into: &effects)

@@ -1,3 +1,4 @@
+import Cluster
 import Logging
 import Raft
 import RaftModel
@@ -9,6 +10,9 @@ import V3Model
 ///
 /// The alarm goes into the log ahead of the write that would exceed the quota. So the store
 /// refuses that write on every member, and its client finds the alarm.
+///
+/// An etcd knows nothing of kvd's memory limit, and its clients would go on writing. So in a shared
+/// log a voter also raises the alarm while its memory is full. A learner must not stop the cluster.
 struct SpaceQuota {
     enum Verdict {
         case admit
@@ -56,31 +60,46 @@ struct SpaceQuota {
         return .raise(Self.command(.activate, member.rawValue))
     }
 
-    /// Returns the commands that end alarms. A member ends its own, and the leader those of all.
+    /// Returns the commands that raise an alarm for memory, or end alarms. A member ends its own,
+    /// and the leader those of all.
     mutating func tick(
-        _ state: MemberState, _ raft: Raft, standing: Standing, now: Int64
+        _ state: MemberState, _ raft: Raft, standing: Standing, isMemoryFull: Bool, now: Int64
     ) -> [V3Command] {
         let space = state.v3Space
+        let lacksMemory =
+            isMemoryFull && state.sharesLog && state.membership[member] != nil
         let isCurrent =
             raft.leader != .none && state.appliedTerm == raft.term && standing == .caughtUp
         guard !space.fullMembers.isEmpty else {
             // After a start, the end of the log can still hold an older alarm.
             let hasAll = isCurrent || state.appliedIndex >= raft.lastIndex
             if hasAll, now >= raisingUntil { compactedBefore = space.compactRevision }
-            return []
+            return lacksMemory && raft.leader != .none ? raiseForMemory(now: now) : []
         }
         raisingUntil = .min
         // An etcd's file stays full until it is defragmented.
         let endsAll = raft.isLeader && !state.sharesLog
         let ended = space.fullMembers.filter { endsAll || $0 == member.rawValue }
         // A member that replays its log sees alarms that have long ended.
-        guard isCurrent else { return [] }
+        guard isCurrent, !lacksMemory else { return [] }
         guard !ended.isEmpty, now >= endingUntil, space.compactRevision != compactedBefore,
             state.v3BytesCount <= quota / 100 * Self.endPercent
         else { return [] }
         endingUntil = now + timeouts.election
         log.notice("alarm NOSPACE ends: keys and history take \(state.v3BytesCount) bytes")
         return ended.map { Self.command(.deactivate, $0) }
+    }
+
+    private mutating func raiseForMemory(now: Int64) -> [V3Command] {
+        guard now >= raisingUntil else { return [] }
+        log.warning(
+            """
+            alarm NOSPACE: this member is at its memory limit, which the etcds do not know. Delete \
+            keys and compact, or raise the limit
+            """)
+        // This alarm may end without a compaction.
+        (compactedBefore, raisingUntil) = (nil, now + timeouts.request)
+        return [Self.command(.activate, member.rawValue)]
     }
 
     private static func command(_ action: AlarmRequest.Action, _ member: UInt64) -> V3Command {
