@@ -37,12 +37,9 @@ package final class MemberState {
     /// See `dropKeys`.
     package private(set) var lacksKeys = false
     private var endedWatches: [WatcherID] = []
-    private let etcdFlags: SharedLog.Flags
 
     package init(options: StateOptions = StateOptions()) {
         (v2Store, etcdReplay) = (Store(options: options.v2), EtcdReplay(options))
-        etcdFlags = SharedLog.Flags(
-            leaseTTLMin: options.etcdLeaseTTLMin, learnersMax: options.etcdLearnersMax)
     }
 
     package var readView: ReadView {
@@ -319,7 +316,7 @@ package final class MemberState {
                 V3View(keys: RevisionView(), users: UserTable(), skipsThrough: max(1, appliedIndex))
             )
         }
-        (v3.sharedLog.release, v3.sharedLog.flags) = (release, etcdFlags)
+        (v3.sharedLog.release, v3.sharedLog.flags) = (release, etcdReplay.ownFlags)
         return v3.sharedLog != before
     }
 
@@ -374,7 +371,7 @@ package final class MemberState {
         }
         let now = clusterTime(monotonic: monotonic, wall: wall)
         do throws(MembershipError) {
-            let flags = v3.sharedLog.flags ?? etcdFlags
+            let flags = etcdReplay.flags(of: v3.sharedLog)
             let limit =
                 clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : flags.learnersMax
             let effect = try membership.apply(change, etcdLearnersMax: sharesLog ? limit : nil)

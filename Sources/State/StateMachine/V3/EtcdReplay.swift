@@ -17,12 +17,19 @@ package struct EtcdReplay: Sendable {
     /// Earlier versions check no rights once they have applied an alarm.
     private static let rightsUnderAlarmVersion = SemanticVersion(3, 6)
 
-    private let leaseTTLMin: Int64
+    /// This member's own. Those of a shared log go before them.
+    let ownFlags: SharedLog.Flags
     private var doubts: [EtcdDoubt] = []
     /// An entry that takes several turns is asked for in each of them.
     private var last: (index: UInt64, translation: Result<V3Entry, V3Error>)?
 
-    init(_ options: StateOptions) { leaseTTLMin = options.etcdLeaseTTLMin }
+    init(_ options: StateOptions) {
+        ownFlags = SharedLog.Flags(
+            leaseTTLMin: options.etcdLeaseTTLMin, learnersMax: options.etcdLearnersMax)
+    }
+
+    /// The flags by which entries are applied.
+    func flags(of log: SharedLog) -> SharedLog.Flags { log.flags ?? ownFlags }
 
     /// Returns the first doubts since the last call.
     package mutating func takeDoubts() -> [EtcdDoubt] { exchange(&doubts, with: []) }
@@ -55,7 +62,7 @@ package struct EtcdReplay: Sendable {
         }
         switch entry.command {
         case .leaseGrant(var grant):
-            grant.ttl = max(grant.ttl, view.sharedLog.flags?.leaseTTLMin ?? leaseTTLMin)
+            grant.ttl = max(grant.ttl, flags(of: view.sharedLog).leaseTTLMin)
             entry.command = .leaseGrant(grant)
         case .leaseRevoke(let request) where view.keys.keyCount(ofLease: request.id) == 0:
             // etcd checks only the rights for the keys.
