@@ -236,7 +236,10 @@ extension HTTP2Session {
             }
             return 0
         }
-        nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(table) { _, _, code, context in
+        nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(table) {
+            _, frame, code, context in
+            // Go's clients name a stream of their own when they close, which harms nothing.
+            guard frame?.pointee.hd.has(NGHTTP2_GOAWAY) != true else { return 0 }
             let reason = String(cString: nghttp2_strerror(code))
             owner(context)?.events.refused("a frame: \(reason)", "")
             return 0
@@ -305,6 +308,8 @@ extension UnsafePointer<nghttp2_frame> {
         let notice = pointee.goaway
         let text = UnsafeBufferPointer(start: notice.opaque_data, count: notice.opaque_data_len)
         let code = String(cString: nghttp2_http2_strerror(notice.error_code))
+        // The client has said that it closes, so nothing is refused.
+        guard !text.starts(with: "GOAWAY:".utf8) else { return nil }
         return text.isEmpty ? code : "\(code), \(String(decoding: text, as: UTF8.self))"
     }
 }
