@@ -46,7 +46,7 @@ struct ClusterReport {
         let newest = answering.max { $0.raftIndex ?? 0 < $1.raftIndex ?? 0 }?.name
         return "Members cannot be removed without a quorum. Start the missing ones. If they are "
             + "lost for good, stop \(newest ?? "the one with the longest log") and run kvctl "
-            + "recover on its data dir."
+            + "recover on its data dir: see \"Lost quorum\" in the manual."
     }
 
     /// A sentence if a member refuses the cluster's first v3 write. It is no problem of a cluster
