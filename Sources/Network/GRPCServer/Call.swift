@@ -49,10 +49,7 @@ package protocol Call: AnyObject {
     func send(size: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
 
     /// Sends one large message of `size` bytes, which is pulled as the client takes it.
-    ///
-    /// - Parameter pieces: appends the next bytes, some tens of kilobytes, to the buffer. Returns
-    ///   false with the last piece.
-    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool)
+    func send(size: Int, pieces: @escaping MessagePieces)
 
     /// Ends the call after the messages that were sent. Does nothing on an ended call.
     func finish(_ status: CallStatus)
@@ -82,3 +79,7 @@ package enum Method {
     /// Starts when the headers have arrived. The transport keeps the handler until `ended`.
     case streaming((any Call) -> any CallHandler)
 }
+
+/// Appends the next bytes of a message to the buffer: some tens of kilobytes, or fewer while the
+/// call `isShortOfMemory`. Returns false with the last piece.
+package typealias MessagePieces = (inout ByteBuffer, _ isShortOfMemory: Bool) -> Bool

@@ -3,11 +3,9 @@ internal import NIOCore
 
 /// The response messages of one call that HTTP/2 has not taken yet.
 struct SendQueue {
-    typealias Pieces = (inout ByteBuffer) -> Bool
-
     private enum Segment {
         case bytes(ByteBuffer)
-        case pieces(bytesLeft: Int, Pieces)
+        case pieces(bytesLeft: Int, MessagePieces)
     }
 
     /// The next bytes; never empty.
@@ -31,7 +29,7 @@ struct SendQueue {
         }
     }
 
-    mutating func append(size: Int, _ memory: CallMemory, pieces: @escaping Pieces) {
+    mutating func append(size: Int, _ memory: CallMemory, pieces: @escaping MessagePieces) {
         append(count: MessageFrame.prefixBytes, memory) {
             MessageFrame.writePrefix(size: size, to: $0)
         }
@@ -53,7 +51,7 @@ struct SendQueue {
     }
 
     /// The source of the next bytes, if those have to be pulled and given to `add`.
-    var duePieces: Pieces? {
+    var duePieces: MessagePieces? {
         guard head == nil, case .pieces(_, let pieces)? = tail.first else { return nil }
         return pieces
     }

@@ -203,7 +203,7 @@ final class ServerCall: Call, TurnTaker {
         didQueue(session)
     }
 
-    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
+    func send(size: Int, pieces: @escaping MessagePieces) {
         guard let session = admit(size: size) else { return }
         queue.append(size: size, session.memory, pieces: pieces)
         isWritable = false
@@ -262,7 +262,7 @@ final class ServerCall: Call, TurnTaker {
         }
         while let pieces = queue.duePieces {
             var piece = session.memory.takeBuffer()
-            let hasMore = pieces(&piece)
+            let hasMore = pieces(&piece, session.isExhausted)
             guard queue.add(piece: piece, hasMore: hasMore) else { return .broken }
         }
         let count = queue.read(into: room, session.memory)

@@ -35,7 +35,7 @@ final class TestMethods {
             "/test/Hold": .unary(hold), "/test/Release": .unary(release),
             "/test/Large": .unary(large),
             "/test/Short": .unary { call, _ in
-                call.send(size: 10, pieces: { $0.writeString("short") < 0 })
+                call.send(size: 10, pieces: { buffer, _ in buffer.writeString("short") < 0 })
                 call.finish(.ok)
             },
             "/test/Chat": .streaming { [self] in Chat($0, log) { self.paused.append($0) } },
@@ -59,7 +59,7 @@ final class TestMethods {
         var sent = 0
         call.send(
             size: size,
-            pieces: { [log] buffer in
+            pieces: { [log] buffer, _ in
                 log.count("piece")
                 sent += buffer.writeRepeatingByte(
                     UInt8(truncatingIfNeeded: sent / Self.pieceBytes),

@@ -66,8 +66,8 @@ private final class GRPCTrial {
                 var left = 5
                 call.send(
                     size: 100_000,
-                    pieces: {
-                        $0.writeRepeatingByte(1, count: 20_000)
+                    pieces: { buffer, _ in
+                        buffer.writeRepeatingByte(1, count: 20_000)
                         left -= 1
                         return left > 0
                     })

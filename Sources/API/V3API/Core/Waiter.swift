@@ -32,17 +32,10 @@ enum Waiter {
             return waiter.receive(outcome)
         }
         call?.presence.answered()
-        switch outcome {
-        case .applied(.v3(let result), _): receive(result)
-        case .applied(.v3Put(let result), _): receive(.success(result.resolved()))
-        case .applied(.v3Deferred(let result), _):
-            guard case .write(let call, let answer) = self else {
-                return receive(.success(result.resolved()))
-            }
-            call.attempt { () throws(V3Error) in try answer(call, .deferred(result)) }
-        case .refused(let refusal): receive(.failure(V3Error(refusal)))
-        default: receive(.failure(.timedOut))
+        guard case .write(let call, let answer) = self else {
+            return receive(outcome.ofCommand.map { $0.resolved() })
         }
+        call.attempt { () throws(V3Error) in try answer(call, outcome.ofCommand.get()) }
     }
 
     func receive(_ result: Result<V3Result, V3Error>) {
@@ -54,6 +47,19 @@ enum Waiter {
             waiter.receive(result)
         case .write(let call, let answer):
             call.attempt { () throws(V3Error) in try answer(call, .ready(result.get())) }
+        }
+    }
+}
+
+extension Outcome {
+    /// What it means for a command of v3.
+    var ofCommand: Result<CommandOutcome, V3Error> {
+        switch self {
+        case .applied(.v3(let result), _): result.map(CommandOutcome.ready)
+        case .applied(.v3Put(let put), _): .success(.ready(put.resolved()))
+        case .applied(.v3Deferred(let result), _): .success(.deferred(result))
+        case .refused(let refusal): .failure(V3Error(refusal))
+        default: .failure(.timedOut)
         }
     }
 }

@@ -12,7 +12,7 @@ final class GatewayCall: Call, MountedResponder {
         let size: Int
         /// Whether the call holds a copy of the whole message.
         var isCopy = false
-        let pieces: (inout ByteBuffer) -> Bool
+        let pieces: MessagePieces
     }
 
     /// The most bytes of answers that one turn of the event loop translates.
@@ -111,7 +111,7 @@ final class GatewayCall: Call, MountedResponder {
         guard queue.isEmpty, size <= Self.turnBytes else {
             copiedBytes += size
             return enqueue(
-                QueuedMessage(size: size, isCopy: true) { piece in
+                QueuedMessage(size: size, isCopy: true) { piece, _ in
                     let count = min(message.readableBytes, Self.turnBytes)
                     piece = message.readSlice(length: count) ?? piece
                     return message.readableBytes > 0
@@ -123,7 +123,7 @@ final class GatewayCall: Call, MountedResponder {
         endMessage()
     }
 
-    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
+    func send(size: Int, pieces: @escaping MessagePieces) {
         if isOpen { enqueue(QueuedMessage(size: size, pieces: pieces)) }
     }
 
@@ -174,7 +174,7 @@ final class GatewayCall: Call, MountedResponder {
             guard budget > 0 else { return response.requestTurn() }
             if !writer.isWithinMessage { writer.beginMessage(size: message.size) }
             piece.clear()
-            let hasMore = message.pieces(&piece)
+            let hasMore = message.pieces(&piece, isShortOfMemory)
             budget -= piece.readableBytes + 1
             piece.withUnsafeReadableBytes { writer.add($0, isShort: isShort) }
             guard !hasMore else { continue }

@@ -54,10 +54,8 @@ extension Call {
     /// Sends one message as the client takes it. `next` is not called after `size` bytes.
     func send(size: Int, parts next: @escaping () -> MessagePart?) {
         var writer = PieceWriter(size: size)
-        // The call owns the closure, which can outlive the audit's wrapper of that call.
-        let owner: any Call = (self as? AuditedCall)?.call ?? self
-        owner.send(size: size) { [unowned owner] (buffer: inout ByteBuffer) in
-            writer.write(to: &buffer, isShort: owner.isShortOfMemory, next: next)
+        send(size: size) { buffer, isShort in
+            writer.write(to: &buffer, isShort: isShort, next: next)
         }
     }
 }

@@ -8,8 +8,8 @@ import V3Store
 /// A call of a member with `--audit-log`. It logs a refusal, and a change that is no entry of v3.
 /// `AuditedWrite` logs the others.
 final class AuditedCall: Call {
-    let call: any Call
-    let log: AuditLog
+    private let call: any Call
+    private let log: AuditLog
     private(set) var record: AuditRecord
     /// Set when the result is in the log already.
     var isLogged = false
@@ -65,11 +65,10 @@ final class AuditedCall: Call {
     }
 
     /// A stream goes on after it has refused a watcher.
-    func refuse(_ request: WatchCreateRequest, by caller: Result<Caller, V3Error>, reason: String) {
-        guard
-            reason.contains("permission denied") || reason.contains("user name is empty")
-                || reason.contains("invalid auth token")
-        else { return }
+    func refuse(
+        _ request: WatchCreateRequest, by caller: Result<Caller, V3Error>, with error: V3Error
+    ) {
+        guard Self.isRefusal(code: error.code, message: error.message) else { return }
         describe(request, by: caller)
         log.write(record, result: "refused")
     }
@@ -113,7 +112,7 @@ final class AuditedCall: Call {
         call.send(size: size, fill)
     }
 
-    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
+    func send(size: Int, pieces: @escaping MessagePieces) {
         call.send(size: size, pieces: pieces)
     }
 }

@@ -20,14 +20,7 @@ struct AuditedWrite {
     }
 
     func finish(_ outcome: Outcome) {
-        switch outcome {
-        case .applied(.v3(let result), _): finish(result)
-        case .applied(.v3Put(let put), _): finish(.success(put.resolved()))
-        case .applied(.v3Deferred(let result), _):
-            finish(.success(result.resolved(readsKeys: false)))
-        case .refused(let refusal): finish(.failure(V3Error(refusal)))
-        default: finish(.failure(.timedOut))
-        }
+        finish(outcome.ofCommand.map { $0.resolved(readsKeys: false) })
     }
 
     func finish(_ result: Result<V3Result, V3Error>) {

@@ -28,8 +28,9 @@ final class V3Traffic: CallObserver {
     /// key.
     func count(_ call: any Call, _ caller: Caller, _ request: TxnRequest) {
         var first: TrafficMeter.Trace?
-        countWrites(request.success, client(call, caller), &first)
-        if first == nil { countWrites(request.failure, client(call, caller), &first) }
+        let client = client(call, caller)
+        countWrites(request.success, client, &first)
+        if first == nil { countWrites(request.failure, client, &first) }
         if let first { return observe(call, first) }
         guard meter.isWatched else { return }
         var key = request.compare.first?.key

@@ -99,7 +99,6 @@ final class WatchStream: CallHandler, WatchReceiver {
                 v3.traffic?.add(self, of: call, (try? caller.get()) ?? Caller())
             }
         } catch {
-            (call as? AuditedCall)?.refuse(request, by: caller, reason: error.reason)
             (response.watchID, response.canceled) = (Self.noID, true)
             response.cancelReason = error.reason
         }
@@ -114,7 +113,10 @@ final class WatchStream: CallHandler, WatchReceiver {
         do {
             try users.authorize(
                 reading: KeyRange(key: key, end: request.rangeEnd), by: caller.get())
-        } catch { throw WatchRefusal(error) }
+        } catch {
+            (call as? AuditedCall)?.refuse(request, by: caller, with: error)
+            throw WatchRefusal(error)
+        }
         let span = KeySpan(key: key, end: request.rangeEnd)
         guard !span.isEmpty else { throw .emptyRange }
         guard request.watchID == 0 || watchers[request.watchID] == nil else { throw .duplicateID }

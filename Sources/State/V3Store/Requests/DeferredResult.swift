@@ -7,10 +7,10 @@ package enum CommandOutcome: Sendable {
     indirect case deferred(DeferredResult)
 
     /// Reads all keys of the response into memory.
-    package func resolved() -> V3Result {
+    package func resolved(readsKeys: Bool = true) -> V3Result {
         switch self {
         case .ready(let result): result
-        case .deferred(let result): result.resolved()
+        case .deferred(let result): result.resolved(readsKeys: readsKeys)
         }
     }
 }

@@ -10,8 +10,6 @@ final class CallCensus {
 
 /// One call of the v3 API, in the place of gRPC's. Its responses wait until the client reads them.
 final class SimulatedCall: Call {
-    private typealias Pieces = (inout ByteBuffer) -> Bool
-
     let metadata: CallMetadata
     var isShortOfMemory = false
     var mayCommit = false
@@ -25,7 +23,7 @@ final class SimulatedCall: Call {
     private var onEnd: ((SimulatedCall) -> Void)?
     private var handler: (any CallHandler)?
     private var requests: [[UInt8]] = []
-    private var responses: [Pieces] = []
+    private var responses: [MessagePieces] = []
     private var unreadBytes = 0
 
     init(_ metadata: CallMetadata, _ census: CallCensus, onEnd: @escaping (SimulatedCall) -> Void) {
@@ -45,14 +43,14 @@ final class SimulatedCall: Call {
     func send(size: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
         var bytes = [UInt8](repeating: 0, count: size)
         bytes.withUnsafeMutableBytes(fill)
-        let whole: Pieces = { [bytes] buffer in
+        let whole: MessagePieces = { [bytes] buffer, _ in
             buffer.writeBytes(bytes)
             return false
         }
         send(size: size, pieces: whole)
     }
 
-    func send(size: Int, pieces: @escaping (inout ByteBuffer) -> Bool) {
+    func send(size: Int, pieces: @escaping MessagePieces) {
         guard isOpen else { return }
         responses.append(pieces)
         unreadBytes += size
@@ -96,7 +94,7 @@ final class SimulatedCall: Call {
         let wasBlocked = !isWritable
         let messages = exchange(&responses, with: []).compactMap { pieces -> Response? in
             var buffer = ByteBuffer()
-            while pieces(&buffer) {}
+            while pieces(&buffer, isShortOfMemory) {}
             return try? Response.decode(Array(buffer.readableBytesView))
         }
         unreadBytes = 0
