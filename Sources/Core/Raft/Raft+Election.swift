@@ -32,7 +32,7 @@ extension Raft {
         transferTarget = .none
         uncommittedBytes = 0
         (bufferedInTerm, proposalSequences) = (BufferedProposals(), ProposalSequences())
-        snapshotsWanted.removeAll()
+        if role == .leader { forgetWantedSnapshots() }
         reads.removeAll()
     }
 
@@ -184,6 +184,8 @@ extension Raft {
             electionElapsedTicks = 0
         }
         answer(message, granted: granted)
+        // Only this member could win against its own log, and it cannot campaign.
+        if !theirs.isUpToDate(with: log.last) { requestState(of: message.from) }
     }
 
     /// Sends a granted vote once it is durable. Other responses make no promise and are sent at

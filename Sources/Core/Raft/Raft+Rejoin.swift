@@ -26,7 +26,9 @@ public import RaftModel
 ///
 /// **A damaged state machine** with an intact log. The member goes on voting and acknowledging, but
 /// does not campaign. It asks its leader for a snapshot, which replaces the state even if the log
-/// already reaches beyond it.
+/// already reaches beyond it. If its log is the longest of a bare quorum, no member can be elected.
+/// So it also asks each candidate that it refuses for that reason. The snapshot of any member has
+/// only committed entries.
 extension Raft {
     struct Rejoin: Equatable, Sendable {
         /// The leader's response repeats this value. It is drawn from the seed, so a response to an
@@ -71,13 +73,18 @@ extension Raft {
                     .readIndex, to: leader, from: id, term: term, index: durability.lastIndex,
                     reject: true, context: Self.bytes(of: rejoin.context)))
         }
-        if needsStateTransfer, snapshotSender == .none {
-            var request = Message(
-                .readIndex, to: leader, from: id, term: term, index: appliedIndex,
-                context: Self.bytes(of: 0))
-            request.readPurpose = .state
-            outbox.append(request)
-        }
+        requestState(of: leader)
+    }
+
+    mutating func requestState(of member: MemberID) {
+        guard needsStateTransfer, snapshotSender == .none,
+            features.readIndex || knownKvds.contains(member)
+        else { return }
+        var request = Message(
+            .readIndex, to: member, from: id, term: term, logTerm: log.term(at: appliedIndex) ?? 0,
+            index: appliedIndex, context: Self.bytes(of: 0))
+        request.readPurpose = .state
+        outbox.append(request)
     }
 
     /// Returns whether the read index responds to this member's request for `goal`, and records the
@@ -95,11 +102,15 @@ extension Raft {
         events.append(.rejoined(index: goal))
     }
 
+    func canReplaceState(by metadata: SnapshotMetadata) -> Bool {
+        needsStateTransfer && metadata.index > 0 && metadata.index >= appliedIndex
+            && log.term(at: metadata.index) == metadata.term
+    }
+
     /// Replaces a damaged state machine with `snapshot`, and keeps the log that follows it.
     mutating func replaceState(_ snapshot: Snapshot, from sender: MemberID) {
         let metadata = snapshot.metadata
-        precondition(
-            needsStateTransfer && metadata.index >= appliedIndex && metadata.index >= log.offset)
+        precondition(canReplaceState(by: metadata))
         (needsStateTransfer, isReplacingState) = (false, true)
         commitIndex = max(commitIndex, metadata.index)
         // Later entries are handed out again.
@@ -146,14 +157,28 @@ extension Raft {
 
     /// Requests a snapshot for a member that reports a damaged state machine.
     mutating func sendState(_ request: Message) {
-        guard let i = members.position(of: request.from), members.all[i].state != .snapshot,
-            !members.all[i].needsState
-        else { return }
+        guard let i = members.position(of: request.from), !awaitsSnapshot(memberAt: i) else {
+            return
+        }
         (members.all[i].isRecentlyActive, members.all[i].needsState) = (true, true)
         events.append(
             .snapshotNeeded(by: request.from, next: request.index + 1, firstIndex: log.firstIndex))
         // The member's own log continues after the snapshot, so the leader's log need not reach
         // back to it.
         snapshotsWanted.append(SnapshotWanted(member: request.from, indexMin: request.index))
+    }
+
+    // MARK: On a member without a leader
+
+    /// Serves a damaged member that has refused this one's campaign, whatever their terms.
+    mutating func sendStateWithoutLeader(_ request: Message) {
+        guard isEligible, isMember(request.from) else { return }
+        // The snapshot must reach the last entry that the other member has applied.
+        if request.index > commitIndex, log.term(at: request.index) == request.logTerm {
+            // No conf change may take effect while votes are counted.
+            if role != .follower { becomeFollower(term: term, leader: .none) }
+            commitIndex = request.index
+        }
+        if request.index <= commitIndex { sendState(request) }
     }
 }

@@ -25,9 +25,7 @@ extension Raft {
     /// nothing else until `snapshotReported(for:succeeded:)`, or until it answers by itself.
     public mutating func sendSnapshot(_ snapshot: Snapshot, to member: MemberID) -> Message? {
         precondition(snapshot.metadata.index <= appliedIndex, "the snapshot is ahead of the state")
-        guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot || members.all[i].needsState
-        else { return nil }
+        guard let i = members.position(of: member), awaitsSnapshot(memberAt: i) else { return nil }
         if !members.all[i].needsState {
             precondition(
                 snapshot.metadata.index >= log.offset || configuration.readsCompactedEntries,
@@ -35,14 +33,24 @@ extension Raft {
             members.all[i].pendingSnapshot = snapshot.metadata.index
         }
         events.append(.snapshotSent(to: member, index: snapshot.metadata.index))
-        return Message(.snapshot, to: member, from: id, term: term, snapshot: snapshot)
+        var message = Message(.snapshot, to: member, from: id, term: term, snapshot: snapshot)
+        message.isOnlyState = role != .leader
+        return message
+    }
+
+    /// Whether the owner was asked for a snapshot, and has not reported on it.
+    func awaitsSnapshot(memberAt i: Int) -> Bool {
+        members.all[i].needsState || (role == .leader && members.all[i].state == .snapshot)
+    }
+
+    mutating func forgetWantedSnapshots() {
+        snapshotsWanted.removeAll()
+        for i in members.all.indices { members.all[i].needsState = false }
     }
 
     /// The owner reports whether a snapshot was delivered to `member`.
     public mutating func snapshotReported(for member: MemberID, succeeded: Bool) {
-        guard role == .leader, let i = members.position(of: member),
-            members.all[i].state == .snapshot || members.all[i].needsState
-        else { return }
+        guard let i = members.position(of: member), awaitsSnapshot(memberAt: i) else { return }
         events.append(.snapshotReported(for: member, succeeded: succeeded))
         guard !members.all[i].needsState else { return members.all[i].needsState = false }
         if !succeeded { members.all[i].pendingSnapshot = 0 }
@@ -59,11 +67,13 @@ extension Raft {
 
     /// Whether `step(_:)` of a snapshot message would replace the state.
     package func needsSnapshot(of message: Message) -> Bool {
-        guard message.term >= term, let metadata = message.snapshot?.metadata else { return false }
+        guard let metadata = message.snapshot?.metadata else { return false }
+        guard !message.isOnlyState else { return canReplaceState(by: metadata) }
+        guard message.term >= term else { return false }
         guard log.term(at: metadata.index) == metadata.term else {
             return metadata.index > commitIndex
         }
-        return needsStateTransfer && metadata.index >= appliedIndex
+        return canReplaceState(by: metadata)
     }
 
     mutating func receiveSnapshot(_ message: Message) {
@@ -71,9 +81,7 @@ extension Raft {
             snapshot.metadata.index < .max, snapshot.metadata.term <= term
         else { return malformed(message) }
         let metadata = snapshot.metadata
-        if needsStateTransfer, metadata.index >= appliedIndex,
-            log.term(at: metadata.index) == metadata.term
-        {
+        if canReplaceState(by: metadata) {
             replaceState(snapshot, from: message.from)
             return acknowledge(commitIndex, to: message.from)
         }

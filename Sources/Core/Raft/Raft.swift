@@ -230,6 +230,12 @@ public struct Raft: Sendable {
             malformed(message)  // these kinds are never sent
         case .propose:
             receiveProposals(message)
+        case .readIndex where message.readPurpose == .state && leader == .none:
+            sendStateWithoutLeader(message)
+        case .snapshot where message.isOnlyState:
+            if let snapshot = message.snapshot, canReplaceState(by: snapshot.metadata) {
+                replaceState(snapshot, from: message.from)
+            }
         default:
             guard message.term > 0 else { return malformed(message) }
             guard settleTerm(of: message) else { return }

@@ -3,11 +3,12 @@
 ///
 ///     kind                logTerm        index      commit         rejectHint
 ///     propose             sender's run   sequence
-///     readIndex                                                    purpose
+///     readIndex           applied term   applied                   purpose
 ///     readIndexResponse                             leader's time  purpose
 ///     heartbeat           memory level                             the member at that level
 ///     heartbeatResponse   memory level              wall time      the member at that level
 ///     voteResponse                                  wall time
+///     snapshot                                                     1 if it is only a state
 extension Message {
     /// What a read index asks for.
     package enum ReadPurpose: UInt64, Sendable {
@@ -27,6 +28,16 @@ extension Message {
         set {
             assert(kind == .readIndex || kind == .readIndexResponse, "only these have a purpose")
             rejectHint = newValue.rawValue
+        }
+    }
+
+    /// Whether a snapshot comes from a member that does not lead. It can only replace a damaged
+    /// state, and its term means nothing.
+    package var isOnlyState: Bool {
+        get { kind == .snapshot && rejectHint == 1 }
+        set {
+            assert(kind == .snapshot, "only a snapshot has a state")
+            rejectHint = newValue ? 1 : 0
         }
     }
 
