@@ -9,6 +9,7 @@ sanitize() {
     reports=$root/.build/$1-reports
     mkdir -p "$reports"
     rm -f "$reports"/*
+    export KVD_SANITIZER=$1
     # Everything takes several times as long.
     export KVD_PATIENCE=${KVD_PATIENCE:-5}
     case $1 in

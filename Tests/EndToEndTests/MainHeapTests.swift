@@ -1,9 +1,10 @@
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
 /// On eight processors or more, malloc has several heaps.
-@Suite struct MainHeapTests {
+@Suite(.measuresMemory) struct MainHeapTests {
     private static let (keyCount, valueBytes) = (800, 80_000)
 
     private func writeAll(to cluster: KvdCluster) throws {

@@ -1,9 +1,10 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
-@Suite struct MemoryLimitTests {
+@Suite(.measuresMemory) struct MemoryLimitTests {
     @Test func refusesGrowthUntilKeysAreDeleted() throws {
         let cluster = try KvdCluster(size: 1, extra: ["--max-memory-bytes", "\(64 << 20)"])
             .started()

@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 import V3Model
 
@@ -126,7 +127,7 @@ import V3Model
         #expect(revisions == (0..<count).map { Int64($0) + 2 })
     }
 
-    @Test func largeAnswersAreMadeAsTheClientReads() throws {
+    @Test(.measuresMemory) func largeAnswersAreMadeAsTheClientReads() throws {
         let fixture = try KeysCluster()
         let value = [UInt8](repeating: 7, count: 100_000)
         for index in 0..<300 { try fixture.keys.put("k\(index)", value) }

@@ -1,5 +1,6 @@
 import Foundation
 import ProcessSupport
+import TestTraits
 import Testing
 import V3Model
 
@@ -9,7 +10,7 @@ import V3Model
     private static let scale = ProcessInfo.processInfo.environment["KVD_SCALE"].flatMap { Int($0) }
     private let keysCount = 10_000 * (scale ?? 1)
 
-    @Test func pagesCountsAndListsDoNotGrowWithTheRange() throws {
+    @Test(.measuresMemory) func pagesCountsAndListsDoNotGrowWithTheRange() throws {
         let server = try KeysCluster()
         let keys = server.keys
         try keys.fill("large", count: keysCount, valueBytes: Self.scale == nil ? 1000 : 100)

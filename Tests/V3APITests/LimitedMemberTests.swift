@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 import V3Model
 
@@ -8,7 +9,7 @@ import V3Model
 /// These tests keep all processors busy, so `Scripts/test` runs them apart.
 ///
 /// `KVD_EXTREME_SEEDS=1,2,3` chooses other seeds, and `KVD_EXTREME_MIB` another limit.
-@Suite(.serialized) struct LimitedMemberTests {
+@Suite(.serialized, .measuresMemory) struct LimitedMemberTests {
     private static let environment = ProcessInfo.processInfo.environment
     private static let seeds =
         environment["KVD_EXTREME_SEEDS"]?.split(separator: ",").compactMap { UInt64($0) } ?? [1, 2]

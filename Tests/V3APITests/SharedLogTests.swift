@@ -2,6 +2,7 @@ import Foundation
 import Platform
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
 /// kvd as a member of a running cluster of the etcd in `ETCD3_BIN`.
@@ -112,7 +113,8 @@ struct SharedLogTests {
         }
     }
 
-    @Test func aVoterAtItsMemoryLimitStopsTheWritesOfAnEtcdThatLeads() throws {
+    @Test(.measuresMemory)
+    func aVoterAtItsMemoryLimitStopsTheWritesOfAnEtcdThatLeads() throws {
         try cluster.found(count: 3)
         cluster.flags += ["--max-memory-bytes=\(64 << 20)"]
         try cluster.restart(2, after: SIGTERM, asKvd: true)

@@ -6,6 +6,13 @@ extension Trait where Self == ConditionTrait {
     package static var long: Self {
         .disabled(if: ProcessInfo.processInfo.environment["KVD_QUICK"] == "1", "long")
     }
+
+    /// Marks a test or a suite that limits or measures resident memory. A sanitizer multiplies it.
+    package static var measuresMemory: Self {
+        .disabled(
+            if: ProcessInfo.processInfo.environment["KVD_SANITIZER"] != nil,
+            "a sanitizer's memory would count")
+    }
 }
 
 /// Returns the seeds of a campaign of random input: `count`, or a fifth of them if `KVD_CAMPAIGNS`
