@@ -146,10 +146,11 @@ package struct EtcdImport {
     }
 
     private static func refusal(_ problem: String, _ path: String) -> RecoveryError {
-        RecoveryError(
+        let sentence = problem.hasSuffix(".") ? problem : problem + "."
+        return RecoveryError(
             "etcdserver",
             """
-            \(problem). kvd does not go on without etcd's v3 data. Restore a snapshot with \
+            \(sentence) kvd does not go on without etcd's v3 data. Restore a snapshot with \
             `kvd-dump restore`, or remove this member from its cluster and add it again with an \
             empty data dir. If only the v2 API was in use, move \(path) out of the data dir
             """)

@@ -52,7 +52,7 @@ enum Waiter {
 }
 
 extension Outcome {
-    /// What it means for a command of v3.
+    /// The result of a v3 command with this outcome.
     var ofCommand: Result<CommandOutcome, V3Error> {
         switch self {
         case .applied(.v3(let result), _): result.map(CommandOutcome.ready)
