@@ -16,15 +16,16 @@ import V3Model
         return V3Servers(["http://127.0.0.1:\(cluster.clientPorts[0])"])
     }
 
-    private func run(_ kind: V3Plan.Kind, _ servers: V3Servers, preloads: Bool = true) throws
-        -> V3Report
-    {
+    private func run(
+        _ kind: V3Plan.Kind, _ servers: V3Servers, preloads: Bool = true, threadCount: Int = 1
+    ) throws -> V3Report {
         var plan = V3Plan(kind, servers)
         (plan.connectionCount, plan.depth, plan.keyCount) = (2, 4, 20)
         (plan.watchCount, plan.watchStreamCount, plan.duration) = (60, 7, .milliseconds(200))
-        let run = try V3Run(plan)
-        if plan.readsKeys, preloads { try run.preload() }
-        return try run.measure()
+        plan.threadCount = threadCount
+        let run = try BenchRun(takesSignals: false)
+        if plan.readsKeys, preloads { _ = try run.preload(plan) }
+        return V3Report(try run(plan))
     }
 
     private func revision() throws -> Int {
@@ -33,12 +34,12 @@ import V3Model
         return Int(response.header.revision)
     }
 
-    @Test func eachPutHasARevisionAndItsEvents() throws {
+    @Test(arguments: [1, 2]) func eachPutHasARevisionAndItsEvents(threadCount: Int) throws {
         let servers = try start()
-        let puts = try run(.put, servers)
+        let puts = try run(.put, servers, threadCount: threadCount)
         #expect(puts.requests > 0 && puts.faultsCount == 0)
         #expect(try revision() == 1 + puts.requests)
-        let watched = try run(.watch, servers)
+        let watched = try run(.watch, servers, threadCount: threadCount)
         #expect(watched.requests > 0 && watched.requests + watched.unsent <= 200)
         #expect(watched.events == 3 * watched.requests && watched.missedEvents == 0)
     }
@@ -53,6 +54,19 @@ import V3Model
             let report = try run(kind, servers)
             #expect(report.requests > 0 && report.faultsCount == 0)
         }
+    }
+
+    @Test func updatesKnowTheRevisionsThatAllThreadsHavePreloaded() throws {
+        var plan = V3Plan(.update, try start())
+        (plan.connectionCount, plan.threadCount, plan.keyCount) = (3, 3, 200)
+        let run = try BenchRun(takesSignals: false)
+        _ = try run.preload(plan)
+        #expect(try revision() == 201)
+        // With one call at a time, no compare fails.
+        (plan.connectionCount, plan.threadCount, plan.depth) = (1, 1, 1)
+        plan.duration = .milliseconds(200)
+        let report = V3Report(try run(plan))
+        #expect(try report.requests > 0 && revision() == 201 + report.requests)
     }
 
     @Test func refusedPutsAreErrors() throws {

@@ -49,24 +49,25 @@ final class Testbed {
     }
 
     /// Runs a load. Throws `.interrupted` after SIGINT or SIGTERM.
-    func load(
-        _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
-    ) throws(BenchError) -> BenchResult {
+    func load<Plan>(
+        _ plan: Plan, onProgress: @escaping (Progress) -> Void = { _ in },
+        willMeasure: () -> Void = {}
+    ) throws(BenchError) -> LoadResult<Plan> {
         observer.onProgress = onProgress
-        let result = try generator(withValues(plan))
+        let result = try generator(withValues(plan), willMeasure: willMeasure)
         if result.wasInterrupted { throw Self.interrupted }
         return result
     }
 
     /// Writes every key of `plan` once.
     func preload(
-        _ plan: BenchPlan, onProgress: @escaping (Progress) -> Void = { _ in }
+        _ plan: some LoadPlan, onProgress: @escaping (Progress) -> Void = { _ in }
     ) throws(BenchError) {
         observer.onProgress = onProgress
         if try generator.preload(withValues(plan)) == nil { throw Self.interrupted }
     }
 
-    private func withValues(_ plan: BenchPlan) -> BenchPlan {
+    private func withValues<Plan: LoadPlan>(_ plan: Plan) -> Plan {
         var plan = plan
         plan.valueKind = valueKind
         return plan

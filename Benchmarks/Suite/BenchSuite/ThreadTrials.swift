@@ -76,7 +76,7 @@ struct ThreadTrials: Sendable {
         let leader = cluster.endpoints.firstIndex { $0.url == endpoint.url } ?? 0
         let ids = [leader, (leader + 1) % 3].map { cluster.members[$0].process.id }
         var (before, first) = ([ProcessUsage](), Result<Int, BenchError>.success(0))
-        try send(load, to: endpoint, on: testbed) {
+        try send(plan(load, to: endpoint), on: testbed) {
             before = ids.map { ProcessUsage([$0]) }
             first = Result { () throws(BenchError) in try writeCount(load, at: endpoint) }
         }
@@ -88,24 +88,24 @@ struct ThreadTrials: Sendable {
 
     /// - Parameter willMeasure: is called when all keys exist.
     private func send(
-        _ load: Load, to leader: Endpoint, on testbed: Testbed, willMeasure: () -> Void
+        _ plan: some LoadPlan, on testbed: Testbed, willMeasure: () -> Void
     ) throws(BenchError) {
+        try testbed.preload(plan)
+        _ = try testbed.load(plan, willMeasure: willMeasure)
+    }
+
+    private func plan(_ load: Load, to leader: Endpoint) -> any LoadPlan {
         guard load != .v2Put else {
             var plan = StoreSize(keys: keyCount, valueSizeBytes: 256).puts(to: [leader])
             (plan.connectionCount, plan.pipelineDepth) = (Self.connectionCount, Self.depth)
             plan.limit = .duration(duration)
-            try testbed.preload(plan)
-            willMeasure()
-            _ = try testbed.load(plan)
-            return
+            return plan
         }
         var plan = V3Plan(load == .v3Put ? .put : .update, V3Servers([leader.url]))
         (plan.connectionCount, plan.depth) = (Self.connectionCount, Self.depth)
         (plan.keyCount, plan.valueSizeBytes) = (keyCount, load == .v3Put ? 256 : 2750)
-        (plan.duration, plan.warmup, plan.valueKind) = (duration, .zero, testbed.valueKind)
-        let run = try V3Run(plan)
-        try run.preload()
-        if try run.measure(willMeasure: willMeasure).interrupted { throw Testbed.interrupted }
+        plan.duration = duration
+        return plan
     }
 
     /// The server counts, because a compare can fail.

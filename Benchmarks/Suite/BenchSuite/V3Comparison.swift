@@ -46,10 +46,9 @@ struct V3Comparison: Sendable {
             server, memberCount: trial.memberCount, otherClientURL: servers.urls.first,
             flags: flags, takesWrite: V3Probe.takesWrite)
         if servers.urls.isEmpty { servers.urls = [try leader(of: cluster).url] }
-        let plan = plan(trial, servers, testbed)
-        let run = try V3Run(plan)
-        if plan.readsKeys { try run.preload() }
-        return try sample(trial, run, cluster)
+        let plan = plan(trial, servers)
+        if plan.readsKeys { try testbed.preload(plan) }
+        return try sample(trial, plan, cluster, on: testbed)
     }
 
     /// The restart comes first, directly after the last write. Later ones would find a snapshot.
@@ -58,11 +57,11 @@ struct V3Comparison: Sendable {
     ) throws(BenchError) {
         let cluster = try ServerCluster(server, flags: Self.flags, takesWrite: V3Probe.takesWrite)
         let servers = V3Servers([cluster.endpoints[0].url])
-        try V3Run(plan(.restart, servers, testbed)).preload()
+        try testbed.preload(plan(.restart, servers))
         if trials.contains(.restart) { add(try restart(cluster), .restart) }
         let reads = trials.filter { $0.needsLargeStore && $0 != .restart }
         for turn in Turn.all(of: [cluster], loads: reads, roundCount: roundCount) {
-            add(try sample(turn.load, V3Run(plan(turn.load, servers, testbed)), cluster), turn.load)
+            add(try sample(turn.load, plan(turn.load, servers), cluster, on: testbed), turn.load)
         }
     }
 
@@ -74,18 +73,17 @@ struct V3Comparison: Sendable {
             figure: start.seconds * 1e6, peakBytes: start.peakBytes, faultsCount: abs(lostCount))
     }
 
-    private func plan(_ trial: V3Trial, _ servers: V3Servers, _ testbed: Testbed) -> V3Plan {
+    private func plan(_ trial: V3Trial, _ servers: V3Servers) -> V3Plan {
         var plan = trial.plan(servers, largeStore)
-        (plan.duration, plan.warmup, plan.valueKind) = (load, warmup, testbed.valueKind)
+        (plan.duration, plan.warmup) = (load, warmup)
         return plan
     }
 
     private func sample(
-        _ trial: V3Trial, _ run: V3Run, _ cluster: ServerCluster
+        _ trial: V3Trial, _ plan: V3Plan, _ cluster: ServerCluster, on testbed: Testbed
     ) throws(BenchError) -> V3Results.Sample {
         var before = ProcessUsage()
-        let report = try run.measure { before = cluster.usage }
-        guard !report.interrupted else { throw Testbed.interrupted }
+        let report = V3Report(try testbed.load(plan, willMeasure: { before = cluster.usage }))
         let cpu = cluster.usage.since(before).cpuByThread.values.reduce(0, +)
         return V3Results.Sample(
             figure: trial == .watch

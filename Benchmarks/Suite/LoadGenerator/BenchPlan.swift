@@ -1,5 +1,5 @@
-/// The settings of a run, built from the command line and checked by `validate()`.
-package struct BenchPlan: Sendable {
+/// A load on the v2 API, built from the command line and checked by `validate()`.
+package struct BenchPlan: LoadPlan {
     package enum Kind: String, Sendable {
         case put, get, qget, watch, mixed
 
@@ -11,12 +11,6 @@ package struct BenchPlan: Sendable {
             case .qget: .quorumGet
             }
         }
-    }
-
-    /// When a run ends.
-    package enum Limit: Equatable, Sendable {
-        case duration(Duration)
-        case requests(Int)
     }
 
     package enum WatchMode: String, CaseIterable, Sendable {
@@ -41,9 +35,8 @@ package struct BenchPlan: Sendable {
     /// The first path elements of all keys.
     package var prefix = "bench"
     package var readRatio = 0.9
-    package var limit = Limit.duration(.seconds(10))
+    package var limit = LoadLimit.duration(.seconds(10))
     package var warmup = Duration.zero
-    /// The total for all connections, or nil to send the next request after each answer.
     package var ratePerSecond: Int?
     package var answerTimeout = LoadGenerator.answerTimeoutDefault
     package var seed: UInt64 = 1
@@ -62,7 +55,21 @@ package struct BenchPlan: Sendable {
     package static let stampSizeBytes = 16
     package static let valueSizeBytesMax = 8 << 20
 
-    /// Throws `.badOption` with the first option that is out of range.
+    package var preloading: BenchPlan {
+        var load = self
+        (load.kind, load.keyOrder, load.limit) = (.put, .sequential, .requests(keyCount))
+        (load.warmup, load.ratePerSecond, load.watcherCount) = (.zero, nil, 0)
+        (load.connectionCount, load.pipelineDepth) = (
+            max(min(max(connectionCount, 16), 64), threadCount), 4
+        )
+        return load
+    }
+
+    package func work(_ share: WorkShare) throws(BenchError) -> Recorder {
+        var worker = try HTTPWorker(self, share)
+        return try worker.run(timelineInterval: timelineInterval)
+    }
+
     package func validate() throws(BenchError) {
         func require(_ holds: Bool, _ option: String, _ advice: String) throws(BenchError) {
             if !holds { throw BenchError(.badOption(option), advice: advice) }

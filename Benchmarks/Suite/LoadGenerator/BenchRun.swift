@@ -14,8 +14,10 @@ package struct Progress: Sendable {
     package var eventCount: Int
 }
 
-package struct BenchResult: Sendable {
-    package var plan: BenchPlan
+package typealias BenchResult = LoadResult<BenchPlan>
+
+package struct LoadResult<Plan: LoadPlan>: Sendable {
+    package var plan: Plan
     package var recorder: Recorder
     /// From the end of the warm-up to the last answer.
     package var elapsedSeconds: Double
@@ -26,11 +28,11 @@ package struct BenchResult: Sendable {
     package var wasInterrupted: Bool
 }
 
-/// Runs plans: starts the threads, handles signals, reports progress and merges the results.
+/// Runs plans of either API: starts the threads, handles signals, reports progress and merges the results.
 package struct BenchRun: ~Copyable {
     private let signals: SignalWatch
     private let onProgress: (Progress) -> Void
-    private static let tickMilliseconds: Int32 = 1000
+    private static let tick: Nanoseconds = 1_000_000_000
 
     /// - Parameters:
     ///   - takesSignals: whether SIGINT and SIGTERM end a run and return its result so far. A
@@ -45,36 +47,34 @@ package struct BenchRun: ~Copyable {
 
     /// Runs `plan` and blocks until it ends. Throws if it cannot start. Later failures are in the
     /// result.
-    package func callAsFunction(_ plan: BenchPlan) throws(BenchError) -> BenchResult {
-        try run(plan, isPreload: false)
+    ///
+    /// - Parameter willMeasure: called when the warm-up ends.
+    package func callAsFunction<Plan>(
+        _ plan: Plan, willMeasure: () -> Void = {}
+    ) throws(BenchError) -> LoadResult<Plan> {
+        try run(plan, isPreload: false, willMeasure: willMeasure)
     }
 
     /// Writes every key of `plan` once, so that reads succeed.
     ///
     /// Throws `.preloadFailed` if a write fails. Returns nil if interrupted.
-    package func preload(_ plan: BenchPlan) throws(BenchError) -> BenchResult? {
-        var load = plan
-        load.kind = .put
-        load.keyOrder = .sequential
-        load.limit = .requests(plan.keyCount)
-        load.warmup = .zero
-        load.ratePerSecond = nil
-        load.watcherCount = 0
-        load.connectionCount = min(max(plan.connectionCount, 16), 64)
-        load.pipelineDepth = 4
-        let result = try run(load, isPreload: true)
+    package func preload<Plan>(_ plan: Plan) throws(BenchError) -> LoadResult<Plan>? {
+        let result = try run(plan.preloading, isPreload: true) {}
         if result.wasInterrupted { return nil }
         guard result.recorder.successCount == plan.keyCount else {
             throw BenchError(
                 .preloadFailed(
                     done: result.recorder.successCount, of: plan.keyCount,
                     errors: BenchReport.describe(failures: result.recorder.failures)),
-                advice: "Look at the server's log, or use fewer keys (--keys).")
+                advice: "Look at the server's log, or use fewer keys (--keys). "
+                    + "With auth, a load of v3 needs --user.")
         }
         return result
     }
 
-    private func run(_ plan: BenchPlan, isPreload: Bool) throws(BenchError) -> BenchResult {
+    private func run<Plan>(
+        _ plan: Plan, isPreload: Bool, willMeasure: () -> Void
+    ) throws(BenchError) -> LoadResult<Plan> {
         try plan.validate()
         Socket.raiseOpenFileLimit()
         let control = RunControl(workerCount: plan.threadCount)
@@ -89,20 +89,26 @@ package struct BenchRun: ~Copyable {
         }
         var state = Supervision(plan: plan, control: control, isPreload: isPreload)
         awaitReady(&state)
+        let hasWarmup = plan.warmup > .zero
+        if !hasWarmup { willMeasure() }
         let start = MonotonicClock.now() + 1_000_000
         control.start.store(start, ordering: .releasing)
-        awaitEnd(&state, start: start)
+        state.lastTick = (start, 0)
+        if hasWarmup {
+            supervise(&state, start: start, until: start + plan.warmup.nanosecondsClamped)
+            willMeasure()
+        }
+        supervise(&state, start: start, until: .max)
         for thread in threads { thread.join() }
         return try result(of: state, start: start)
     }
 
-    private static func work(_ plan: BenchPlan, index: Int, control: RunControl) {
+    private static func work(_ plan: some LoadPlan, index: Int, control: RunControl) {
         let outcome: Result<Recorder, BenchError>
         do throws(BenchError) {
-            var worker = try Worker(plan, index: index, control: control)
-            outcome = .success(try worker.run())
+            outcome = .success(try plan.work(WorkShare(plan, index: index, control: control)))
         } catch {
-            // The run cannot start, so the other workers must end, too.
+            // The run cannot go on, so the other workers must end, too.
             control.stopLevel = .leaveNow
             outcome = .failure(error)
         }
@@ -111,13 +117,14 @@ package struct BenchRun: ~Copyable {
 
     // MARK: The main thread
 
-    private struct Supervision {
-        let plan: BenchPlan
+    private struct Supervision<Plan: LoadPlan> {
+        let plan: Plan
         let control: RunControl
         let isPreload: Bool
         var doneCount = 0
         var interruptedAt: Nanoseconds?
         var rates: [Double] = []
+        var lastTick = (time: Nanoseconds(0), successCount: 0)
 
         var isDone: Bool { doneCount == plan.threadCount }
 
@@ -132,7 +139,7 @@ package struct BenchRun: ~Copyable {
         }
     }
 
-    private func awaitReady(_ state: inout Supervision) {
+    private func awaitReady<Plan>(_ state: inout Supervision<Plan>) {
         let gauges = state.control.gauges
         while !state.isDone, state.interruptedAt == nil,
             !gauges.allSatisfy({ $0.isReady.load(ordering: .acquiring) })
@@ -141,44 +148,40 @@ package struct BenchRun: ~Copyable {
         }
     }
 
-    private func awaitEnd(_ state: inout Supervision, start: Nanoseconds) {
-        let tick = Nanoseconds(Self.tickMilliseconds) * 1_000_000
-        let measureFrom = start + state.plan.warmup.nanosecondsClamped
-        var nextTick = start + tick
-        var last = (time: start, count: 0)
-        while !state.isDone {
-            let now = MonotonicClock.now()
-            if now >= nextTick {
-                nextTick += tick
-                let sums = sums(state.control)
-                let rate = Double(sums.success - last.count) / (Double(now - last.time) / 1e9)
-                state.rates.append(rate)
-                last = (now, sums.success)
-                onProgress(
-                    Progress(
-                        elapsed: .nanoseconds(Int64(now - start)), isWarmup: now < measureFrom,
-                        isPreload: state.isPreload, ratePerSecond: rate,
-                        successCount: sums.success, failureCount: sums.failure,
-                        eventCount: sums.events))
+    /// Takes signals and reports the progress, until that time or the end of all workers.
+    private func supervise<Plan>(
+        _ state: inout Supervision<Plan>, start: Nanoseconds, until end: Nanoseconds
+    ) {
+        while !state.isDone, case let now = MonotonicClock.now(), now < end {
+            let nextTick = start + Nanoseconds(state.rates.count + 1) * Self.tick
+            guard now < nextTick else {
+                report(&state, elapsed: now - start, now: now)
+                continue
             }
-            let rest = nextTick > now ? nextTick - now : 0
+            let rest = min(nextTick, end) - now
             state.take(signals.wait(milliseconds: Int32(rest / 1_000_000) + 1))
         }
     }
 
-    private func sums(_ control: RunControl) -> (success: Int, failure: Int, events: Int) {
-        var sums = (success: 0, failure: 0, events: 0)
-        for gauge in control.gauges {
-            sums.success += gauge.successCount.load(ordering: .relaxed)
-            sums.failure += gauge.failureCount.load(ordering: .relaxed)
-            sums.events += gauge.eventCount.load(ordering: .relaxed)
-        }
-        return sums
+    private func report<Plan>(
+        _ state: inout Supervision<Plan>, elapsed: Nanoseconds, now: Nanoseconds
+    ) {
+        let (sums, last) = (state.control.sums, state.lastTick)
+        let rate =
+            Double(sums.success - last.successCount) / (Double(max(1, now - last.time)) / 1e9)
+        state.rates.append(rate)
+        state.lastTick = (now, sums.success)
+        onProgress(
+            Progress(
+                elapsed: .nanoseconds(Int64(elapsed)),
+                isWarmup: elapsed < state.plan.warmup.nanosecondsClamped,
+                isPreload: state.isPreload, ratePerSecond: rate, successCount: sums.success,
+                failureCount: sums.failure, eventCount: sums.events))
     }
 
-    private func result(
-        of state: Supervision, start: Nanoseconds
-    ) throws(BenchError) -> BenchResult {
+    private func result<Plan>(
+        of state: Supervision<Plan>, start: Nanoseconds
+    ) throws(BenchError) -> LoadResult<Plan> {
         let measureFrom = start + state.plan.warmup.nanosecondsClamped
         var sum = Recorder(measureFrom: measureFrom)
         for gauge in state.control.gauges {
@@ -193,11 +196,11 @@ package struct BenchRun: ~Copyable {
         } else if case .duration(let duration) = state.plan.limit {
             end = max(end, measureFrom + duration.nanosecondsClamped)
         }
-        return BenchResult(
+        return LoadResult(
             plan: state.plan, recorder: sum,
             elapsedSeconds: end > measureFrom ? Double(end - measureFrom) / 1e9 : 0,
             ratesEachSecond: state.rates,
-            successCountWithWarmup: sums(state.control).success,
+            successCountWithWarmup: state.control.sums.success,
             wasInterrupted: state.interruptedAt != nil)
     }
 }

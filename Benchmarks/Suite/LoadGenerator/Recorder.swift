@@ -47,6 +47,8 @@ package struct Recorder: Sendable {
     /// Requests that were due but not sent, because the server was too slow for the rate.
     package var unsentCount = 0
     package var cpu: Nanoseconds = 0
+    /// The events that the measured writes cause at the load's watches.
+    var causedEventCount = 0
 
     /// Ten minutes. Longer latencies are recorded as this one.
     package static let latencyMax: Nanoseconds = 600_000_000_000
@@ -134,6 +136,7 @@ package struct Recorder: Sendable {
         reconnectCount += other.reconnectCount
         unsentCount += other.unsentCount
         cpu += other.cpu
+        causedEventCount += other.causedEventCount
     }
 
     package var allLatencies: Latencies {

@@ -12,8 +12,8 @@ final class RunControl: Sendable {
     private let stop = Atomic<Int>(Stop.no.rawValue)
     /// The number of workers that may still send.
     let senderCount: Atomic<Int>
-    /// Measured successful writes. Every watcher should get an event for each.
-    let measuredWriteCount = Atomic<Int>(0)
+    /// The events that the measured writes of those workers cause which have ended their sending.
+    let causedEventCount = Atomic<Int>(0)
     let gauges: [WorkerGauge]
 
     init(workerCount: Int) {
@@ -24,6 +24,16 @@ final class RunControl: Sendable {
     var stopLevel: Stop {
         get { Stop(rawValue: stop.load(ordering: .relaxed)) ?? .leaveNow }
         set { stop.store(newValue.rawValue, ordering: .relaxed) }
+    }
+
+    var sums: (success: Int, failure: Int, events: Int) {
+        var sums = (success: 0, failure: 0, events: 0)
+        for gauge in gauges {
+            sums.success += gauge.successCount.load(ordering: .relaxed)
+            sums.failure += gauge.failureCount.load(ordering: .relaxed)
+            sums.events += gauge.eventCount.load(ordering: .relaxed)
+        }
+        return sums
     }
 }
 

@@ -39,12 +39,7 @@ package struct Workload: Sendable {
         keyOrder = plan.keyOrder
         stride = workerCount
         nextSequential = worker
-        // Each worker's seed is drawn from a generator. SplitMix64 adds a constant to its state, so
-        // sequences from consecutive seeds could overlap.
-        var seeds = SplitMix64(seed: plan.seed)
-        var seed = seeds.next()
-        for _ in 0..<worker { seed = seeds.next() }
-        random = SplitMix64(seed: seed)
+        random = SplitMix64(seed: plan.seed, worker: worker)
     }
 
     package mutating func next() -> (operation: Operation, key: Int) {
@@ -62,6 +57,14 @@ package struct Workload: Sendable {
 }
 
 extension SplitMix64 {
+    /// Each worker's seed is drawn from a generator. SplitMix64 adds a constant to its state, so
+    /// sequences from consecutive seeds could overlap.
+    init(seed: UInt64, worker: Int) {
+        var seeds = SplitMix64(seed: seed)
+        for _ in 0..<worker { _ = seeds.next() }
+        self.init(seed: seeds.next())
+    }
+
     /// Returns a number in `0 ..< 1`.
     fileprivate mutating func nextUnit() -> Double { Double(next() >> 11) * 0x1p-53 }
 }

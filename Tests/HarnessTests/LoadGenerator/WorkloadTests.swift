@@ -29,7 +29,7 @@ private func plan(_ kind: BenchPlan.Kind = .put) throws -> BenchPlan {
         var seen = Array(repeating: 0, count: keyCount)
         for worker in 0..<workerCount {
             var workload = Workload(plan, worker: worker, workerCount: workerCount)
-            // `Worker` divides `--requests` in the same way.
+            // `WorkShare` divides `--requests` in the same way.
             let share = keyCount / workerCount + (worker < keyCount % workerCount ? 1 : 0)
             for _ in 0..<share { seen[workload.next().key] += 1 }
         }

@@ -75,20 +75,11 @@ struct LoadOptions: ParsableArguments {
         _ kind: BenchPlan.Kind, preload: Bool = false,
         adjust: (inout BenchPlan) -> Void = { _ in }
     ) throws {
-        let showsProgress = progress || Console.isTerminal
         var plan = try plan(kind)
         adjust(&plan)
         try plan.validate()
         if targetLeader { plan.endpoints = [try LeaderLookup.leader(of: plan.endpoints)] }
-        let run = try BenchRun(takesSignals: true) { if showsProgress { Console.show($0) } }
-        if preload {
-            if showsProgress { Console.note("writing \(plan.keyCount) keys first") }
-            guard try run.preload(plan) != nil else {
-                Console.note("interrupted before the run began")
-                throw ExitCode.failure
-            }
-        }
-        let report = BenchReport(try run(plan))
+        let report = BenchReport(try plan.run(preloads: preload, forcesProgress: progress))
         print(json ? report.json : report.text)
         if report.requests == 0 {
             Console.note("nothing succeeded: \(report.reasonForNothing)")
@@ -120,5 +111,21 @@ struct LoadOptions: ParsableArguments {
     /// Clamps the value to between zero and one day before converting it to an integer.
     private func seconds(_ value: Double) -> Duration {
         .nanoseconds(Int64(min(max(value, 0), 86_400) * 1e9))
+    }
+}
+
+extension LoadPlan {
+    /// Runs the load of a command. Ctrl-C ends the load, and not the process.
+    func run(preloads: Bool, forcesProgress: Bool) throws -> LoadResult<Self> {
+        let showsProgress = forcesProgress || Console.isTerminal
+        let run = try BenchRun(takesSignals: true) { if showsProgress { Console.show($0) } }
+        if preloads {
+            if showsProgress { Console.note("writing \(keyCount) keys first") }
+            guard try run.preload(self) != nil else {
+                Console.note("interrupted before the run began")
+                throw ExitCode.failure
+            }
+        }
+        return try run(self)
     }
 }

@@ -20,6 +20,8 @@ struct LoadV3: ParsableCommand {
     var connections = 16
     @Option(help: "Calls in flight on each connection.")
     var depth = 16
+    @Option(help: "Threads that send; each takes up to one core.")
+    var threads = 1
     @Option(help: "Number of keys.")
     var keys = 10_000
     @Option(help: "Bytes of a value.")
@@ -50,6 +52,8 @@ struct LoadV3: ParsableCommand {
     var seed: UInt64 = 1
     @Flag(help: "Print the result as one JSON object.")
     var json = false
+    @Flag(help: "Progress on standard error, even if it is no terminal.")
+    var progress = false
 
     func validate() throws {
         guard (0...86_400).contains(duration), (0...86_400).contains(warmup) else {
@@ -58,12 +62,8 @@ struct LoadV3: ParsableCommand {
     }
 
     func run() throws {
-        let run = try V3Run(plan)
-        // While this exists, Ctrl-C ends the load and not the process.
-        let signals = try BenchRun(takesSignals: true)
-        if plan.readsKeys, preload.preload { try run.preload() }
-        let report = try run.measure()
-        _ = consume signals
+        let preloads = plan.readsKeys && preload.preload
+        let report = V3Report(try plan.run(preloads: preloads, forcesProgress: progress))
         print(json ? report.json : report.text)
         if report.requests == 0 { throw ExitCode.failure }
     }
@@ -78,6 +78,7 @@ struct LoadV3: ParsableCommand {
         (plan.duration, plan.warmup) = (.seconds(duration), .seconds(warmup))
         (plan.watchCount, plan.watchStreamCount) = (watches, streams)
         (plan.isSerializable, plan.ratePerSecond) = (serializable, rate ?? plan.ratePerSecond)
+        plan.threadCount = threads
         return plan
     }
 }

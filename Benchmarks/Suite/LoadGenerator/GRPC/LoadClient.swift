@@ -1,10 +1,8 @@
-import Glibc
 import NIOCore
 import NIOSSL
-import TestSupport
 import V3Model
 
-/// The connections of one load, spread over the servers' URLs.
+/// The connections of one thread, spread over the servers' URLs.
 final class LoadClient {
     enum Method: Int, CaseIterable {
         case put, range, txn, watch, status, authenticate
@@ -34,16 +32,17 @@ final class LoadClient {
     private var calls: [LoadCall] = []
 
     /// Connects, and logs in if the servers have a user.
-    init(_ servers: V3Servers, linkCount: Int) throws(BenchError) {
+    ///
+    /// - Parameter numbers: of the connections within the load. They choose the URLs.
+    init(_ servers: V3Servers, links numbers: [Int]) throws(BenchError) {
         poller = try Poller()
         guard !servers.urls.isEmpty else {
             throw BenchError(.badURL(""), advice: "Give at least one client URL.")
         }
         let isSecure = servers.urls.contains { $0.hasPrefix("https://") }
         let tls = isSecure ? try TLSTunnel.context(for: servers) : nil
-        Socket.raiseOpenFileLimit()
-        for index in 0..<linkCount {
-            links.append(try GRPCLink(url: servers.urls[index % servers.urls.count], tls: tls))
+        for (index, number) in numbers.enumerated() {
+            links.append(try GRPCLink(url: servers.urls[number % servers.urls.count], tls: tls))
             poller.add(links[index].descriptor, token: index, forWriting: false)
             scheduleFlush(index)
         }
@@ -126,13 +125,5 @@ final class LoadClient {
             link.waitsForRoom = link.hasUnsent
             poller.change(link.descriptor, token: index, forWriting: link.hasUnsent)
         }
-    }
-
-    /// Takes a SIGINT or SIGTERM that waits because this thread blocks it.
-    static func takeInterruption() -> Bool {
-        var (signals, timeout) = (sigset_t(), timespec())
-        sigaddset(&signals, SIGINT)
-        sigaddset(&signals, SIGTERM)
-        return sigtimedwait(&signals, nil, &timeout) > 0
     }
 }

@@ -26,7 +26,7 @@ package enum V3Probe {
     private static func call<Response: WireMessage>(
         _ endpoint: Endpoint, _ method: LoadClient.Method, _ request: some WireMessage
     ) -> Response? {
-        try? LoadClient(V3Servers([endpoint.url]), linkCount: 1)
+        try? LoadClient(V3Servers([endpoint.url]), links: [0])
             .call(method, request, within: patience)
     }
 }

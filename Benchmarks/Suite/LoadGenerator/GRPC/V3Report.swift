@@ -17,19 +17,18 @@ package struct V3Report: Encodable, Sendable {
     package let generatorMicroseconds: Double
     package let interrupted: Bool
 
-    init(
-        _ plan: V3Plan, _ recorder: Recorder, missedEvents: Int, elapsed: Nanoseconds,
-        wasInterrupted: Bool
-    ) {
-        benchmark = plan.kind.rawValue
-        elapsedSeconds = Double(max(1, elapsed)) / 1e9
+    package init(_ result: LoadResult<V3Plan>) {
+        let recorder = result.recorder
+        benchmark = result.plan.kind.rawValue
+        elapsedSeconds = max(1e-9, result.elapsedSeconds)
         requests = recorder.successCount
         requestsPerSecond = (Double(requests) / elapsedSeconds).rounded()
         latencyMicroseconds = BenchReport.Latency(recorder.allLatencies)
-        (events, self.missedEvents) = (recorder.eventCount, missedEvents)
+        events = recorder.eventCount
+        missedEvents = max(0, recorder.causedEventCount - events)
         eventLatencyMicroseconds = BenchReport.Latency(recorder.eventLatencies)
         (errors, unsent, interrupted) = (
-            recorder.failuresByName, recorder.unsentCount, wasInterrupted
+            recorder.failuresByName, recorder.unsentCount, result.wasInterrupted
         )
         generatorMicroseconds =
             (Double(recorder.cpu) / 10 / Double(max(1, requests))).rounded() / 100

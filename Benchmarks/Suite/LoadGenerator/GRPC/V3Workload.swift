@@ -28,17 +28,21 @@ struct V3Workload {
     private let plan: V3Plan
     private let filler: [UInt8]
     private var random: SplitMix64
-    /// For transactions: each key's last known revision, 0 if it is missing, or -1.
-    private var revisions: [Int64]
+    private var nextToPreload: Int
+    private var revisions: KnownRevisions { plan.revisions }
 
-    init(_ plan: V3Plan) {
+    init(_ plan: V3Plan, worker: Int) {
         self.plan = plan
         filler = plan.valueKind.filler(count: plan.valueSizeBytes, seed: plan.seed)
-        random = SplitMix64(seed: plan.seed)
-        revisions = Array(repeating: -1, count: plan.comparesRevisions ? plan.keyCount : 0)
+        random = SplitMix64(seed: plan.seed, worker: worker)
+        nextToPreload = worker
     }
 
     mutating func next() -> Step {
+        if plan.isPreload {
+            defer { nextToPreload += plan.threadCount }
+            return Step(operation: .put, key: nextToPreload)
+        }
         let key = random.below(plan.keyCount)
         switch plan.kind {
         case .put, .watch: return Step(operation: .put, key: key)
@@ -91,7 +95,7 @@ struct V3Workload {
 
     /// Takes the response of a call that ended with OK. Returns the number of puts that it made, or
     /// nil if a read of existing keys found none.
-    mutating func record(_ call: LoadCall) -> Int? {
+    func record(_ call: LoadCall) -> Int? {
         let (operation, key) = (call.step.operation, call.step.key)
         guard plan.comparesRevisions else {
             // A response without a key has only its header, and decoding would cost time.
@@ -150,7 +154,8 @@ struct V3Workload {
     // MARK: - Watches
 
     var watchStreamCount: Int {
-        plan.kind == .watch ? min(plan.watchStreamCount, plan.watchCount) : plan.hasWatches ? 1 : 0
+        guard plan.hasWatches, !plan.isPreload else { return 0 }
+        return plan.kind == .watch ? min(plan.watchStreamCount, plan.watchCount) : 1
     }
 
     func watches(onStream stream: Int) -> [WatchCreateRequest] {

@@ -1,6 +1,6 @@
 import TestSupport
 
-extension Worker {
+extension HTTPWorker {
     // MARK: Sending
 
     /// Sends due requests, one at a time, to the connections that have room.
@@ -8,15 +8,13 @@ extension Worker {
     /// In a closed loop this matters only at the start. Later each answer triggers the next
     /// request.
     mutating func sendDue(now: Nanoseconds) {
-        guard let due = pacer.nextDue, due <= now else { return }
-        let slotCount = loads.count * plan.pipelineDepth
-        guard inFlightCount < slotCount else { return }
-        guard pacer.isOpenLoop else {
-            if inFlightCount == 0 { for load in loads { fill(load, now: now) } }
+        guard let due = share.nextDue, due <= now, hasRoom else { return }
+        guard share.isOpenLoop else {
+            if share.inFlightCount == 0 { for load in loads { fill(load, now: now) } }
             return
         }
         var fruitless = 0
-        while fruitless < loads.count, let due = pacer.nextDue, due <= now, remainingShare > 0 {
+        while fruitless < loads.count, let due = share.nextDue, due <= now {
             let load = loads[cursor]
             cursor = cursor + 1 == loads.count ? 0 : cursor + 1
             if load.hasRoom {
@@ -31,35 +29,28 @@ extension Worker {
     /// Renders and sends requests while they are due and the connection accepts them.
     mutating func fill(_ load: LoadConnection, now: Nanoseconds, countMax: Int = .max) {
         var count = 0
-        while load.hasRoom, !isStopping {
+        while load.hasRoom, share.isSending {
             var length = 0
             let wasEmpty = load.inFlight.isEmpty
-            while !load.inFlight.isFull, count < countMax, let intended = takeDue(now: now) {
+            while !load.inFlight.isFull, count < countMax, let intended = share.takeDue(now: now) {
                 let (operation, key) = workload.next()
                 let template = load.templates[operation.rawValue]
                 length += template.render(
                     key: key, stamp: intended,
                     into: UnsafeMutableRawBufferPointer(rebasing: sendRoom[length...]))
                 load.inFlight.push(InFlightQueue.Request(operation, intended: intended))
-                inFlightCount += 1
+                share.inFlightCount += 1
                 count += 1
                 if sendRoom.count - length < template.sizeBytes { break }
             }
             if length == 0 { return }
             if wasEmpty { load.link.lastProgress = now }
-            recorder.bytesSent += length
+            share.recorder.bytesSent += length
             let bytes = UnsafeRawBufferPointer(rebasing: sendRoom[..<length])
             guard load.link.send(bytes, poller) else {
                 return lose(load, .connectionLost, now: now)
             }
         }
-    }
-
-    /// Returns the scheduled time of the next request if it is due and within the run's limit.
-    private mutating func takeDue(now: Nanoseconds) -> Nanoseconds? {
-        guard remainingShare > 0, let intended = pacer.take(now: now) else { return nil }
-        if intended >= recorder.measureFrom { remainingShare -= 1 }
-        return intended
     }
 
     // MARK: Receiving
@@ -89,7 +80,7 @@ extension Worker {
             openingError = openingError ?? .noConnection(link.endpoint, errnoText(code))
             return false
         }
-        if link.openCount > 1 { recorder.reconnectCount += 1 }
+        if link.openCount > 1 { share.recorder.reconnectCount += 1 }
         return true
     }
 
@@ -123,7 +114,7 @@ extension Worker {
                     if position < bytes.count {
                         link.keep(UnsafeRawBufferPointer(rebasing: bytes[position...]))
                     }
-                    recorder.bytesReceived += position
+                    share.recorder.bytesReceived += position
                     return true
                 case .head(let status): load.status = status
                 case .body: break
@@ -147,11 +138,11 @@ extension Worker {
     private mutating func answered(
         _ request: InFlightQueue.Request, _ status: Int, now: Nanoseconds
     ) {
-        inFlightCount -= 1
-        if recorder.answered(request, status: status, now: now) {
-            successCount += 1
+        share.inFlightCount -= 1
+        if share.recorder.answered(request, status: status, now: now) {
+            share.successCount += 1
         } else {
-            failureCount += 1
+            share.failureCount += 1
         }
     }
 
@@ -160,9 +151,9 @@ extension Worker {
         _ load: LoadConnection, _ failure: Failure, now: Nanoseconds, retryAt: Nanoseconds? = nil
     ) {
         while let request = load.inFlight.pop() {
-            inFlightCount -= 1
-            failureCount += 1
-            recorder.failed(failure, request)
+            share.inFlightCount -= 1
+            share.failureCount += 1
+            share.recorder.failed(failure, request)
         }
         load.link.close(retryAt: retryAt ?? now + Self.reconnectPause)
     }

@@ -4,7 +4,7 @@ extension WatchConnection {
     var isWatching: Bool { phase == .watching }
 }
 
-extension Worker {
+extension HTTPWorker {
     mutating func handle(_ event: Poller.Event, _ watch: WatchConnection) {
         let link = watch.link
         if case .connecting = link.phase {
@@ -21,7 +21,7 @@ extension Worker {
 
     private mutating func ask(_ watch: WatchConnection, now: Nanoseconds) {
         let sent = watch.request().withUnsafeBytes { bytes in
-            recorder.bytesSent += bytes.count
+            share.recorder.bytesSent += bytes.count
             return watch.link.send(bytes, poller)
         }
         if !sent { lose(watch, now: now) }
@@ -37,7 +37,7 @@ extension Worker {
             do throws(MessageParser.Malformed) {
                 try take(UnsafeRawBufferPointer(rebasing: receiveRoom[..<count]), watch, now: now)
             } catch {
-                recorder.failed(.malformedAnswer, now: now)
+                share.recorder.failed(.malformedAnswer, now: now)
                 lose(watch, now: now)
             }
         }
@@ -54,7 +54,7 @@ extension Worker {
                 if position < bytes.count {
                     link.keep(UnsafeRawBufferPointer(rebasing: bytes[position...]))
                 }
-                recorder.bytesReceived += position
+                share.recorder.bytesReceived += position
                 return
             case .head(let status):
                 watch.status = status
@@ -76,7 +76,7 @@ extension Worker {
         watch.scanner.scan(bytes) { event in
             lastIndex = event.index ?? lastIndex
             guard let stamp = event.stamp else { return }
-            if recorder.event(written: stamp, now: now) { lastEvent = now }
+            if share.recorder.event(written: stamp, now: now) { share.lastEvent = now }
         }
         watch.lastIndex = lastIndex
     }
@@ -87,7 +87,7 @@ extension Worker {
         if watch.status != 200 {
             // The history may no longer contain the index, so start again without one.
             watch.lastIndex = nil
-            recorder.failed(.status(watch.status), now: now)
+            share.recorder.failed(.status(watch.status), now: now)
             if !watch.isWatching, openingError == nil {
                 openingError = BenchError(
                     .watchRefused(url: watch.link.endpoint.url, reason: "status \(watch.status)"),
@@ -113,7 +113,7 @@ extension Worker {
         _ watch: WatchConnection, now: Nanoseconds, retryAt: Nanoseconds? = nil,
         counting: Bool = true
     ) {
-        if counting, watch.isWatching { recorder.failed(.watchEnded, now: now) }
+        if counting, watch.isWatching { share.recorder.failed(.watchEnded, now: now) }
         watch.phase = .opening
         watch.scanner.reset()
         watch.link.close(retryAt: retryAt ?? now + Self.reconnectPause)
