@@ -67,6 +67,17 @@ import Testing
         #expect(try kvctl.run("kvctl get /a/own \(there)").output == "2\n")
     }
 
+    @Test func aDirectoryThatCannotBeCopiedEndsTheMirror() throws {
+        let target = try KvdCluster(size: 1).started()
+        let there = "-e \(Self.url(target))"
+        _ = try kvctl.run("kvctl set /_hidden/key 1; kvctl set /_hidden 2 \(there)")
+        let mirror = try kvctl.start(
+            "exec kvctl mirror --from \(kvctl.endpoints) \(there) --hidden /_hidden", name: "mirror"
+        )
+        try waitUntil("the mirror's end") { !mirror.isRunning }
+        #expect(mirror.status == .exited(1) && kvctl.read("mirror.err").contains("/_hidden/key"))
+    }
+
     /// Stops the mirror until the target has lost a node that the source keeps refreshing.
     private func expectReturn(
         of path: String, _ mirror: ChildProcess, isThere: () throws -> Bool,

@@ -75,7 +75,7 @@ struct MirrorTests {
 
     @Test func aLateRenewalLeavesAPermanentKeyAlone() {
         let (sessions, expiring) = (MirroredSessions(), MirroredNode(value: "v", ttl: 5))
-        sessions.replace(with: ["/a": expiring, "/b": expiring])
+        for key: ByteString in ["/a", "/b"] { sessions.record(key, expiring) }
         sessions.record("/a", MirroredNode(value: "v"))
         var batch = MirrorBatch()
         for key: ByteString in ["/a", "/b"] { batch.renew(key, expiring) }

@@ -66,7 +66,7 @@ extension Kvctl {
             let omission = await OtherKeySpace(like: source.configuration, usesV3: connection.isV3)?
                 .noteOmission(below: directory ?? "")
             let skipped = SkippedKeys()
-            let engines: [any MirrorEngine] =
+            let engines: [MirrorEngine] =
                 connection.isV3
                 ? [try await engine(from: source.v3, to: target.v3, skipped)]
                 : try await self.engines(from: source, to: target, skipped)
@@ -85,7 +85,7 @@ extension Kvctl {
         private func engine(
             from source: KVClient.V3, to target: KVClient.V3, _ skipped: SkippedKeys
         )
-            async throws -> any MirrorEngine
+            async throws -> MirrorEngine
         {
             let prefix = directory.map { ByteString($0).asDirectory } ?? ""
             do {
@@ -94,12 +94,14 @@ extension Kvctl {
                 // A comparison needs no right to write.
                 guard check, error.status == .permissionDenied else { throw error }
             }
-            return RevisionMirror(
-                source: source, target: target, prefix: prefix, prunes: prune, skipped: skipped)
+            let name = prefix == "" ? "all keys" : prefix.description
+            return MirrorEngine(name: name, prunes: prune) { _ in
+                RevisionPass(source: source, target: target, prefix: prefix, skipped: skipped)
+            }
         }
 
         private func engines(from source: KVClient, to client: KVClient, _ skipped: SkippedKeys)
-            async throws -> [any MirrorEngine]
+            async throws -> [MirrorEngine]
         {
             let directory = directory ?? "/"
             let target: any MirrorTarget
@@ -118,20 +120,23 @@ extension Kvctl {
                         + "locks, nor for anything that both sides write.")
                 target = try await Etcd3Target(client)
             }
-            return MirrorScope.distinct([directory] + hidden).map {
-                MirrorRun(
-                    source: source, target: target, scope: $0, prunes: prune, skipped: skipped)
+            return MirrorScope.distinct([directory] + hidden).map { scope in
+                MirrorEngine(name: scope.directory, prunes: prune) {
+                    try await TreePass(
+                        $0, source: source, target: target, scope: scope, skipped: skipped)
+                }
             }
         }
 
-        private func copy(_ engines: [any MirrorEngine]) async throws {
+        private func copy(_ engines: [MirrorEngine]) async throws {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for engine in engines { group.addTask { try await engine.run(follows: !once) } }
-                try await group.waitForAll()
+                // The first failure ends the others, which would otherwise follow for good.
+                for try await _ in group {}
             }
         }
 
-        private func compare(_ engines: [any MirrorEngine]) async throws {
+        private func compare(_ engines: [MirrorEngine]) async throws {
             var count = 0
             for engine in engines {
                 try await engine.differences { difference, key in

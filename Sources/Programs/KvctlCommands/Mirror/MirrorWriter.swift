@@ -5,8 +5,8 @@ import Synchronization
 struct MirrorWriter: Sendable {
     let target: any MirrorTarget
     let skipped: SkippedKeys
-    /// Is called with each key that could not be renewed, because it has expired on the target.
-    var recordExpired: @Sendable (ByteString) -> Void = { _ in }
+    /// Learns each key that could not be renewed, because it has expired on the target.
+    let sessions: MirroredSessions
 
     private static let parallelMax = 64
 
@@ -80,7 +80,7 @@ struct MirrorWriter: Sendable {
     private func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
         do throws(MirrorError) { try await target.renew(key, node) } catch {
             if case .unavailable = error { throw error }
-            recordExpired(key)
+            sessions.recordExpired(key)
         }
     }
 }

@@ -16,11 +16,6 @@ final class MirroredSessions: Sendable {
         }
     }
 
-    func replace(with nodes: [ByteString: MirroredNode]) {
-        dueAt.withLock { $0 = [:] }
-        for (key, node) in nodes { record(key, node) }
-    }
-
     func record(_ key: ByteString, _ node: MirroredNode) {
         let time = node.ttl.map { ContinuousClock.now + .milliseconds($0 * 500) }
         dueAt.withLock { $0[key] = time }

@@ -3,25 +3,17 @@ import Synchronization
 import V3Model
 
 /// Writes changes of v3 keys to a mirror's target, in their order, many in one transaction.
-final class RevisionWriter: Sendable {
+struct RevisionWriter: Sendable {
     /// `new` is nil for a deletion.
     typealias Change = (key: ByteString, new: KVClient.V3.KeyValue?)
 
+    let target: KVClient.V3
     let leases: MirroredLeases
-    private let target: KVClient.V3
-    private let skipped: SkippedKeys
-    private let keys = Mutex<Set<ByteString>>([])
+    let skipped: SkippedKeys
 
     /// Below the limits that etcd has by default.
     private static let operationsMax = 100
     private static let bytesMax = 1 << 20
-
-    init(target: KVClient.V3, leases: MirroredLeases, skipped: SkippedKeys) {
-        (self.target, self.leases, self.skipped) = (target, leases, skipped)
-    }
-
-    /// The keys that were put and not deleted since.
-    var written: Set<ByteString> { keys.withLock { $0 } }
 
     func write(_ changes: [Change]) async throws {
         var rest = changes[...]
@@ -46,7 +38,6 @@ final class RevisionWriter: Sendable {
             if let lease = new?.lease { isThere = try await leases.provide(lease) }
             operations.append(
                 isThere ? .put(key, new?.value ?? "", lease: new?.lease) : .delete(.key(key)))
-            keys.withLock { if isThere { $0.insert(key) } else { $0.remove(key) } }
         }
         do throws(V3ClientError) { try await target.transaction(then: operations) } catch {
             // The next copy grants the lease again.

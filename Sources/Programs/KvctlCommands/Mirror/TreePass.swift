@@ -1,0 +1,204 @@
+import KVClient
+import Synchronization
+
+/// A mirror's pass over a directory of v2.
+///
+///     source ──▶ changes, kept while the copy is made
+///            ──▶ tree at index S ──▶ differences ──▶ target
+///                changes after S ──▶ batches     ──▶ target
+///            ──▶ TTLs that were renewed there    ──▶ target
+///
+/// The copy and the watch meet at S, so nothing is missing between them.
+final class TreePass: MirrorPass {
+    private struct Copy {
+        var index: UInt64 = 0
+        var removals: [(key: ByteString, value: MirrorBatch.Change)] = []
+        var puts: [ByteString: MirroredNode] = [:]
+    }
+
+    let reasonToCopyAgain = "changes were missed"
+    private let source: KVClient
+    private let target: any MirrorTarget
+    private let scope: MirrorScope
+    private let purpose: MirrorPurpose
+    private let writer: MirrorWriter
+    private let sessions = MirroredSessions()
+    private let pending = PendingChanges()
+    private let reading: Task<Void, any Error>?
+    private let copy = Mutex(Copy())
+
+    init(
+        _ purpose: MirrorPurpose, source: KVClient, target: any MirrorTarget, scope: MirrorScope,
+        skipped: SkippedKeys
+    ) async throws {
+        (self.purpose, self.source, self.target, self.scope) = (purpose, source, target, scope)
+        writer = MirrorWriter(target: target, skipped: skipped, sessions: sessions)
+        guard purpose == .following else {
+            reading = nil
+            return
+        }
+        // Start the watch first, because a busy etcd's history may not cover the duration of the
+        // copy. Read it independently of the target, because a slow reader loses events.
+        let index = try await Self.index(of: source, in: scope.directory)
+        let watch = source.watch(scope.directory, recursive: true, after: index)
+        reading = Task { [pending] in
+            defer { pending.finish() }
+            for try await event in watch {
+                guard case .change(let change) = event else { return }
+                if let change = scope.part(of: change) { pending.add(change) }
+            }
+        }
+    }
+
+    deinit { reading?.cancel() }
+
+    /// Returns the source's current index. Reads a key that is unlikely to exist, to keep the
+    /// answer small.
+    private static func index(of source: KVClient, in directory: String) async throws -> UInt64 {
+        let path = directory + (directory.hasSuffix("/") ? "" : "/") + "_kvctl"
+        do throws(KVClientError) {
+            return try await source.get(path, quorum: true).storeIndex
+        } catch {
+            guard case .etcd(let refusal) = error, refusal.index > 0 else { throw error }
+            return refusal.index
+        }
+    }
+
+    // MARK: - The copy
+
+    func merge(_ body: (ByteString, MirroredNode?, MirroredNode?) async throws -> Void) async throws
+    {
+        // A comparison must not pass because of a misspelt directory.
+        let tree =
+            purpose == .comparison
+            ? try await source.tree(scope.directory, quorum: true)
+            : try await patientTree(scope.directory)
+        copy.withLock { $0.index = tree.storeIndex }
+        let (wanted, there) = (nodes(below: tree.node), try await targetContents())
+        for key in Set(wanted.keys).union(there.keys).sorted() {
+            try await body(key, wanted[key], there[key])
+        }
+    }
+
+    /// Remaining times never match, so only the presence of a TTL counts.
+    func areAlike(_ wanted: MirroredNode, _ there: MirroredNode) -> Bool {
+        wanted.value == there.value && (wanted.ttl == nil) == (there.ttl == nil)
+    }
+
+    func put(_ key: ByteString, _ wanted: MirroredNode, over there: MirroredNode?) -> Bool {
+        guard wanted.ttl != nil || wanted != there else { return false }
+        copy.withLock { $0.puts[key] = wanted }
+        return true
+    }
+
+    func remove(_ key: ByteString, _ there: MirroredNode) {
+        copy.withLock { $0.removals.append((key, .remove(isDirectory: there.value == nil))) }
+    }
+
+    func finishCopy() async throws -> String {
+        let copy = copy.withLock { exchange(&$0, with: Copy()) }
+        // Removals come first: they are recursive, and a key may replace a removed directory.
+        for removal in copy.removals { try await writer.write([removal]) }
+        try await put(copy.puts)
+        pending.skip(through: copy.index)
+        return "index \(copy.index)"
+    }
+
+    func summary(count: Int, written: Int, removed: Int) -> String {
+        "\(count) keys and directories, \(written) of them written"
+            + (removed == 0 ? "" : ", \(removed) removed that the source does not have")
+    }
+
+    private func put(_ nodes: [ByteString: MirroredNode]) async throws {
+        let directories = nodes.filter { $0.value.value == nil }.sorted { $0.key < $1.key }
+        for (key, node) in directories { try await writer.write([(key, .put(node))]) }
+        let keys = nodes.filter { $0.value.value != nil }
+        try await writer.write(keys.map { ($0.key, MirrorBatch.Change.put($0.value)) })
+        for (key, node) in nodes { sessions.record(key, node) }
+    }
+
+    /// etcd 3 lists hidden keys, too. The source does not, so they would pass for extra ones.
+    private func targetContents() async throws(MirrorError) -> [ByteString: MirroredNode] {
+        try await target.contents(of: ByteString(scope.directory)).filter { scope.contains($0.key) }
+    }
+
+    /// Treats a missing directory as empty.
+    private func tree(_ directory: String) async throws(KVClientError) -> KeysResponse {
+        do throws(KVClientError) { return try await source.tree(directory, quorum: true) } catch {
+            guard error.code == .keyNotFound, case .etcd(let refusal) = error else { throw error }
+            return KeysResponse(
+                action: .get, node: Node(key: directory, isDirectory: true),
+                storeIndex: refusal.index)
+        }
+    }
+
+    private func nodes(below root: Node) -> [ByteString: MirroredNode] {
+        let nodes = root.descendants.filter { target.hasDirectories || !$0.isDirectory }
+        return Dictionary(nodes.map { (ByteString($0.key), MirroredNode($0)) }) { $1 }
+    }
+
+    // MARK: - The changes
+
+    func follow(recordingIn mirrored: MirroredKeys) async throws {
+        try await withTaskCancellationHandler {
+            try await writePending(mirrored)
+            try await reading?.value
+        } onCancel: {
+            reading?.cancel()
+        }
+    }
+
+    /// Returns when the watch has ended, and all its changes are written.
+    private func writePending(_ mirrored: MirroredKeys) async throws {
+        while var batch = await pending.next() {
+            batch.dropRenewals(unless: sessions.contains)
+            for (key, change) in batch.changes {
+                switch change {
+                case .put(let node):
+                    mirrored.record(key, exists: true)
+                    sessions.record(key, node)
+                case .renew(let node): sessions.record(key, node)
+                case .remove: sessions.forget(key)
+                }
+            }
+            try await writer.write(batch)
+            for case (let key, .remove) in batch.changes { mirrored.record(key, exists: false) }
+            for key in sessions.drainExpired() { try await copyAgain(key) }
+        }
+    }
+
+    /// Copies a node that has expired on the target only, with everything below it.
+    ///
+    /// It is read anew, because changes since its renewal was read may have been written already.
+    private func copyAgain(_ key: ByteString) async throws {
+        let root = try await patientTree(key.description).node
+        // The source has lost it, too, or a pending change replaces it.
+        guard root.secondsToLive != nil else { return }
+        let nodes = ([root] + root.descendants).map { (ByteString($0.key), MirroredNode($0)) }
+        try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
+    }
+
+    /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
+    func keepAlive() async throws {
+        while true {
+            for key in sessions.due() {
+                guard let node = try? await source.get(key.description, quorum: true).node,
+                    node.secondsToLive != nil
+                else { continue }
+                pending.renew(key, MirroredNode(node))
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    /// Reads the tree, retrying while the source is unreachable.
+    private func patientTree(_ directory: String) async throws -> KeysResponse {
+        while true {
+            do throws(KVClientError) { return try await tree(directory) } catch {
+                guard case .unreachable = error else { throw error }
+                Console.note("kvctl: waiting for the source: \(error)")
+                try await Task.sleep(for: .seconds(1))
+            }
+        }
+    }
+}
