@@ -88,6 +88,15 @@ import Testing
         try kvctl.expect("\(dump) store \(archive) --path /a --values | grep -o '\"3\"'", "\"3\"\n")
     }
 
+    @Test func anArchiveOfSegmentsGetsAWarning() throws {
+        let place = try TemporaryDirectory()
+        let segment = place.path("0000000000000000-0000000000000000.wal.lz4")
+        try Data().write(to: URL(fileURLWithPath: segment))
+        let flags = MemberSetup.fastTiming + ["--wal-archive", place.path]
+        let cluster = try KvdCluster(size: 1, extra: flags).started()
+        try #require(cluster.members[0]).waitForLog("has .wal.lz4 files of a kvd before 0.4")
+    }
+
     @Test func checkRefusesWhatCannotWork() throws {
         let kvctl = try KvctlSession(try KvdCluster(size: 1))
         let check = "\(ProcessSupport.executable("kvd").path) --check"

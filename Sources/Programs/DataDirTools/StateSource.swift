@@ -3,6 +3,7 @@ import StateMachine
 import StateRecovery
 import Storage
 import StorageIO
+import TextFormats
 import V3Store
 
 /// A member's state at a point of its log: from a snapshot, and the committed entries after it.
@@ -228,9 +229,7 @@ struct StateSource {
         _ scan: LogScanSummary, _ problem: String, _ state: MemberState, _ passedOver: [String]
     ) -> DumpError {
         var text = scan.damage.first.map { "\($0)" } ?? "\(problem)."
-        for line in passedOver {
-            text += " Passed over: \(line)" + (line.hasSuffix(".") ? "" : ".")
-        }
+        for line in passedOver { text += " Passed over: \(line.withFullStop)" }
         if state.appliedIndex > 0 {
             text += " What is in front of it can be had with --at-index \(state.appliedIndex)."
         }

@@ -71,6 +71,7 @@ final class Archiver: Sendable {
             }
         }
         self.senders = senders
+        rounds.submit { [self] in warnOfSegments(in: settings.directory) }
     }
 
     var progress: Progress { shared.withLock { $0 } }
@@ -121,6 +122,16 @@ final class Archiver: Sendable {
     }
 
     // MARK: On the thread of the rounds
+
+    /// A job that was written for them would go on without an error, and copy nothing.
+    private func warnOfSegments(in directory: String) {
+        guard ArchivedSegments.exist(in: directory, PosixStorage()) else { return }
+        log.warning(
+            """
+            \(directory) has .wal.lz4 files of a kvd before 0.4, and gets no more of them. A job \
+            that copies the archive has to take its folders, too: see --wal-archive-command
+            """)
+    }
 
     private func run(_ round: Round) throws(DumpError) {
         let (writer, mark) = (own.writer, round.mark)

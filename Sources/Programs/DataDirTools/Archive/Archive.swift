@@ -1,7 +1,7 @@
 import StateMachine
 import StateRecovery
 import Storage
-import StorageIO
+package import StorageIO
 
 /// The directory of `--wal-archive`, for a reader. It chooses the folder that has a point.
 ///
@@ -27,9 +27,8 @@ struct Archive<IO: FileStorage> {
     static func exists(at path: String, _ storage: IO) -> Bool {
         let names = (try? storage.list(path)) ?? []
         return !names.contains("member")
-            && names.contains {
-                ArchiveFolder<IO>.isName($0) || ArchiveFile($0) != nil || $0.hasSuffix(".wal.lz4")
-            }
+            && (ArchivedSegments.exist(in: path, storage)
+                || names.contains { ArchiveFolder<IO>.isName($0) || ArchiveFile($0) != nil })
     }
 
     init(_ path: String, _ storage: IO) throws(DumpError) {
@@ -37,7 +36,7 @@ struct Archive<IO: FileStorage> {
             throw DumpError("\(path) is no directory. Give --archive what --wal-archive was.")
         }
         (self.path, self.storage) = (path, storage)
-        hasSegments = ((try? storage.list(path)) ?? []).contains { $0.hasSuffix(".wal.lz4") }
+        hasSegments = ArchivedSegments.exist(in: path, storage)
         let itself = ArchiveFolder(name: "", path: path, storage: storage)
         for folder in try ArchiveFolder.all(in: path, storage) + [itself] {
             let found = Stretch.all(of: try folder.files(), in: folder)
@@ -193,5 +192,12 @@ struct Archive<IO: FileStorage> {
         }
         for hole in holes { output.line("\(hole.path): DAMAGED: the file before it is missing") }
         return isWhole
+    }
+}
+
+/// The files of a kvd before 0.4.
+package enum ArchivedSegments {
+    package static func exist(in archive: String, _ storage: some FileStorage) -> Bool {
+        ((try? storage.list(archive)) ?? []).contains { $0.hasSuffix(".wal.lz4") }
     }
 }

@@ -85,7 +85,6 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
                     // Small syncs do not delay those of a log on the same disk.
                     guard size - synced >= 1 << 20 else { return }
                     try output.sync()
-                    output.dropFromCache()
                     synced = size
                 }
             }

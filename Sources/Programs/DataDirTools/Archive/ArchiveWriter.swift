@@ -71,33 +71,41 @@ package final class ArchiveWriter<IO: FileStorage> {
         guard let folder, let last else { return .needsSnapshot(reason: nil) }
         guard mark.point.index > last.end.index else { return .unchanged }
         let file = ArchiveFile(end: mark.point, firstIndex: last.end.index + 1)
-        let encoder = EntryEncoder(mark.header)
-        var (pass, gap) = (LogCursor<IO>.Pass?.none, LogCursorError?.none)
         var reader = cursor.take() ?? LogCursor(walPath, storage: storage)
         let wanted = request(from: last.end.index + 1, mark, bytesMax: .max)
-        do throws(DumpError) {
-            _ = try folder.write(file) { () throws(DumpError) in
-                guard pass?.isAtEnd != true else { return nil }
-                do throws(LogCursorError) {
-                    var running = if let pass { pass } else { try reader.pass(wanted) }
-                    try reader.advance(&running, encoder.add)
-                    pass = running
-                } catch {
-                    gap = error
-                    throw DumpError("\(error)")
-                }
-                return try encoder.piece(isLast: pass?.isAtEnd == true)
-            }
-        } catch {
-            guard let gap else { throw error }
+        let encoder = EntryEncoder(mark.header)
+        if let gap = try Self.copy(wanted, from: &reader, through: encoder, to: file, in: folder) {
             self.last = nil
-            let next = pass?.next ?? last.end.index + 1
-            return .needsSnapshot(reason: "entry \(next) cannot be archived: \(gap)")
+            return .needsSnapshot(reason: "entry \(gap.index) cannot be archived: \(gap.error)")
         }
         cursor = reader
         self.last = file
         snapshot.logBytes += encoder.entryBytes
         return .wrote(file)
+    }
+
+    /// Returns the entry that the log cannot supply, or nil if the file is written.
+    private static func copy(
+        _ wanted: LogCursor<IO>.Request, from reader: inout LogCursor<IO>,
+        through encoder: EntryEncoder, to file: ArchiveFile, in folder: ArchiveFolder<IO>
+    ) throws(DumpError) -> (index: UInt64, error: LogCursorError)? {
+        var pass: LogCursor<IO>.Pass
+        do { pass = try reader.pass(wanted) } catch { return (wanted.indices.lowerBound, error) }
+        var gap: LogCursorError?
+        do throws(DumpError) {
+            _ = try folder.write(file) { () throws(DumpError) in
+                guard !pass.isAtEnd else { return nil }
+                do throws(LogCursorError) { try reader.advance(&pass, encoder.add) } catch {
+                    gap = error
+                    throw DumpError("\(error)")
+                }
+                return try encoder.piece(isLast: pass.isAtEnd)
+            }
+        } catch {
+            guard let gap else { throw error }
+            return (pass.next, gap)
+        }
+        return nil
     }
 
     /// Writes the snapshot from which the following entries are archived.

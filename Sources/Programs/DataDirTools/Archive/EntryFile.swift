@@ -17,7 +17,6 @@ final class EntryEncoder {
     private let container: SnapshotEncoder
     private var plain = EntryFormat.magic
     private var packed: [UInt8] = []
-    private var isStarted = false
 
     /// The size of the entries before compression.
     var entryBytes: Int { Int(container.stateBytes) }
@@ -39,7 +38,7 @@ final class EntryEncoder {
     /// Returns the next bytes of the file. The caller drops them before it asks for more.
     func piece(isLast: Bool) throws(DumpError) -> [UInt8] {
         packed.removeAll(keepingCapacity: true)
-        if !exchange(&isStarted, with: true) { container.start { packed += $0 } }
+        if container.stateBytes == 0 { container.start { packed += $0 } }
         plain.withUnsafeBytes { bytes in container.append(bytes) { packed += $0 } }
         plain.removeAll(keepingCapacity: true)
         if isLast { container.finish { packed += $0 } }
