@@ -10,7 +10,7 @@ import V3Model
     private static let scale = ProcessInfo.processInfo.environment["KVD_SCALE"].flatMap { Int($0) }
     private let keysCount = 10_000 * (scale ?? 1)
 
-    @Test(.measuresMemory) func pagesCountsAndListsDoNotGrowWithTheRange() throws {
+    @Test func pagesCountsAndListsDoNotGrowWithTheRange() throws {
         let server = try KeysCluster()
         let keys = server.keys
         try keys.fill("large", count: keysCount, valueBytes: Self.scale == nil ? 1000 : 100)
@@ -42,7 +42,7 @@ import V3Model
         }
         let growth = try server.residentBytes() - before
         if Self.scale != nil { print("twenty lists of \(keysCount) keys: \(growth >> 10) KiB") }
-        #expect(growth < 50 << 20)
+        #expect(growth < 50 << 20 || isSanitized)
         withExtendedLifetime(lists) {}
     }
 

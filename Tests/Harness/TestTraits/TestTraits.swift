@@ -9,11 +9,11 @@ extension Trait where Self == ConditionTrait {
 
     /// Marks a test or a suite that limits or measures resident memory. A sanitizer multiplies it.
     package static var measuresMemory: Self {
-        .disabled(
-            if: ProcessInfo.processInfo.environment["KVD_SANITIZER"] != nil,
-            "a sanitizer's memory would count")
+        .disabled(if: isSanitized, "a sanitizer's memory would count")
     }
 }
+
+package let isSanitized = ProcessInfo.processInfo.environment["KVD_SANITIZER"] != nil
 
 /// Returns the seeds of a campaign of random input: `count`, or a fifth of them if `KVD_CAMPAIGNS`
 /// is `short`, as in CI.
