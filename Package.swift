@@ -114,7 +114,7 @@ let swiftTargets: [Target] = [
         "Sources/Member/StateRecovery",
         [
             "Cluster", "EtcdFiles", "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO",
-            "V3Store", log,
+            "TextFormats", "V3Store", log,
         ]),
 
     module("Sources/Network/CertificateRules", [nioSSL]),

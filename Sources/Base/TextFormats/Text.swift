@@ -22,6 +22,9 @@ extension String {
         return String(start[...last])
     }
 
+    /// The text as a sentence, which ends with one full stop.
+    package var withFullStop: String { hasSuffix(".") ? self : self + "." }
+
     /// The address without the prefix `::ffff:`, which a dual-stack socket adds to IPv4 addresses.
     package var withoutIPv4Mapping: String {
         let prefix = "::ffff:"

@@ -65,9 +65,7 @@ extension Raft {
     /// can get lost.
     mutating func requestRecovery() {
         guard !isEligible, leader != .none, leader != id else { return }
-        // Only the leader has to understand this. A damaged log may not show the other members.
-        guard features.readIndex || knownKvds.contains(leader) else { return }
-        if let rejoin, rejoin.goal == nil {
+        if let rejoin, rejoin.goal == nil, understandsRecovery(leader) {
             outbox.append(
                 Message(
                     .readIndex, to: leader, from: id, term: term, index: durability.lastIndex,
@@ -77,14 +75,19 @@ extension Raft {
     }
 
     mutating func requestState(of member: MemberID) {
-        guard needsStateTransfer, snapshotSender == .none,
-            features.readIndex || knownKvds.contains(member)
-        else { return }
+        guard needsStateTransfer, snapshotSender == .none, understandsRecovery(member) else {
+            return
+        }
         var request = Message(
             .readIndex, to: member, from: id, term: term, logTerm: log.term(at: appliedIndex) ?? 0,
             index: appliedIndex, context: Self.bytes(of: 0))
         request.readPurpose = .state
         outbox.append(request)
+    }
+
+    /// Only the asked member has to understand a request. A damaged log may not show the others.
+    private func understandsRecovery(_ member: MemberID) -> Bool {
+        features.readIndex || knownKvds.contains(member)
     }
 
     /// Returns whether the read index responds to this member's request for `goal`, and records the
@@ -177,7 +180,7 @@ extension Raft {
         if request.index > commitIndex, log.term(at: request.index) == request.logTerm {
             // No conf change may take effect while votes are counted.
             if role != .follower { becomeFollower(term: term, leader: .none) }
-            commitIndex = request.index
+            learnCommit(request.index, from: request.from)
         }
         if request.index <= commitIndex { sendState(request) }
     }

@@ -67,8 +67,6 @@ public final class PosixFile: StorageFile {
         try Posix.call(.sync, path) { Int(fdatasync(descriptor)) }
     }
 
-    public func dropFromCache() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
-
     public func lockExclusively() throws(StorageError) {
         do throws(StorageError) {
             try Posix.check(.lock, path, kvd_lock_exclusive(descriptor))

@@ -82,20 +82,12 @@ public protocol StorageFile: AnyObject, Sendable {
     /// Makes all writes and the size durable (fdatasync).
     func sync() throws(StorageError)
 
-    /// Frees the memory that caches the synced bytes. A file that is written once then reuses a few
-    /// pages, and displaces no others.
-    func dropFromCache()
-
     /// Locks the file like `FileStorage.lock`, for as long as it is open.
     func lockExclusively() throws(StorageError)
 
     /// Maps the first `sizeBytes` of the file into memory, shared with the file. The file must be
     /// that long.
     func map(sizeBytes: Int) throws(StorageError) -> MappedRegion
-}
-
-extension StorageFile {
-    public func dropFromCache() {}
 }
 
 public enum StorageUse: Sendable {

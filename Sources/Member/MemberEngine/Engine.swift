@@ -197,11 +197,7 @@ extension Engine {
     package func releaseHold() { writeRun.release() }
 
     private func takeImageIfDue() {
-        // After a crash, a start would take such a snapshot for a restore's that lacks its log.
-        let looksRestored =
-            !publication.isApplied && state.usesV3 && !state.awaitsAdoption
-            && state.hasOnlyUnstartedMembers
-        guard !needsStateTransfer, !state.isWithinEntry, !looksRestored,
+        guard !needsStateTransfer, !state.isWithinEntry, publication.allowsSnapshot(of: state),
             snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
         else { return }
         effects.snapshot = state.image(confState: raft.confState)

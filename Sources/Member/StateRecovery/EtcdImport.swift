@@ -3,6 +3,7 @@ package import EtcdFiles
 import RaftModel
 package import StateMachine
 import Storage
+import TextFormats
 import V3Store
 package import StorageIO
 
@@ -146,13 +147,12 @@ package struct EtcdImport {
     }
 
     private static func refusal(_ problem: String, _ path: String) -> RecoveryError {
-        let sentence = problem.hasSuffix(".") ? problem : problem + "."
-        return RecoveryError(
+        RecoveryError(
             "etcdserver",
             """
-            \(sentence) kvd does not go on without etcd's v3 data. Restore a snapshot with \
-            `kvd-dump restore`, or remove this member from its cluster and add it again with an \
-            empty data dir. If only the v2 API was in use, move \(path) out of the data dir
+            \(problem.withFullStop) kvd does not go on without etcd's v3 data. Restore a snapshot \
+            with `kvd-dump restore`, or remove this member from its cluster and add it again with \
+            an empty data dir. If only the v2 API was in use, move \(path) out of the data dir
             """)
     }
 }

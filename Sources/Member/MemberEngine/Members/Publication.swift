@@ -28,6 +28,11 @@ struct Publication {
             ? .announce(.attributes(member, attributes)) : .publish(member, attributes)
     }
 
+    /// After a crash, a start would take an earlier snapshot for a restore's that lacks its log.
+    func allowsSnapshot(of state: MemberState) -> Bool {
+        isApplied || !state.usesV3 || state.awaitsAdoption || !state.hasOnlyUnstartedMembers
+    }
+
     /// The proposal may be lost.
     mutating func giveUp() { if state == .proposed { state = .due } }
 
