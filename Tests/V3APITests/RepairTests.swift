@@ -33,6 +33,41 @@ import V3Model
         return cluster
     }
 
+    @Test func aDamagedMemberWithTheLongestLogTakesItsStateFromACandidate() throws {
+        // The leader of two goes on leading for an election timeout.
+        let timing = ["--heartbeat-interval", "50", "--election-timeout", "1000"]
+        let cluster = try KvdCluster(size: 2, extra: timing).started()
+        try KeysClient(cluster, 0).put("kept")
+        let states = try (0..<2).map {
+            try cluster.client($0).request("GET", "/v2/stats/self").text
+        }
+        let leader = try #require(states.firstIndex { $0.contains("StateLeader") })
+        let member = cluster.folder.path("m\(leader + 1).etcd/member")
+        let writer = try cluster.client(leader)
+        cluster.killNine(1 - leader)
+        try writer.send("PUT", "/v2/keys/unacknowledged?value=1")
+        try waitUntil("the entry in the leader's log") {
+            try FileManager.default.contentsOfDirectory(atPath: "\(member)/wal").contains {
+                let bytes = FileManager.default.contents(atPath: "\(member)/wal/\($0)")
+                return bytes?.prefix(1 << 16).range(of: Data("unacknowledged".utf8)) != nil
+            }
+        }
+        cluster.killNine(leader)
+        try Data().write(to: URL(fileURLWithPath: "\(member)/VOID"))
+
+        try cluster.started()
+        for n in 0..<2 {
+            let kept = try KeysClient(cluster, n).range(RangeRequest(key: Array("kept".utf8)))
+            #expect(kept.count == 1)
+            // Only the damaged member had this entry, so it has won the election.
+            let path = "/v2/keys/unacknowledged?quorum=true"
+            #expect(try cluster.client(n).request("GET", path).status == 200)
+        }
+        try waitUntil("the note's end") {
+            !FileManager.default.fileExists(atPath: "\(member)/VOID")
+        }
+    }
+
     @Test(arguments: ["0", "2"])
     func aRepairEndsTheWatchesOfBothAPIs(threads: String) throws {
         let cluster = try clusterWithOddMember(["--client-threads", threads])

@@ -141,9 +141,7 @@ package struct MemberStart<Disk: FileStorage> {
         _ recovery: Recovery<Disk>, _ directory: DataDirectory<Disk>,
         _ options: Recovery<Disk>.Options, isRestart: Bool
     ) throws(RecoveryError) {
-        needsStateTransfer = try RecoveryError.disk { () throws(StorageError) in
-            try directory.has(.stateIsVoid)
-        }
+        needsStateTransfer = recovery.needsStateTransfer
         knownKvds = try directory.knownKvds(
             of: recovery.log.metadata, options.logger)
         (self.directory, wal, log) = (directory, recovery.wal, recovery.log)

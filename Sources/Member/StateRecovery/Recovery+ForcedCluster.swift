@@ -56,17 +56,17 @@ extension Recovery {
                 acknowledged after its last entry are lost, unless a backup has them
                 """)
         }
+        if needsStateTransfer {
+            logger.warning(
+                """
+                --force-new-cluster: this member's store had differed from the others'. It is \
+                made again from this member's files: compare it with a backup
+                """)
+        }
         try RecoveryError.disk { () throws(StorageError) in
-            if try directory.has(.stateIsVoid) {
-                logger.warning(
-                    """
-                    --force-new-cluster: this member's store had differed from the others'. It is \
-                    made again from this member's files: compare it with a backup
-                    """)
-            }
             for note in DataDirectoryNote.allCases { try directory.remove(note) }
         }
-        isRejoining = false
+        (isRejoining, needsStateTransfer) = (false, false)
     }
 
     /// Logs what an etcd left, at the first start on its data dir.

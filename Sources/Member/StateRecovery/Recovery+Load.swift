@@ -36,6 +36,9 @@ extension Recovery {
         replayed = ReplayedLog(after: point.snapshot, point.state, member: log.metadata.memberID)
         (self.wal, self.log) = (wal, log)
         let storage = directory.storage
+        needsStateTransfer = try RecoveryError.disk { () throws(StorageError) in
+            try directory.has(.stateIsVoid)
+        }
         (vote, isRejoining, isFounding) = try RecoveryError.disk { () throws(StorageError) in
             let isJoining = try directory.has(.joining)
             if isJoining, log.lastIndex > 0 { try directory.remove(.joining) }

@@ -25,6 +25,8 @@ package struct Recovery<IO: FileStorage> {
     package let vote: VoteRecord<IO>
     /// Whether the log lost entries that the member has not got back yet.
     package internal(set) var isRejoining: Bool
+    /// Whether the state differs from the other members', and has to be replaced by theirs.
+    package internal(set) var needsStateTransfer: Bool
     /// Whether this start writes the first entries of a new cluster.
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
@@ -130,7 +132,8 @@ package struct Recovery<IO: FileStorage> {
         let isImporting = try EtcdImport.run(
             into: state, isSnapshotOwn: hasOwnSnapshot, directory, options.logger)
         try recallSharedLog(directory)
-        let tail = isImporting ? KeptTail(entryCount: 0) : options.keptTail
+        // The engine applies nothing to a damaged state, and would miss the members in the tail.
+        let tail = isImporting || needsStateTransfer ? KeptTail(entryCount: 0) : options.keptTail
         try replay(directory.storage, keeping: tail, options)
         if isImporting { try saveImport(directory, options) }
         if isFounding {

@@ -22,7 +22,7 @@ struct PeerCaller: Equatable {
 
     init(_ headers: HTTPHeaders) {
         member = headers.first(name: PeerHeader.from).flatMap { MemberID(hex: $0) }
-        features = PeerFeatures(header: headers.first(name: PeerFeatures.headerName))
+        features = PeerFeatures(in: headers)
         version = headers.serverVersion
         urls = (headers.first(name: PeerHeader.urls) ?? "").split(separator: ",").compactMap {
             try? EndpointURL(String($0))

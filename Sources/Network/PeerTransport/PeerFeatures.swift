@@ -1,3 +1,5 @@
+internal import NIOHTTP1
+
 /// The features that a member supports beyond etcd 2.3. kvd lists them in a header of its requests
 /// and answers on the peer port. etcd neither sends the header nor reads it.
 ///
@@ -60,6 +62,8 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
         ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
         ("v3", .v3), ("bytenames", .byteNames), ("sharedlog", .sharedLog),
     ]
+
+    init(in headers: HTTPHeaders) { self.init(header: headers.first(name: Self.headerName)) }
 
     /// Reads the header's value. nil, for a missing header, gives no features.
     package init(header: String?) {

@@ -33,7 +33,9 @@ extension PeerLink {
         switch fault {
         case .removed:
             transport.removed(by: id)
-        case .notRecognised(let text):
+        case .notRecognised(let text, let features):
+            // Only a known kvd gets pre-votes, and those make it ask the others about this member.
+            if !features.isEmpty { learn(features) }
             transport.logger.warning(
                 """
                 peer \(id) at \(url) does not know this member, \(configuration.member) (\(text)); \
@@ -79,8 +81,7 @@ extension PeerLink {
         sentMessages.left(MessageKinds(message.kind), by: .post, after: latency)
         statistics.sentBytes += UInt64(message.encodedSize)
         if message.kind == .snapshot { finishSnapshot(true) }
-        // The response has no version.
-        learn(features, self.features == features ? version : nil)
+        learn(features)
         setActive()
     }
 
@@ -107,6 +108,9 @@ extension PeerLink {
         // Reported for an etcd, too. It may be known as a kvd from before a restart.
         transport.learnt(new, version, of: id)
     }
+
+    /// Takes features that came without a version.
+    private func learn(_ new: PeerFeatures) { learn(new, features == new ? version : nil) }
 
     /// Ends the delay before the next dial, as the peer has just connected.
     func peerIsAlive() {

@@ -56,7 +56,7 @@ final class PostConnectionHandler: ChannelInboundHandler {
         case .head(let head):
             answer = Answer(
                 status: head.status.code, keepsAlive: head.isKeepAlive,
-                features: PeerFeatures(header: head.headers.first(name: PeerFeatures.headerName)))
+                features: PeerFeatures(in: head.headers))
         case .body(var bytes):
             guard let answer, answer.text.readableBytes < Self.textBytesMax else { return }
             self.answer?.text.writeBuffer(&bytes)

@@ -5,7 +5,7 @@ internal import NIOHTTP1
 enum StreamAnswer: ~Copyable {
     case awaited
     case streaming
-    case refused(status: UInt, text: ByteBuffer)
+    case refused(HTTPResponseHead, text: ByteBuffer)
     case over
 
     enum Action: Equatable {
@@ -26,11 +26,11 @@ enum StreamAnswer: ~Copyable {
                 preconditionFailure("the decoder sends a head first")
             }
             guard head.status == .ok else {
-                self = .refused(status: head.status.code, text: ByteBuffer())
+                self = .refused(head, text: ByteBuffer())
                 return .wait
             }
             self = .streaming
-            return .open(PeerFeatures(header: head.headers.first(name: PeerFeatures.headerName)))
+            return .open(PeerFeatures(in: head.headers))
         case .streaming:
             guard case .body(let bytes) = part else {
                 self = .over
@@ -38,14 +38,14 @@ enum StreamAnswer: ~Copyable {
             }
             self = .streaming
             return .read(bytes)
-        case .refused(let status, var text):
+        case .refused(let head, var text):
             if case .body(var bytes) = part {
                 if text.readableBytes < Self.textBytesMax { text.writeBuffer(&bytes) }
-                self = .refused(status: status, text: text)
+                self = .refused(head, text: text)
                 return .wait
             }
             self = .over
-            return .fail(Self.fault(status, text))
+            return .fail(Self.fault(head, text))
         case .over:
             self = .over
             return .wait
@@ -61,22 +61,22 @@ enum StreamAnswer: ~Copyable {
         case .streaming:
             self = .over
             return .fail(fault)
-        case .refused(let status, let text):
+        case .refused(let head, let text):
             self = .over
-            return .fail(Self.fault(status, text))
+            return .fail(Self.fault(head, text))
         case .over:
             self = .over
             return .wait
         }
     }
 
-    private static func fault(_ status: UInt, _ text: ByteBuffer) -> StreamDialError {
+    private static func fault(_ head: HTTPResponseHead, _ text: ByteBuffer) -> StreamDialError {
         let shown = String(buffer: text).prefix { !$0.isNewline }
-        switch status {
-        case 404: return .notRecognised(String(shown))
+        switch head.status.code {
+        case 404: return .notRecognised(String(shown), PeerFeatures(in: head.headers))
         case 410: return .removed
         case 412: return .mismatch(String(shown))
-        default: return .status(status, String(shown))
+        default: return .status(head.status.code, String(shown))
         }
     }
 }

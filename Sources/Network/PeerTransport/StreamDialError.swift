@@ -5,8 +5,8 @@ internal import RaftModel
 enum StreamDialError: Error, Equatable, CustomStringConvertible {
     /// TCP or TLS failed.
     case connection(String)
-    /// 404: the peer does not know this member yet.
-    case notRecognised(String)
+    /// 404: the peer does not know this member yet. The features are the peer's.
+    case notRecognised(String, PeerFeatures)
     /// 410.
     case removed
     /// 412: another cluster, another member, or a version that it cannot talk to.
@@ -25,7 +25,7 @@ enum StreamDialError: Error, Equatable, CustomStringConvertible {
     var description: String {
         switch self {
         case .connection(let problem): problem
-        case .notRecognised(let text): "404 \(text)"
+        case .notRecognised(let text, _): "404 \(text)"
         case .removed: "410: this member was removed from the cluster"
         case .mismatch(let text): "412 \(text)"
         case .status(let code, let text): "it answered \(code) \(text)"

@@ -455,7 +455,7 @@ import Testing
             try await eventually("not known") {
                 try await caller.run { [id = nodes[0].id] in
                     $0[member: id]?.appendDialer.lastFault
-                        == .notRecognised("error sender not found")
+                        == .notRecognised("error sender not found", $0.configuration.features)
                 }
             }
             // The caller named the URL of `joiner`, which accepts messages for itself.
@@ -467,6 +467,20 @@ import Testing
             }
             try await caller.stop()
             try await joiner.stop()
+        }
+    }
+
+    /// Its pre-votes are all that a candidate sends, and they make the other ask who it is.
+    @Test func aKvdThatRefusesTheStreamsGetsPreVotes() async throws {
+        try await withNodes(2) { nodes in
+            let (voter, candidate) = (nodes[0].id, nodes[1].id)
+            try await nodes[1].update([nodes[0].peer])
+            try await eventually("a refusal") {
+                try await nodes[1].run { $0[member: voter]?.messageDialer.lastFault != nil }
+            }
+            let request = Message(.preVote, to: voter, from: candidate, term: 3)
+            try await nodes[1].send([request])
+            try await eventually("the pre-vote") { !nodes[0].seen.messages.isEmpty }
         }
     }
 

@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (404, StreamDialError.notRecognised("why")), (410, .removed), (412, .mismatch("why")),
+        (404, StreamDialError.notRecognised("why", [])), (410, .removed), (412, .mismatch("why")),
         (500, .status(500, "why")), (204, .status(204, "why")),
     ])
     func reportsTheReasonOfARefusal(_ code: Int, _ fault: StreamDialError) {
@@ -107,7 +107,7 @@ import Testing
         var answer = StreamAnswer.awaited
         _ = answer.received(.head(head(.notFound)))
         for _ in 0..<10_000 { _ = answer.received(.body(ByteBuffer(string: "0123456789"))) }
-        guard case .fail(.notRecognised(let text)) = answer.closed(.ended) else {
+        guard case .fail(.notRecognised(let text, _)) = answer.closed(.ended) else {
             Issue.record("a refusal whose end is missing is a refusal")
             return
         }
