@@ -28,7 +28,8 @@ package struct LoadResult<Plan: LoadPlan>: Sendable {
     package var wasInterrupted: Bool
 }
 
-/// Runs plans of either API: starts the threads, handles signals, reports progress and merges the results.
+/// Runs plans of either API: starts the threads, handles signals, reports progress and merges the
+/// results.
 package struct BenchRun: ~Copyable {
     private let signals: SignalWatch
     private let onProgress: (Progress) -> Void

@@ -6,7 +6,8 @@
 ///                   signals,   └─▶ …                      merged ──┘       text, JSON
 ///                   progress
 ///
-/// Each `Worker` has its own sockets, keys, schedule and results. Workers share only a few counters.
+/// Each `Worker` has its own sockets, keys, schedule and results. Workers share only a few
+/// counters.
 ///
 /// `HTTPWorker` loads the v2 API. A request is a copy of a `RequestTemplate` with its key and value
 /// filled in. `MessageParser` reads only status and length of an answer. `TrivialServer` answers

@@ -36,7 +36,8 @@ final class MirroredKeys: Sendable {
 
     func contains(_ key: ByteString) -> Bool { keys.withLock { $0.contains(key) } }
 
-    /// A key is recorded before its write, and forgotten after its removal, because either can fail.
+    /// A key is recorded before its write, and forgotten after its removal, because either can
+    /// fail.
     func record(_ key: ByteString, exists: Bool) {
         keys.withLock { if exists { $0.insert(key) } else { $0.remove(key) } }
     }
