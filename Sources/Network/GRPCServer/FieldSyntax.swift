@@ -11,15 +11,13 @@ struct FieldSyntax {
 
     /// Returns the fault of the next field, or nil if it has none.
     mutating func fault(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> String? {
-        guard nghttp2_check_header_name(name.octets, name.count) != 0 else {
-            return "the name of a header is not a token in lower case"
-        }
         guard nghttp2_check_header_value(value.octets, value.count) != 0 else {
             return "the value of a header has a control character"
         }
         guard name.first == UInt8(ascii: ":") else {
             hasRegularField = true
-            return nil
+            let isToken = nghttp2_check_header_name(name.octets, name.count) != 0
+            return isToken ? nil : "the name of a header is not a token in lower case"
         }
         guard let bit = Self.bit(of: name), pseudoHeaders & bit == 0, !hasRegularField else {
             return "a pseudo-header is unknown, repeated or too late"

@@ -26,6 +26,7 @@ struct RouteFields {
     }
 
     mutating func removeAll() {
+        guard bytes.writerIndex > 0 else { return }
         if extraBytes > 0 { bytes = ByteBuffer() } else { bytes.clear() }
     }
 

@@ -34,8 +34,8 @@ final class ServerCall: Call, TurnTaker {
     /// nil after the call has ended.
     private var counter: CallCounter?
     private var observation: CallObservation?
-    /// In monotonic nanoseconds.
-    private var startedAt: Int64 = 0
+    /// When the server read the headers, in monotonic nanoseconds.
+    private let startedAt: Int64
     private var chargedBytes = 0
     /// The largest request message. The method may keep it for as long as the call is open.
     private var requestBytes = 0
@@ -63,11 +63,11 @@ final class ServerCall: Call, TurnTaker {
         _ id: Int32, _ session: GRPCSession, _ metadata: CallMetadata, deadline: Int64, isGzip: Bool
     ) {
         (self.id, self.session, self.metadata) = (id, session, metadata)
-        (self.deadline, self.isGzip) = (deadline, isGzip)
+        (self.deadline, self.isGzip, startedAt) = (deadline, isGzip, session.now)
     }
 
     func start(_ entry: MethodTable.Entry) {
-        (counter, startedAt) = (entry.counter, MachineClock.monotonicNanoseconds)
+        counter = entry.counter
         counter?.countStart()
         updateCharge()
         switch entry.method {

@@ -36,6 +36,8 @@ package struct Membership: Equatable, Sendable {
 
     package func learner(_ id: MemberID) -> Member? { learners.first { $0.id == id } }
 
+    package func isEtcdLearner(_ id: MemberID) -> Bool { learner(id)?.isEtcdLearner ?? false }
+
     /// Returns a member that a conf change has added: a voter, or a learner of etcd 3.
     package func enrolled(_ id: MemberID) -> Member? {
         self[id] ?? learners.first { $0.id == id && $0.isEtcdLearner }

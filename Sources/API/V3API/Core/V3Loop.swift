@@ -74,7 +74,7 @@ package final class V3Loop {
     var outline: V3Outline { engine.v3Outline }
 
     /// A member that was added as a voter is none. `CallGate` holds its calls until it votes.
-    var isLearner: Bool { engine.membership.enrolled(member.memberID)?.isEtcdLearner ?? false }
+    var isLearner: Bool { engine.membership.isEtcdLearner(member.memberID) }
 
     func header(revision: Int64) -> ResponseHeader {
         ResponseHeader(
@@ -202,8 +202,9 @@ package final class V3Loop {
             guard call.isOpen else { return }
             if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
             // A client thread's view can be later than the outcome.
-            if engine.view.lacksKeys { return call.finish(V3Error(.loadingSnapshot)) }
-            call.attempt { () throws(V3Error) in try then(view) }
+            let view = engine.view
+            if view.lacksKeys { return call.finish(V3Error(.loadingSnapshot)) }
+            call.attempt { () throws(V3Error) in try then(view.v3) }
         }
         guard isSerializable else { return engine.readLinearizably(ticket: ticket) }
         engine.whenReadable(ticket: ticket)

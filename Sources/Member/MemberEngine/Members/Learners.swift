@@ -32,8 +32,9 @@ struct Learners {
         for change: ConfChange, ticket: Ticket, _ membership: Membership, areSupported: Bool
     ) throws(MembershipError) -> ClusterCommand? {
         let id = change.member
-        guard !change.isLearner, !change.isPromotion, membership.enrolled(id)?.isEtcdLearner != true
-        else { return nil }
+        guard !change.isLearner, !change.isPromotion, !membership.isEtcdLearner(id) else {
+            return nil
+        }
         let known = membership.learner(id)
         guard change.kind != .remove else {
             // A learner whose addition is still pending is removed by a command after it.

@@ -9,7 +9,7 @@ struct RangeQuery {
     /// The request's revision must be readable.
     func response(in view: RevisionView) -> RangeResponse {
         var response = RangeResponse(header: view.header)
-        if request.range.isSingleKey {
+        if request.rangeEnd.isEmpty {
             guard let kv = view.find(request.key, at: request.revision) else { return response }
             response.count = 1
             if !request.countOnly, passesFilters(kv) { response.kvs = [kv] }
