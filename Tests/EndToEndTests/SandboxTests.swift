@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
 private let withoutProc = [
@@ -9,7 +10,9 @@ private let withoutProc = [
 ]
 
 /// The programs read their flags in a sandbox that has no `/proc`.
-@Suite(.enabled(if: Invocation(withoutProc + ["true"]).succeeds()))
+@Suite(
+    .enabled(if: Invocation(withoutProc + ["true"]).succeeds()),
+    .disabled(if: isSanitized, "a sanitizer needs /proc"))
 struct SandboxTests {
     /// `ETCD_CHECK` keeps a kvd that misses its flags from serving.
     @Test(arguments: [
