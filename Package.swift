@@ -238,8 +238,8 @@ let swiftTargets: [Target] = [
     module(
         "Tests/Proof/Faults",
         [
-            "LoadGenerator", "Models", "Platform", "ProcessSupport", "RaftModel", "StorageIO",
-            "TestSupport", "V3Model",
+            "LoadGenerator", "Models", "Platform", "ProcessSupport", "RaftModel", "Storage",
+            "StorageIO", "TestSupport", "V3Model",
         ]),
     module(
         "Tests/Proof/Fuzzing",

@@ -1,6 +1,7 @@
 import Foundation
 import Platform
 import ProcessSupport
+import Storage
 import StorageIO
 import TestSupport
 
@@ -120,11 +121,25 @@ package final class DamageTrials {
             }
         }
         expected = try shown(by: client)
+        try waitForMark(client)
         process.stop(SIGKILL)
         files = try Self.list(original)
         guard files.count(where: { $0.path.hasSuffix(".wal") }) >= 2,
             files.contains(where: { $0.path.hasSuffix(".ksnap") })
         else { throw ChaosError("the dir is too simple: \(files.map(\.path))") }
+    }
+
+    /// The mark trails the log by a heartbeat. Until it has caught up, damage that erases the log's
+    /// last markers leaves the same files as a write that the kill has torn.
+    private func waitForMark(_ client: HTTPConnection) throws {
+        let header = try client.request("GET", "/v2/keys/kept?quorum=true")["x-raft-index"]
+        guard let applied = header.flatMap({ UInt64($0) }) else {
+            throw ChaosError("a response has no X-Raft-Index")
+        }
+        try waitUntil("the mark reaches \(applied)") {
+            let mark = try CommitMark.look(at: "\(original)/member/mark", storage: PosixStorage())
+            return (mark?.values.commit ?? 0) >= applied
+        }
     }
 
     /// All keys with their indices as one text, without those that a start writes.
