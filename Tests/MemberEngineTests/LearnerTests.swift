@@ -80,6 +80,22 @@ import Testing
         #expect(!writes(cluster, on: 0))
     }
 
+    /// As a voter it would stop the writes of a cluster of two.
+    @Test func aLearnerThatStopsShortlyBeforeTheEndDoesNotVote() throws {
+        let (cluster, _) = try EngineCluster.started(size: 1) { $0.flow.messageBytes = 1 }
+        for _ in 0..<5 { _ = writes(cluster, on: 0) }
+        let last = cluster[0].commitIndex
+        let added = add(MemberID(2), "http://new:1", on: 0, cluster)
+        try #require(cluster.tick(until: { cluster.effect(added, on: 0) != nil }))
+        cluster.isDelayed = { $0.kind == .append && $0.entries.contains { $0.index >= last } }
+        let id = cluster.join()
+        try #require(cluster.tick(until: { cluster[1].lastLogIndex == last - 1 }))
+        cluster.tick(times: 10)
+        #expect(cluster[0].membership.ids == [MemberID(1)] && writes(cluster, on: 0))
+        cluster.releaseDelayed()
+        #expect(cluster.tick(until: { cluster[0].membership.ids.contains(id) }))
+    }
+
     @Test(arguments: [true, false])
     func itIsKnownAfterARestart(fromSnapshot: Bool) throws {
         let (cluster, leader) = try started(size: 3, snapshotEvery: fromSnapshot ? 5 : 10_000)

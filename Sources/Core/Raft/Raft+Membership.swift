@@ -10,12 +10,16 @@ extension Raft {
 
     public func isMember(_ id: MemberID) -> Bool { members.position(of: id) != nil }
 
-    /// Whether a member answers this leader, and lacks at most `lagMax` committed entries.
-    package func isCaughtUp(_ id: MemberID, lagMax: UInt64) -> Bool {
+    /// Whether a member answers this leader, and lacks only few committed entries. Under load, some
+    /// are always in flight.
+    package func isCaughtUp(_ id: MemberID) -> Bool {
+        let (lagCountMax, lagBytesMax) = (1000 as UInt64, 4 << 20)
         guard role == .leader, let i = members.position(of: id) else { return false }
         let member = members.all[i]
         return member.state == .replicate && member.match > 0
-            && (member.isRecentlyActive || member.wasActive) && member.match + lagMax >= commitIndex
+            && (member.isRecentlyActive || member.wasActive)
+            && member.match + lagCountMax >= commitIndex && member.match >= log.offset
+            && log.bytes(from: member.match + 1, through: commitIndex) <= lagBytesMax
     }
 
     /// Applies a committed conf change. Called before `applied(through:)` covers its entry. Pass

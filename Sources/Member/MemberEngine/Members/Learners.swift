@@ -13,13 +13,13 @@ struct Learners {
         case propose(ConfChange)
     }
 
-    /// The committed entries that a learner may lack. Under load, some are always in flight.
-    static let lagMax: UInt64 = 1000
-
     /// The learners that waiting clients of this member want to add.
     private var requested: [Ticket: MemberID] = [:]
     /// This leader has proposed the conf change that turns a learner into a voter.
     private var isPromoting = false
+    /// The commit index at which each learner came near the end of the log. It has to reach that
+    /// index, because one that has stopped can be near, too.
+    private var goals: [MemberID: UInt64] = [:]
     /// Attributes that learners published before they became members: see `holdPublications`.
     private var earlyPublications: [MemberID: QueuedCommand] = [:]
 
@@ -95,12 +95,14 @@ struct Learners {
     mutating func beginPromotion(_ raft: Raft, _ membership: Membership) -> ConfChange? {
         assert(raft.isLeader, "only a leader knows the learners' logs")
         guard !isPromoting else { return nil }
-        let ready = raft.memberStatuses.first { status in
-            !status.isVoter && status.mode == .replicate && status.match > 0
-                && status.isRecentlyActive && status.match + Self.lagMax >= raft.commitIndex
-                // An operator decides on the learners of the v3 API.
-                && membership.enrolled(status.id) == nil
+        // An operator decides on the learners of the v3 API.
+        let near = raft.memberStatuses.filter {
+            !$0.isVoter && $0.isRecentlyActive && raft.isCaughtUp($0.id)
+                && membership.enrolled($0.id) == nil
         }
+        goals = goals.filter { membership.learner($0.key) != nil }
+        for status in near where goals[status.id] == nil { goals[status.id] = raft.commitIndex }
+        let ready = near.first { $0.match >= goals[$0.id] ?? .max }
         guard let ready, let member = membership.learner(ready.id) else { return nil }
         isPromoting = true
         return ConfChange(kind: .add, member: member.id, context: MemberJSON.context(member))

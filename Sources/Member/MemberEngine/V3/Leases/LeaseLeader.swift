@@ -91,7 +91,7 @@ struct LeaseLeader {
         switch question {
         case .renewLease(let id): keeper?.restart(id, state) ?? LeaderQuestion.noLease
         case .timeOfLease(let id): keeper?.secondsLeft(id, state) ?? LeaderQuestion.noLease
-        case .isCaughtUp(let member): raft.isCaughtUp(member, lagMax: Learners.lagMax) ? 1 : 0
+        case .isCaughtUp(let member): raft.isCaughtUp(member) ? 1 : 0
         }
     }
 
