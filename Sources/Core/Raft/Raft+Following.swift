@@ -24,7 +24,7 @@ extension Raft {
                 context: message.context))
     }
 
-    private func isWellFormed(_ message: Message) -> Bool {
+    func isWellFormed(_ message: Message) -> Bool {
         let (last, overflow) = message.index.addingReportingOverflow(UInt64(message.entries.count))
         guard !overflow, last < .max, message.logTerm <= term else { return false }
         var (index, entryTerm) = (message.index, message.logTerm)
@@ -60,7 +60,7 @@ extension Raft {
     }
 
     /// Adds the leader's entries, and replaces those that differ.
-    private mutating func acceptEntries(_ entries: [Entry]) {
+    mutating func acceptEntries(_ entries: [Entry]) {
         guard let new = entries.firstIndex(where: { log.term(at: $0.index) != $0.term }) else {
             return
         }

@@ -29,6 +29,10 @@ public import RaftModel
 /// already reaches beyond it. If its log is the longest of a bare quorum, no member can be elected.
 /// So it also asks each candidate that it refuses for that reason. The snapshot of any member has
 /// only committed entries.
+///
+/// That snapshot must reach the last entry that the damaged member has applied. A candidate that
+/// lacks this entry responds with its commit index, and the next request brings the committed
+/// entries after it. Those are in every later leader's log, so they may replace the candidate's.
 extension Raft {
     struct Rejoin: Equatable, Sendable {
         /// The leader's response repeats this value. It is drawn from the seed, so a response to an
@@ -74,7 +78,8 @@ extension Raft {
         requestState(of: leader)
     }
 
-    mutating func requestState(of member: MemberID) {
+    /// - Parameter commit: the commit index of a member that lacks the last applied entry.
+    mutating func requestState(of member: MemberID, withEntriesAfter commit: UInt64? = nil) {
         guard needsStateTransfer, snapshotSender == .none, understandsRecovery(member) else {
             return
         }
@@ -82,6 +87,13 @@ extension Raft {
             .readIndex, to: member, from: id, term: term, logTerm: log.term(at: appliedIndex) ?? 0,
             index: appliedIndex, context: Self.bytes(of: 0))
         request.readPurpose = .state
+        if let commit {
+            guard commit >= log.offset, commit < appliedIndex else { return }
+            request.entries =
+                log.slice(
+                    from: commit + 1, through: appliedIndex, bytesMax: configuration.messageBytesMax
+                ).entries
+        }
         outbox.append(request)
     }
 
@@ -176,12 +188,31 @@ extension Raft {
     /// Serves a damaged member that has refused this one's campaign, whatever their terms.
     mutating func sendStateWithoutLeader(_ request: Message) {
         guard isEligible, isMember(request.from) else { return }
-        // The snapshot must reach the last entry that the other member has applied.
-        if request.index > commitIndex, log.term(at: request.index) == request.logTerm {
-            // No conf change may take effect while votes are counted.
-            if role != .follower { becomeFollower(term: term, leader: .none) }
-            learnCommit(request.index, from: request.from)
-        }
-        if request.index <= commitIndex { sendState(request) }
+        // No leader of an earlier term may be followed against entries that are committed since.
+        if request.term > term { becomeFollower(term: request.term, leader: .none) }
+        if !request.entries.isEmpty { guard takeCommitted(request) else { return } }
+        if log.term(at: request.index) == request.logTerm { commit(request.index, of: request) }
+        guard request.index > commitIndex else { return sendState(request) }
+        var response = Message(
+            .readIndexResponse, to: request.from, from: id, term: term, index: commitIndex)
+        response.readPurpose = .state
+        outbox.append(response)
+    }
+
+    /// Returns false if the entries do not continue the committed log, as in a repeated request.
+    private mutating func takeCommitted(_ request: Message) -> Bool {
+        var append = request
+        (append.index, append.logTerm) = (commitIndex, log.term(at: commitIndex) ?? 0)
+        guard !isDiskStalled, isWellFormed(append), !lacksRoom(for: append) else { return false }
+        acceptEntries(append.entries)
+        commit(commitIndex + UInt64(append.entries.count), of: request)
+        return true
+    }
+
+    private mutating func commit(_ index: UInt64, of request: Message) {
+        guard index > commitIndex else { return }
+        // No conf change may take effect while votes are counted.
+        if role != .follower { becomeFollower(term: term, leader: .none) }
+        learnCommit(index, from: request.from)
     }
 }

@@ -232,6 +232,8 @@ public struct Raft: Sendable {
             receiveProposals(message)
         case .readIndex where message.readPurpose == .state && leader == .none:
             sendStateWithoutLeader(message)
+        case .readIndexResponse where message.readPurpose == .state:
+            requestState(of: message.from, withEntriesAfter: message.index)
         case .snapshot where message.isOnlyState:
             if let snapshot = message.snapshot, canReplaceState(by: snapshot.metadata) {
                 replaceState(snapshot, from: message.from)

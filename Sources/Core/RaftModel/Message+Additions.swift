@@ -13,7 +13,8 @@ extension Message {
     /// What a read index asks for.
     package enum ReadPurpose: UInt64, Sendable {
         case read = 0
-        /// The sender needs a snapshot, because its state is damaged.
+        /// The sender needs a snapshot, because its state is damaged. A response asks for the
+        /// committed entries after its index.
         case state
         /// The context has questions to the leader, or its answers. Raft does not see these.
         case questions

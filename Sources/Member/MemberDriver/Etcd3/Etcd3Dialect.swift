@@ -24,7 +24,7 @@ package struct Etcd3Dialect {
         var message = message
         switch message.kind {
         case .vote where message.context == transferContext: message.context = Raft.transferContext
-        case .readIndex where !message.entries.isEmpty:
+        case .readIndex where !message.entries.isEmpty && message.readPurpose == .read:
             // A longer id is that of a kvd, which asks again.
             guard message.entries[0].data.count == 8 else { return nil }
             (message.term, message.context, message.entries) = (term, message.entries[0].data, [])
