@@ -147,9 +147,7 @@ import V3Model
         // The leader sends its log, unless a snapshot replaces much more of that than its size.
         try waitUntil("a late snapshot", within: .seconds(120)) {
             try store.writeAll("b", through: leader)
-            let lines = limited.cluster.members[leader]?.log.components(
-                separatedBy: "saved snapshot at index ")
-            return lines?.last.flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0 > 850
+            return limited.cluster.lastSnapshotIndex(of: leader) > 850
         }
         try store.writeAll("c", through: leader, from: LargeValues.count - 1)
 
@@ -161,6 +159,54 @@ import V3Model
         }
         #expect(limited.cluster.members[late]?.log.contains("does not fit beside") == true)
         try limited.requireWithinLimit()
+    }
+
+    /// The keys reach it as a snapshot, or by the log.
+    @Test(arguments: [true, false])
+    func aNewMemberWaitsForALimitThatHoldsTheKeys(hasSnapshot: Bool) throws {
+        let limitBytes = 64 << 20
+        let cluster = try KvdCluster(size: 1, extra: hasSnapshot ? ["--snapshot-count", "10"] : [])
+        try cluster.started()
+        let form = "value=" + String(repeating: "v", count: 500_000)
+        // The leader sends its log, unless a snapshot replaces much more of that than its size.
+        try waitUntil("the keys", within: .seconds(120)) {
+            for number in 0..<150 {
+                let put = try cluster.client(0).request("PUT", "/v2/keys/\(number)", form: form)
+                try #require(put.status < 300)
+            }
+            return !hasSnapshot || cluster.lastSnapshotIndex(of: 0) > 450
+        }
+        try cluster.prepareMember()
+        let body = #"{"peerURLs":["\#(cluster.setups[1].peerURL)"]}"#
+        try #require(try cluster.client(0).json("POST", "/v2/members", body).status == 201)
+        try cluster.start(
+            1, .existing(cluster.setups), adding: ["--max-memory-bytes", "\(limitBytes)"])
+        let member = try #require(cluster.members[1])
+        var peakBytes = 0
+        try waitUntil("the problem: \(member.log.suffix(3000))", within: .seconds(60)) {
+            peakBytes = max(peakBytes, ProcessFiles.number("RssAnon", of: member.processID) ?? 0)
+            let status = try? cluster.client(1).request("GET", "/v2/status")
+            return status?.text.contains("memory-too-small") == true || peakBytes > limitBytes
+        }
+        #expect(peakBytes <= limitBytes)
+        let cause = hasSnapshot ? "snapshot does not fit into" : "takes no more entries"
+        try member.waitForLog(cause)
+        try waitUntil("a new key") {
+            try cluster.client(0).request("PUT", "/v2/keys/new", form: "value=1").status == 201
+        }
+
+        cluster.killNine(1)
+        try cluster.start(1, .existing(cluster.setups))
+        try waitUntil("the last key", within: .seconds(60)) {
+            (try? cluster.client(1).request("GET", "/v2/keys/149"))?.status == 200
+        }
+    }
+}
+
+extension KvdCluster {
+    fileprivate func lastSnapshotIndex(of member: Int) -> Int {
+        let lines = members[member]?.log.components(separatedBy: "saved snapshot at index ")
+        return lines?.last.flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0
     }
 }
 

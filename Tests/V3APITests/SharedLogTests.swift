@@ -134,6 +134,49 @@ struct SharedLogTests {
         try cluster.requireEqualHashes()
     }
 
+    @Test(.measuresMemory)
+    func aLearnerFallsBehindInsteadOfExceedingItsMemoryLimit() throws {
+        let limitBytes = 96 << 20
+        cluster.flags += ["--snapshot-count=100"]
+        try cluster.found(count: 1)
+        try cluster.add(1, asLearner: true, through: 0)
+        cluster.flags += ["--max-memory-bytes=\(limitBytes)"]
+        try cluster.start(1, asKvd: true)
+        try cluster.requireEqualHashes()
+        func requireWithinLimit() throws {
+            let process = try #require(cluster.processes[1]).processID
+            let bytes = ProcessFiles.number("RssAnon", of: process) ?? .max
+            try #require(bytes <= limitBytes, "\(cluster.logs)")
+        }
+        /// An etcd keeps 5,000 entries for its followers.
+        func writeUntilLogged(_ text: String) throws {
+            try waitUntil(text + cluster.logs, within: .seconds(120)) {
+                for _ in 0..<100 { try cluster.put("small", on: 0) }
+                try requireWithinLimit()
+                return cluster.processes[1]?.log.contains(text) == true
+            }
+        }
+        let value = MixedCluster.bytes(String(repeating: "v", count: 200_000))
+        for number in 0..<600 {
+            let request = ["key": MixedCluster.bytes("k\(number)"), "value": value]
+            try cluster.call("kv/put", request, on: 0)
+            try requireWithinLimit()
+        }
+        try cluster.processes[1]?.waitForLog("this member takes no more entries")
+        try writeUntilLogged("the leader's snapshot does not fit into the memory limit")
+        #expect("\(cluster.get("/v2/status", on: 1) ?? [:])".contains("memory-too-small"))
+
+        let all = ["key": "AA==", "range_end": "AA=="]
+        let header = try cluster.call("kv/deleterange", all, on: 0)["header"] as? JSON
+        let compaction = ["revision": header?["revision"] ?? 0, "physical": true]
+        try cluster.call("kv/compaction", compaction, on: 0)
+        try waitUntil("the learner's return" + cluster.logs, within: .seconds(120)) {
+            cluster.get("/v2/status", on: 1).map { !"\($0)".contains("memory-too-small") } == true
+        }
+        try cluster.requireEqualHashes()
+        try requireWithinLimit()
+    }
+
     // MARK: Chaos
 
     private enum Fault: CaseIterable {

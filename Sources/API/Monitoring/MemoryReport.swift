@@ -11,7 +11,17 @@ struct MemoryReport {
     func problems() -> [Problem] { ownProblems() + engine.memory.fullMembers.map(problem(of:)) }
 
     private func ownProblems() -> [Problem] {
-        guard let use = engine.memory.use, engine.memory.level > .ample else { return [] }
+        guard let use = engine.memory.use else { return [] }
+        guard !engine.memory.isTooSmall else {
+            return [
+                Problem(
+                    "memory-too-small",
+                    "the cluster's keys do not fit into the memory limit of "
+                        + "\(use.limitBytes >> 20) MB: this member stays behind",
+                    help: "raise this member's limit; it then catches up by itself")
+            ]
+        }
+        guard engine.memory.level > .ample else { return [] }
         guard engine.memory.isFull else {
             return [
                 Problem(

@@ -34,6 +34,7 @@ extension Raft {
     /// Whether this follower has no room for the entries of `append`.
     func lacksRoom(for append: Message) -> Bool {
         guard !append.entries.isEmpty else { return false }
+        guard !declinesEntries else { return true }
         let durable = durability.lastIndex
         var bytes = log.bytes(from: durable + 1, through: log.lastIndex)
         // A damaged state applies nothing, and its repair can depend on this member's

@@ -17,6 +17,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     package let identity: WALMetadata
     /// Sets the speed of the snapshot that `save` writes.
     let urgency = SnapshotUrgency()
+    /// Measures the process, or returns nil.
+    let residentBytes: @Sendable () -> Int?
     /// 0 keeps all.
     private let snapshotsMax: Int
     private let pacing: SnapshotPacing
@@ -24,10 +26,11 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     package init(
         _ directory: DataDirectory<Disk>, identity: WALMetadata, snapshotsMax: Int,
-        pacing: SnapshotPacing = SnapshotPacing()
+        pacing: SnapshotPacing = SnapshotPacing(),
+        residentBytes: @escaping @Sendable () -> Int? = { nil }
     ) {
         (self.directory, self.identity) = (directory, identity)
-        (self.snapshotsMax, self.pacing) = (snapshotsMax, pacing)
+        (self.snapshotsMax, self.pacing, self.residentBytes) = (snapshotsMax, pacing, residentBytes)
         snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         incoming = IncomingSnapshots(snapshots, identity.clusterID)
     }
@@ -100,10 +103,12 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     /// Saves the snapshot that an etcd sent inside its message as a file.
     ///
-    /// - Parameter v3: an etcd 3 has sent this database, too. Its file is removed.
+    /// - Parameters:
+    ///   - v3: an etcd 3 has sent this database, too. Its file is removed.
+    ///   - canContinue: see `DatabaseContents`.
     func importEtcdSnapshot(
         _ snapshot: Snapshot, v3: (database: IncomingDatabase<Disk>, release: EtcdRelease)? = nil,
-        createdAt: Int64, clusterTime: Int64
+        createdAt: Int64, clusterTime: Int64, while canContinue: () -> Bool = { true }
     ) throws -> ReceivedSnapshot {
         defer { v3?.database.abandon() }
         var image = try MainHeap.run(named: "kvd-build") {
@@ -114,7 +119,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         if let (database, release) = v3 {
             let storage = directory.storage
             let contents = try MainHeap.run(named: "kvd-build") {
-                try DatabaseContents(database.path, storage: storage)
+                try DatabaseContents(database.path, storage: storage, while: canContinue)
             }
             image.v3 = contents.view(after: image.index, release: release)
             database.abandon()

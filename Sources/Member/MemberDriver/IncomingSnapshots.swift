@@ -16,6 +16,8 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         var suspended: IncomingSnapshot<Disk>?
         /// The file of the last run is not verified yet.
         var isRecovering = true
+        /// The last snapshot did not fit into the memory.
+        var isPaused = false
         /// Durable, and waiting for the leader's message.
         var arrived: [ArrivedSnapshot] = []
         var arrivedDatabases: [IncomingDatabase<Disk>] = []
@@ -43,6 +45,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
     package enum Refusal: Error, CustomStringConvertible {
         case busy(SnapshotName)
         case recovering
+        case paused
         case gone(offset: Int)
         case file(SnapshotError)
 
@@ -52,6 +55,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
             case .recovering:
                 "a snapshot that arrived in part before a restart is being verified: send it "
                     + "again later"
+            case .paused: "the last snapshot did not fit into this member's memory limit"
             case .gone(let offset):
                 "the first \(offset) bytes of that snapshot are not here any more: send all of it"
             case .file(let error): "\(error)"
@@ -83,6 +87,8 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
 
     func setRoom(bytes: Int?) { state.withLock { $0.roomBytes = bytes } }
 
+    func setIsPaused(_ isPaused: Bool) { state.withLock { $0.isPaused = isPaused } }
+
     /// Recovers and verifies what the last run received in part.
     func recover() -> IncomingSnapshot<Disk>? {
         var found: IncomingSnapshot<Disk>?
@@ -112,6 +118,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
     ) throws(Refusal) -> IncomingSnapshot<Disk> {
         let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
         guard !state.withLock({ $0.isRecovering }) else { throw .recovering }
+        guard !state.withLock({ $0.isPaused }) else { throw .paused }
         let (isFree, suspended) = state.withLock { state in
             guard state.active[name] == nil else {
                 return (false, nil as IncomingSnapshot<Disk>?)

@@ -221,7 +221,9 @@ extension MemberDriver {
     }
 
     /// Passes the message to Raft when `job` has brought its state.
-    func importSnapshot(of message: Message, by job: @escaping SnapshotLoad) {
+    func importSnapshot(
+        of message: Message, by job: @escaping @Sendable () throws -> ReceivedSnapshot
+    ) {
         engine.snapshotSender = message.from
         importCount += 1
         files.urgency.hurry()
@@ -237,6 +239,9 @@ extension MemberDriver {
     private func imported(
         _ result: Result<ReceivedSnapshot, any Error>, _ message: Message, number: Int
     ) {
+        if case .failure(let error as OversizedSnapshot) = result {
+            return pauseSnapshots(after: error, number: number)
+        }
         // A later leader may have sent another one meanwhile.
         if number == importCount { engine.snapshotSender = .none }
         switch result {

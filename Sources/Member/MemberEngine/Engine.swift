@@ -702,7 +702,14 @@ extension Engine {
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
         state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
+        // A kvd that leads refuses growth in time, for a learner that has caught up.
+        let isUnprotected = state.sharesLog || !catchingUp.isDone(applied: appliedIndex)
+        memory.limitEntries(mayFallBehind: isUnprotected && membership[memberID] == nil)
+        raft.declinesEntries = memory.declinesEntries
     }
+
+    /// A leader's snapshot could not be loaded within the memory limit.
+    package func snapshotDidNotFit() { memory.snapshotLoaded(fits: false) }
 
     private func diskChanged(_ change: DiskHealth.Change?) {
         switch change {
@@ -818,6 +825,7 @@ extension Engine {
         if let old = state.collectGarbage() { effects.garbage.append(old) }
         (unapplied, hasDroppedSoundKeys) = ([], false)
         hashes.removeAll()
+        memory.snapshotLoaded(fits: true)
         proposals.snapshotInstalled()
         updateMembership()
         effects.peersChanged = true

@@ -37,9 +37,12 @@ package struct LoadedSnapshot: Sendable {
 
     /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
     ///
-    /// - Parameter progress: called with the size of each piece of the state that was read.
+    /// - Parameters:
+    ///   - progress: called with the size of each piece of the state that was read.
+    ///   - canContinue: asked before each block of kvd's file. The read throws if it returns false.
     package static func read<IO: FileStorage>(
-        _ path: String, storage: IO, progress: (Int) -> Void = { _ in }
+        _ path: String, storage: IO, progress: (Int) -> Void = { _ in },
+        while canContinue: () -> Bool = { true }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
         guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage) }
         let reader: SnapshotReader<IO>
@@ -48,8 +51,8 @@ package struct LoadedSnapshot: Sendable {
         }
         try checkName(path, reader.header)
         return LoadedSnapshot(
-            image: try StateImage.read(reader, progress: progress), header: reader.header,
-            fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
+            image: try StateImage.read(reader, progress: progress, while: canContinue),
+            header: reader.header, fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
     }
 
     private static func readEtcd(
@@ -131,13 +134,14 @@ extension StateImage {
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package static func read(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
-        progress: (Int) -> Void = { _ in }
+        progress: (Int) -> Void = { _ in }, while canContinue: () -> Bool = { true }
     ) throws(SnapshotLoadError) -> StateImage {
         let threadCount = StateLoad.threadCount(
             stateBytes: reader.stateBytes, processorCount: Processors.usableCount)
         let image = try MainHeap.run(named: "kvd-build") { () throws(SnapshotLoadError) in
             try StateLoad.run(
-                reader, sharing: earlier, threadCount: threadCount, progress: progress)
+                reader, sharing: earlier, threadCount: threadCount, progress: progress,
+                while: canContinue)
         }
         try check(image, reader.header, reader.path)
         return image

@@ -39,8 +39,18 @@ final class LogVerification<IO: FileStorage> {
     /// The thread may hold the log's lock, which the next verification needs.
     deinit { thread?.join() }
 
-    func finish() throws(WALError) -> WAL<IO>.Verified {
+    /// Waits for the result. Returns its error if the log does not contain the snapshot.
+    func missingSnapshot() -> WALError? {
+        let result = takeOutcome()
+        outcome.withLock { $0 = result }
+        guard case .failure(let error) = result, error.concernsOnlyTheSnapshot else { return nil }
+        return error
+    }
+
+    func finish() throws(WALError) -> WAL<IO>.Verified { try takeOutcome().get() }
+
+    private func takeOutcome() -> Outcome {
         thread.take()?.join()
-        return try (outcome.withLock { $0.take() } ?? verify()).get()
+        return outcome.withLock { $0.take() } ?? verify()
     }
 }

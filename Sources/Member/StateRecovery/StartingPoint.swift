@@ -26,10 +26,21 @@ struct StartingPoint<IO: FileStorage> {
     ) throws(RecoveryError) -> StartingPoint {
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         var passedOver: [SnapshotName] = []
+        // The member stopped while it took such a snapshot over from a leader, so an older one and
+        // the log are all that it ever acknowledged.
+        func passesOver(_ name: SnapshotName, _ verification: LogVerification<IO>) -> Bool {
+            guard let error = verification.missingSnapshot() else { return false }
+            options.logger.warning("snapshot \(name) is passed over: \(error.problem)")
+            passedOver.append(name)
+            return true
+        }
+        let mark = try? CommitMark.look(at: directory.markPath, storage: directory.storage)
         for name in names {
             let verification = LogVerification(
                 of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
                 snapshotBytes: fileBytes(of: name, snapshots), options.logger)
+            // A snapshot that this member never applied may not fit into its memory.
+            if name.index > mark?.values.commit ?? 0, passesOver(name, verification) { continue }
             let loaded: LoadedSnapshot
             do throws(SnapshotLoadError) { loaded = try snapshots.load(name) } catch {
                 guard case .damaged(let problem) = error else {
@@ -38,14 +49,9 @@ struct StartingPoint<IO: FileStorage> {
                 try onDamage(name, problem)
                 continue
             }
-            let verified: WAL<IO>.Verified
-            do throws(WALError) { verified = try verification.finish() } catch {
-                guard error.concernsOnlyTheSnapshot else { throw RecoveryError(error) }
-                // The member stopped while it took the snapshot over from a leader, so an older one
-                // and the log are all that it ever acknowledged.
-                options.logger.warning("snapshot \(name) is passed over: \(error.problem)")
-                passedOver.append(name)
-                continue
+            if passesOver(name, verification) { continue }
+            let verified = try RecoveryError.log { () throws(WALError) in
+                try verification.finish()
             }
             try checkCluster(loaded, name, verified.log, directory)
             options.logger.info(

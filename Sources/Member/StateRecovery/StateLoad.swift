@@ -33,10 +33,10 @@ struct StateLoad: ~Copyable {
         min(processorCount - 1, stateBytes / bytesPerThreadMin, threadCountMax)
     }
 
-    /// - Parameter progress: called with the size of each piece of the state that was read.
+    /// See `LoadedSnapshot.read` for the closures.
     static func run(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView?, threadCount: Int,
-        progress: (Int) -> Void
+        progress: (Int) -> Void, while canContinue: () -> Bool = { true }
     ) throws(SnapshotLoadError) -> StateImage {
         let pool = WorkerPool(named: "kvd-load", threadCount: threadCount)
         var load = StateLoad(reader, pool, sharing: earlier)
@@ -49,6 +49,7 @@ struct StateLoad: ~Copyable {
                 throw SnapshotLoadError(error)
             }
         } consume: { block throws(SnapshotLoadError) in
+            guard canContinue() else { throw .unreadable("\(reader.path) was not read to its end") }
             if let oldest = load.start(&block, of: reader.path) {
                 progress(try load.decode(oldest))
             }

@@ -34,7 +34,7 @@ final class RunningMember {
         (self.eventLoop, self.report, self.onStop) = (eventLoop, report, onStop)
         files = DriverFiles(
             start.directory, identity: start.identity, snapshotsMax: snapshotFilesMax,
-            pacing: workers.pacing)
+            pacing: workers.pacing, residentBytes: { ProcessMemory().residentBytes() })
         io = ServerIO(eventLoop: eventLoop, workers: workers, onStop: onStop)
         driver = MemberDriver(start, engine: engine, files: files, io: io)
         io.driver = driver

@@ -48,6 +48,14 @@ import Testing
         #expect(found.snapshot.index == 0 && found.log.lastIndex == 10)
     }
 
+    /// It may be too large for the member, which would then be killed at each start.
+    @Test func doesNotReadASnapshotThatIsNotInTheLog() throws {
+        let directory = try makeMember()
+        try writeSnapshot(20, term: 2, in: directory)
+        storage.inject(StorageFault(.read, on: "ksnap", .fail(5)))
+        #expect(try Recovery.start(directory, options).snapshot.index == 0)
+    }
+
     /// The snapshot got its name, but the sync of the directory failed. The next process sees it,
     /// and may write a log that depends on it (`--rejoin`).
     @Test func aListedSnapshotIsDurable() throws {

@@ -6,8 +6,9 @@ const reportSecondsMax = 15;
 /** The kinds of problems, the gravest first, as in `kvctl status`. */
 const kindsByWeight = [
   'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full', 'alarm-nospace',
-  'disk-stalled', 'no-leader', 'memory', 'snapshot', 'unreachable', 'little-space', 'little-memory',
-  'other', 'catching-up', 'not-started', 'slow-disk', 'lag', 'connections', 'clock', 'learner',
+  'disk-stalled', 'memory-too-small', 'no-leader', 'memory', 'snapshot', 'unreachable',
+  'little-space', 'little-memory', 'other', 'catching-up', 'not-started', 'slow-disk', 'lag',
+  'connections', 'clock', 'learner',
 ];
 
 const weight = ({ kind }) => kindsByWeight.indexOf(kindsByWeight.includes(kind) ? kind : 'other');

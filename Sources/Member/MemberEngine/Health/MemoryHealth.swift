@@ -14,12 +14,18 @@ import StateMachine
 ///
 /// Deleting a v3 key takes memory until a compaction. A store of many small keys therefore stops
 /// growing earlier: see `MemberState.reservedBytes`.
+///
+/// No report can stop the writes that are committed already, nor those of an etcd. A member that
+/// does not vote declines them at the level `.exhausted`. It falls behind, and stops no writes.
 package struct MemoryHealth {
     /// nil if this member has no limit.
     package private(set) var use: MemoryUse?
     package private(set) var level = MemoryLevel.ample
     /// The part of the store's reserve that counts as used.
     package private(set) var reservedBytes = 0
+    package private(set) var declinesEntries = false
+    /// The leader's snapshots that did not fit, since the last one that did.
+    package private(set) var oversizedSnapshotCount = 0
     private var room: MemoryRoom
     /// The other members that are full.
     private var reports: [MemberID: (level: MemoryLevel, at: Int64)] = [:]
@@ -44,6 +50,9 @@ package struct MemoryHealth {
     }
 
     package var isFull: Bool { level >= .full }
+
+    /// Whether the cluster's state is too large for this member, which therefore stays behind.
+    package var isTooSmall: Bool { declinesEntries || oversizedSnapshotCount > 0 }
 
     /// The other members for whose sake this one refuses writes.
     package var fullMembers: [MemberID] { reports.keys.sorted() }
@@ -110,6 +119,22 @@ package struct MemoryHealth {
         return min(historyBytesMax, max(use.limitBytes / 128, room / 2))
     }
 
+    /// Decides on `declinesEntries` after a measurement.
+    mutating func limitEntries(mayFallBehind: Bool) {
+        let declined = exchange(&declinesEntries, with: mayFallBehind && level == .exhausted)
+        guard declinesEntries != declined else { return }
+        guard declinesEntries else { return log.notice("this member takes entries again") }
+        log.error(
+            """
+            the cluster's keys do not fit into the memory limit: this member takes no more \
+            entries, and falls behind. Raise its limit
+            """)
+    }
+
+    mutating func snapshotLoaded(fits: Bool) {
+        oversizedSnapshotCount = fits ? 0 : oversizedSnapshotCount + 1
+    }
+
     private func writeChange(to new: MemoryLevel) {
         let reserve = reservedBytes > 0 ? ", \(reservedBytes >> 20) MB kept for deletions" : ""
         let figures = use.map { " (\($0.summary)\(reserve))" } ?? ""
@@ -144,7 +169,7 @@ package struct MemoryHealth {
             let report: (member: MemberID, level: MemoryLevel)? =
                 switch messages[i].kind {
                 case .heartbeat: worst(except: messages[i].to)
-                case .heartbeatResponse where isFull: (member, level)
+                case .heartbeatResponse where isFull && !declinesEntries: (member, level)
                 default: nil
                 }
             guard let report, isKvd(messages[i].to) else { continue }

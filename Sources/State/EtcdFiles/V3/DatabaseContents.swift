@@ -16,6 +16,8 @@ package struct DatabaseContents: Sendable {
     package private(set) var fileBytes = 0
     package private(set) var downgradeTarget: SemanticVersion?
 
+    private static let stepBytes = 256 << 10
+
     /// Whether the file at `path` is meant to be a database, even if it is damaged.
     package static func recognizes(_ path: String, storage: some FileStorage) -> Bool {
         (try? storage.open(path, for: .reading)).map { BoltFile.recognizes($0) } ?? false
@@ -23,10 +25,13 @@ package struct DatabaseContents: Sendable {
 
     /// Reads the file as a stream. A file without bytes is an empty database, as for etcd.
     ///
-    /// - Parameter progress: is called with the bytes of the records that were read so far, and
-    ///   with an upper bound of them.
+    /// - Parameters:
+    ///   - progress: is called with the bytes of the records that were read so far, and with an
+    ///     upper bound of them.
+    ///   - canContinue: is asked every `stepBytes`. The read throws `.stopped` if it returns false.
     package init(
-        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void = { _, _ in }
+        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void = { _, _ in },
+        while canContinue: () -> Bool = { true }
     ) throws(EtcdDatabaseError) {
         let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in
             let file = try storage.open(path, for: .reading)
@@ -35,13 +40,14 @@ package struct DatabaseContents: Sendable {
         guard sizeBytes > 0 else { return }
         let hasChecksum = try Self.verifyChecksum(of: file, sizeBytes: sizeBytes)
         self = try BoltFile.readConsistently(file) { database throws(EtcdDatabaseError) in
-            try DatabaseContents(database, progress)
+            try DatabaseContents(database, progress, canContinue)
         }
         (self.hasChecksum, fileBytes) = (hasChecksum, sizeBytes)
     }
 
     private init(
-        _ database: BoltFile<some StorageFile>, _ progress: (Int, Int) -> Void
+        _ database: BoltFile<some StorageFile>, _ progress: (Int, Int) -> Void,
+        _ canContinue: () -> Bool
     ) throws(EtcdDatabaseError) {
         let settings = try DatabaseSettings(database)
         consistentIndex = settings.consistentIndex
@@ -66,7 +72,7 @@ package struct DatabaseContents: Sendable {
             builder.add(Lease(id: lease.id, ttl: lease.ttl, remainingTTL: lease.remainingTTL))
         }
         for alarm in alarms { builder.add(alarm) }
-        try Self.addRecords(of: database, to: &builder, progress)
+        try Self.addRecords(of: database, to: &builder, progress, canContinue)
         do { keys = try builder.finish(revision: builder.leastRevision) } catch {
             throw database.damage("\(error)")
         }
@@ -74,15 +80,19 @@ package struct DatabaseContents: Sendable {
 
     private static func addRecords(
         of database: BoltFile<some StorageFile>, to builder: inout RevisionBuilder,
-        _ progress: (Int, Int) -> Void
+        _ progress: (Int, Int) -> Void, _ canContinue: () -> Bool
     ) throws(EtcdDatabaseError) {
-        var (last, readBytes) = (Int64(0), 0)
+        var (last, readBytes, askedBytes) = (Int64(0), 0, 0)
         try database.forEach(in: DatabaseFormat.keys) { key, value throws(EtcdDatabaseError) in
             guard let revision = StoredRevision.decode(key), let kv = try? KeyValue.decode(value)
             else { throw database.damage("the record after revision \(last) is unreadable") }
             last = revision.main
             readBytes += BoltFormat.elementBytes + key.count + value.count
             progress(readBytes, database.usedBytes)
+            if readBytes - askedBytes >= stepBytes {
+                guard canContinue() else { throw .stopped }
+                askedBytes = readBytes
+            }
             // `etcdutl snapshot restore --bump-revision` leaves an empty record.
             guard !kv.keyBounds.isEmpty || value.isEmpty else {
                 throw database.damage("the record of revision \(last) has no key")

@@ -6,6 +6,8 @@ package enum EtcdDatabaseError: Error, CustomStringConvertible {
     case damaged(file: String, String)
     /// A running etcd has changed the file during each attempt.
     case changing(file: String)
+    /// The caller has ended the read.
+    case stopped
 
     package var description: String {
         switch self {
@@ -14,6 +16,7 @@ package enum EtcdDatabaseError: Error, CustomStringConvertible {
         case .changing(let file):
             "\(file) changes faster than it can be read. Stop etcd, or take a copy with "
                 + "`etcdctl snapshot save`"
+        case .stopped: "the database was not read to its end"
         }
     }
 
