@@ -1,3 +1,4 @@
+import Foundation
 import ProcessSupport
 import TestSupport
 import TestTraits
@@ -30,5 +31,22 @@ import Testing
         try writeAll(to: cluster)
         let growth = try Footprint(of: id).peakResidentBytes - loaded
         #expect(growth < Self.keyCount * Self.valueBytes / 2)
+    }
+
+    @Test func anotherThreadMapsThePagesOfAGrowingStore() throws {
+        let cluster = try KvdCluster(size: 1).started()
+        let tasks = "/proc/\(try #require(cluster.members[0]).processID)/task"
+        /// Returns nil if there is no such thread.
+        func faultCount() throws -> Int? {
+            let stats = try FileManager.default.contentsOfDirectory(atPath: tasks).compactMap {
+                try? String(contentsOfFile: "\(tasks)/\($0)/stat", encoding: .utf8)
+            }
+            return stats.first { $0.contains("(kvd-pages)") }
+                .flatMap { Int($0.split(separator: " ")[9]) }
+        }
+        #expect(try faultCount() == nil)
+        try writeAll(to: cluster)
+        // It begins after half of the values, and may lose some pages to the engine.
+        #expect(try faultCount() ?? 0 > Self.keyCount * Self.valueBytes / 4096 / 8)
     }
 }

@@ -6,6 +6,7 @@
 ///     SleepingLock                  a lock with a condition to wait for
 ///     Heap, HeapTrimPolicy          free memory of malloc, and when to return it
 ///     MainHeap                      the heap that holds the keys, and threads that use it
+///     HeapPrefaulter                maps the pages of a growing heap on another thread
 ///     ControlGroup, Processors      the limits of a container
 ///     MemoryMeter                   the memory in use, against a limit
 ///     SplitMix64                    random numbers from a seed

@@ -34,6 +34,7 @@ final class ServerIO: MemberIO {
     let statistics = SnapshotStatistics()
     let turnTimes = TurnTimes()
     private var polling = SyncPolling()
+    private var growth = GrowthPrefaulter()
     private let eventLoop: any EventLoop
     private let workers: SnapshotWorkers
     private let onStop: @Sendable (StopReason) -> Void
@@ -76,6 +77,7 @@ final class ServerIO: MemberIO {
     func write(_ batch: LogBatch) {
         parts?.writer.submit(batch)
         polling.submitted(entryCount: batch.entries.count)
+        growth.expect(batch.entries, memory: driver?.engine.memory.use)
     }
 
     func releaseLog(through index: UInt64) {

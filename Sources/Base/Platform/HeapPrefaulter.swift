@@ -1,5 +1,4 @@
 import Glibc
-import Platform
 import Synchronization
 
 /// Maps the pages that the heap will grow into, on the threads of a pool. Page faults take up to
@@ -8,10 +7,10 @@ import Synchronization
 ///
 /// It finds the pages by allocating a block and freeing it at once, because malloc serves the next
 /// requests from there. Mapping changes no bytes, so a wrong guess only wastes time.
-final class HeapPrefaulter {
+package final class HeapPrefaulter {
     private final class Jobs: Sendable { let count = Atomic(0) }
 
-    private static let inputBytesMin = 32 << 20
+    package static let inputBytesMin = 32 << 20
     private static let aheadBytes = 4 << 20
     /// The heap cannot grow during a call, so the calls are short.
     private static let stepBytes = 256 << 10
@@ -27,18 +26,22 @@ final class HeapPrefaulter {
     private var isFirstCall = true
 
     /// Returns nil if the input is too small to gain anything.
-    init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
+    package init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
         guard inputBytes >= Self.inputBytesMin else { return nil }
         self.pool = pool()
     }
 
     /// Must be called on the thread that allocates, at least once for each MB.
-    func advance() {
+    ///
+    /// - Parameter fillsHoles: whether to map free memory within the heap, too. That would undo
+    ///   `Heap.trim` in a process that allocates elsewhere.
+    package func advance(fillsHoles: Bool = true) {
         guard let block = malloc(Self.aheadBytes) else { return }
         let address = Int(bitPattern: block) & ~(Int(getpagesize()) - 1)
         free(block)
         // malloc maps the first block of this size apart from its heap.
         if exchange(&isFirstCall, with: false) { return }
+        guard fillsHoles || Int(bitPattern: sbrk(0)) - address < 2 * Self.aheadBytes else { return }
         var next = mapped.contains(address) ? mapped.upperBound : address
         while next + Self.stepBytes <= address + Self.aheadBytes, startJob(at: next) {
             next += Self.stepBytes
