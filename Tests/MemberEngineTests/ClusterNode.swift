@@ -178,10 +178,11 @@ final class ClusterNode {
 
     // MARK: Peers
 
-    func meet(_ member: MemberID, isKvd: Bool) {
+    func meet(_ member: MemberID, isKvd: Bool, takesFiles: Bool) {
         guard kinds.updateValue(isKvd, forKey: member) != isKvd else { return }
         driver?.learnt(
-            PeerAbilities(isKvd: isKvd, takesSnapshotFiles: isKvd, ordersProposals: isKvd),
+            PeerAbilities(
+                isKvd: isKvd, takesSnapshotFiles: isKvd && takesFiles, ordersProposals: isKvd),
             of: member)
     }
 

@@ -29,6 +29,8 @@ final class EngineCluster {
     var paused: Set<Int> = []
     /// If false, the test itself reports whether a snapshot was saved.
     var keepsSnapshots = true
+    /// If false, members that meet from now on send snapshots in etcd's form.
+    var sendsFiles = true
     /// Members whose disk does not finish any write.
     var stalledDisks: Set<Int> = []
     /// Leaders answer like older kvds, which do not tell their time.
@@ -156,7 +158,8 @@ final class EngineCluster {
     private func introduce(_ i: Int) {
         let isKvd = etcds.map { !$0.ids.contains(ids[i]) } ?? true
         for id in ids where id != ids[i] {
-            members[i].meet(id, isKvd: isKvd && !(etcds?.ids.contains(id) ?? false))
+            members[i].meet(
+                id, isKvd: isKvd && !(etcds?.ids.contains(id) ?? false), takesFiles: sendsFiles)
         }
     }
 

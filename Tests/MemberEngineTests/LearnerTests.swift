@@ -96,6 +96,24 @@ import Testing
         #expect(cluster.tick(until: { cluster[0].membership.ids.contains(id) }))
     }
 
+    /// As a leader it would otherwise go by its wall clock, and could let keys expire early.
+    @Test(arguments: [true, false])
+    func aSnapshotBringsTheTimeOfTheCluster(asFile: Bool) throws {
+        let (cluster, _) = try EngineCluster.started(size: 1) {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes, $0.trimLogBytes) = (5, 1, 1)
+        }
+        cluster.sendsFiles = asFile
+        let added = add(MemberID(2), "http://new:1", on: 0, cluster)
+        try #require(cluster.tick(until: { cluster.effect(added, on: 0) != nil }))
+        for _ in 0..<30 { _ = writes(cluster, on: 0) }
+        _ = cluster.join()
+        cluster.isDelayed = { [new = cluster.members[1]] in
+            $0.kind == .append && new.installedCount > 0
+        }
+        try #require(cluster.tick(until: { cluster.members[1].installedCount > 0 }))
+        #expect(cluster[1].state.clock.synced != nil)
+    }
+
     @Test(arguments: [true, false])
     func itIsKnownAfterARestart(fromSnapshot: Bool) throws {
         let (cluster, leader) = try started(size: 3, snapshotEvery: fromSnapshot ? 5 : 10_000)

@@ -8,7 +8,7 @@
 ///     heartbeat           memory level                             the member at that level
 ///     heartbeatResponse   memory level              wall time      the member at that level
 ///     voteResponse                                  wall time
-///     snapshot                                                     1 if it is only a state
+///     snapshot                                      state's time   1 if it is only a state
 extension Message {
     /// What a read index asks for.
     package enum ReadPurpose: UInt64, Sendable {
@@ -61,12 +61,13 @@ extension Message {
         }
     }
 
-    /// The time that a response tells, in Unix nanoseconds, or 0 if it tells none.
+    /// The time that a response or a snapshot tells, in Unix nanoseconds, or 0 if it tells none.
     package var toldTime: Int64 {
         get { Int64(bitPattern: commit) }
         set {
             assert(
-                kind == .readIndexResponse || kind == .heartbeatResponse || kind == .voteResponse,
+                kind == .readIndexResponse || kind == .heartbeatResponse || kind == .voteResponse
+                    || kind == .snapshot,
                 "Raft needs `commit` in the other kinds")
             commit = UInt64(bitPattern: newValue)
         }

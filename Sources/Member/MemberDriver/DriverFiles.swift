@@ -88,7 +88,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         guard let file = newest(indexMin: indexMin) else { return nil }
         guard !asFile else { return .file(file) }
         guard let loaded = try? snapshots.load(file.name) else { return nil }
-        return .data(EtcdSnapshot.encodeStore(loaded.image), file.metadata)
+        let image = loaded.image
+        return .data(EtcdSnapshot.encodeStore(image), file.metadata, clusterTime: image.clusterTime)
     }
 
     private func newest(indexMin: UInt64) -> OpenSnapshot<Disk>? {
@@ -181,12 +182,12 @@ package struct SavedSnapshot: Sendable {
 enum OutgoingSnapshot<Disk: FileStorage>: Sendable {
     case file(OpenSnapshot<Disk>)
     /// For an etcd 2.x: etcd's JSON, sent inside the message.
-    case data([UInt8], SnapshotMetadata)
+    case data([UInt8], SnapshotMetadata, clusterTime: Int64)
 
     var metadata: SnapshotMetadata {
         switch self {
         case .file(let file): file.metadata
-        case .data(_, let metadata): metadata
+        case .data(_, let metadata, _): metadata
         }
     }
 }

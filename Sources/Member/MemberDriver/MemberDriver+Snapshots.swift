@@ -147,7 +147,8 @@ extension MemberDriver {
         case .file(let file):
             offers[wanted.member] = SnapshotOffer(file: file, failures: failures)
             io.send(file, with: message)
-        case .data(let data, _):
+        case .data(let data, _, let clusterTime):
+            message.toldTime = clusterTime
             message.snapshot?.data = data
             io.send([message])
         }
@@ -213,8 +214,9 @@ extension MemberDriver {
         guard engine.snapshotSender != message.from else { return }
         guard !engine.state.sharesLog else { return drop(message) }
         let (files, createdAt) = (files, io.clocks.wall)
-        // An etcd's snapshot has no time. This member's last SYNC is not later than the snapshot's.
-        let clusterTime = engine.state.clock.synced ?? 0
+        // etcd's form has no time, so a kvd tells it in the message. A new member would otherwise
+        // lead by its wall clock. This member's last SYNC is not later than the snapshot's.
+        let clusterTime = max(message.toldTime, engine.state.clock.synced ?? 0)
         importSnapshot(of: message) {
             try files.importEtcdSnapshot(snapshot, createdAt: createdAt, clusterTime: clusterTime)
         }
