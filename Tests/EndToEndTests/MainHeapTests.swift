@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test func anotherThreadMapsThePagesOfAGrowingStore() throws {
-        let cluster = try KvdCluster(size: 1).started()
+        let cluster = try KvdCluster(size: 1, extra: ["--client-threads=2"]).started()
         let tasks = "/proc/\(try #require(cluster.members[0]).processID)/task"
         /// Returns nil if there is no such thread.
         func faultCount() throws -> Int? {

@@ -77,6 +77,8 @@ final class ServerIO: MemberIO {
     func write(_ batch: LogBatch) {
         parts?.writer.submit(batch)
         polling.submitted(entryCount: batch.entries.count)
+        // Without client threads, no processor is free for a further thread.
+        guard parts?.clients.hasClientThreads == true else { return }
         growth.expect(batch.entries, memory: driver?.engine.memory.use)
     }
 
