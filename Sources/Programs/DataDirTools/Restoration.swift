@@ -16,8 +16,8 @@ package import StorageIO
 ///                                            log: ids, snapshot record, hard state
 ///
 /// Index and term continue from the source. The ids are those of a first start with these flags, so
-/// members of the old cluster cannot join the new one. The snapshot is written first: an incomplete
-/// dir has no log, and kvd refuses to start from it.
+/// they can be the old cluster's. The new `ClusterHistory` keeps its members out. The snapshot is
+/// written first: an incomplete dir has no log, and kvd refuses to start from it.
 package struct Restoration {
     /// A snapshot file of kvd or etcd, a member's dir, or an archive.
     package var source = ""
@@ -37,6 +37,7 @@ package struct Restoration {
     package var dropsV3 = false
     /// Unix nanoseconds. Times to live go on from here if the source does not tell its wall time.
     package var now = WallClock.unixNanoseconds
+    var origin = ClusterHistory.Origin.restored
 
     package init() {}
 
@@ -67,6 +68,8 @@ package struct Restoration {
         let (members, own) = try newMembers()
         var image = try Self.image(of: state, with: members)
         image.v3 = try v3(of: image.v3)
+        image.history = state.forkHistory(origin)
+        (image.history.startHash, image.history.founders) = (image.contentHash, members.map(\.id))
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)

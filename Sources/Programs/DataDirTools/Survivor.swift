@@ -93,7 +93,7 @@ package struct Survivor {
         (restoration.source, restoration.walDirectory) = (dataDirectory, wal)
         (restoration.target, restoration.name) = (new, own.name)
         restoration.initialCluster = own.peerURLs.map { "\(own.name)=\($0)" }.joined(separator: ",")
-        restoration.token = "recovered-\(now)"
+        (restoration.token, restoration.origin) = ("recovered-\(now)", .recovered)
         restoration.revisionBump = state.v3.isOn ? revisionBump : 0
         _ = try restoration.write(state, storage, Progress(nil))
         try DumpError.catching { () throws(StorageError) in

@@ -47,7 +47,7 @@ extension ClusterID {
 
 extension UInt64 {
     /// Parses hex digits only. Swift's own parser also accepts a sign.
-    fileprivate init?(hexDigits text: some StringProtocol) {
+    init?(hexDigits text: some StringProtocol) {
         let hasSign = text.utf8.first.map { $0 == UInt8(ascii: "+") || $0 == UInt8(ascii: "-") }
         guard hasSign == false, let value = UInt64(text, radix: 16) else { return nil }
         self = value

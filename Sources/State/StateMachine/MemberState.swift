@@ -18,6 +18,8 @@ package final class MemberState {
     package private(set) var appliedIndex: UInt64 = 0
     package private(set) var appliedTerm: UInt64 = 0
     package var clock = ClusterClock()
+    /// It is no part of `contentHash`, because an etcd or an earlier kvd does not keep it.
+    package var history = ClusterHistory.inherited
     package var logOrigin: LogOrigin?
     package var etcdReplay: EtcdReplay
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
@@ -220,6 +222,7 @@ package final class MemberState {
         }
         isWithinEntry = !v2Store.expire(upTo: view.time, budget: &removalBudget)
         guard !isWithinEntry else { return .unfinished }
+        if let named = view.namedHistory { history.learn(named) }
         let time = view.leaderTime
         let stamp = WallStamp(view) ?? logOrigin?.stamp(ofSync: time, at: appliedIndex + 1)
         clock.applied(syncTime: time, stamp: stamp, term: term, monotonic: monotonic)
@@ -417,6 +420,12 @@ package final class MemberState {
         }
     }
 
+    /// Returns the history that leaves this state's at its last applied entry.
+    package func forkHistory(_ origin: ClusterHistory.Origin) -> ClusterHistory {
+        history.child(
+            origin, index: appliedIndex, revision: UInt64(clamping: v3.view.keys.revision))
+    }
+
     // MARK: Snapshots
 
     /// Returns an immutable copy of the state in O(1). While `isWithinEntry`, it can lack keys
@@ -426,7 +435,7 @@ package final class MemberState {
         return StateImage(
             store: v2Store.image, term: appliedTerm, index: appliedIndex,
             confState: confState ?? ConfState(members: membership.ids),
-            clusterTime: clock.synced ?? 0, v3: v3.view)
+            clusterTime: clock.synced ?? 0, v3: v3.view, history: history)
     }
 
     /// Gives up the clients' keys, to make room for a snapshot. Members, users and watches stay.
@@ -449,6 +458,7 @@ package final class MemberState {
         isV2Used = isV2Used || v2Store.hasTracesOfClients
         let release = etcdRelease
         v3.restore(image.v3)
+        history.learn(image.history)
         if let release, v3.awaitsAdoption { shareLog(with: release) }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)

@@ -1,3 +1,4 @@
+package import Cluster
 package import RaftModel
 
 /// A SYNC that is a step of a large expiry has two times. etcd and kvds before 0.3 read only the
@@ -10,6 +11,12 @@ extension RequestView {
     package var leaderTime: Int64 {
         // A `HashReport` has a path, and uses `previousIndex` itself.
         previousIndex == 0 || !path.isEmpty ? time : Int64(bitPattern: previousIndex)
+    }
+
+    /// The history that this SYNC names, in its value. etcd and kvds up to 0.4.0 ignore it.
+    package var namedHistory: ClusterHistory? {
+        guard method == .sync, path.isEmpty, !value.isEmpty else { return nil }
+        return ClusterHistory(text: String(decoding: value, as: UTF8.self))
     }
 
     /// Turns a complete SYNC into a step that removes the keys up to `end` only.

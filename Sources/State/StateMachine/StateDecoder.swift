@@ -1,3 +1,4 @@
+import Cluster
 package import Platform
 import V2Store
 package import RaftModel
@@ -21,6 +22,7 @@ package struct StateDecoder: ~Copyable {
     private var v3Comparison: V3Comparison?
     private let earlierV3: V3View?
     private var statistics = StoreStatistics()
+    private var history = ClusterHistory.inherited
     private var storeIndex: UInt64 = 0
     private var counted: (nodes: UInt64, events: UInt64) = (0, 0)
     private var announced: (nodes: UInt64, events: UInt64) = (0, 0)
@@ -284,6 +286,8 @@ package struct StateDecoder: ~Copyable {
         for _ in 0..<min(count, 1000) { numbers.append(reader.varint()) }
         guard reader.isFine else { return }
         statistics = StoreStatistics(counters: numbers)
+        let rest = Array(numbers.dropFirst(StateFormat.counterCount))
+        history = ClusterHistory(numbers: rest) ?? .inherited
         stage = .end
     }
 
@@ -301,12 +305,13 @@ package struct StateDecoder: ~Copyable {
     ) throws(StateError) -> StateImage {
         try checkEnd()
         let (offset, storeIndex, statistics, v3) = (offset, storeIndex, statistics, v3)
+        let history = history
         let builder = takeBuilder()
         do throws(StoreImageError) {
             let store = try builder.finish(currentIndex: storeIndex, statistics: statistics)
             return StateImage(
                 store: store, term: term, index: index, confState: confState,
-                clusterTime: clusterTime, v3: v3)
+                clusterTime: clusterTime, v3: v3, history: history)
         } catch {
             throw StateError(code: .store(error), offsetBytes: offset)
         }

@@ -1,3 +1,4 @@
+import Cluster
 import V2Store
 
 /// Encodes a state piece by piece, in constant memory. Works on any thread. See `StateFormat`.
@@ -159,7 +160,9 @@ package struct StateEncoder: ~Copyable {
     private mutating func writeEnd() {
         writeDropped()
         bytes.byte(StateFormat.Part.statistics.rawValue)
-        let numbers = image.store.statistics.counters
+        var numbers = image.store.statistics.counters
+        assert(numbers.count == StateFormat.counterCount, "the history follows them")
+        if image.history != .inherited { numbers += image.history.numbers }
         bytes.varint(UInt64(numbers.count))
         for number in numbers { bytes.varint(number) }
         bytes.byte(StateFormat.Part.end.rawValue)

@@ -9,9 +9,12 @@ import V3Store
 ///     3 close                                                  `/` is open at the start
 ///     4 tree ends
 ///     5 event       action flags index timeBase key  node  previous          oldest first
-///     6 statistics  count, numbers
+///     6 statistics  count, numbers                             15 counters, then the history
 ///     7 end         store index, nodes, events                 nothing follows
 ///     8 dropped     unknown through, depths, and for each: floor, count, keys    after the events
+///
+/// The history has the form of `ClusterHistory.numbers`. It is missing if nothing is known about
+/// it. A kvd up to 0.4.0 skips it as counters that it does not know.
 ///
 /// `dropped` is the `DroppedEventIndex`: the keys of events that the history no longer has. A floor
 /// and a key consist of three numbers: the index of the last event at or below it, and the
@@ -48,6 +51,7 @@ enum StateFormat {
     static let magic = Array("kvdstate\u{1}".utf8)
     /// The maximal size of a name, key or value.
     static let bytesMax = 1 << 30
+    static let counterCount = 15
 
     enum Part: UInt8 {
         case file = 1

@@ -1,3 +1,4 @@
+package import Cluster
 package import V2Store
 package import RaftModel
 internal import V3Store
@@ -13,12 +14,13 @@ package struct StateImage: Sendable {
     package var confState: ConfState
     /// The time of the last applied SYNC in Unix nanoseconds, or 0 if there was none.
     package var clusterTime: Int64
+    package var history: ClusterHistory
 
     package init(
         store: StoreImage, term: UInt64, index: UInt64, confState: ConfState, clusterTime: Int64,
-        v3: V3View = .off
+        v3: V3View = .off, history: ClusterHistory = .inherited
     ) {
-        (self.store, self.v3) = (store, v3)
+        (self.store, self.v3, self.history) = (store, v3, history)
         (self.term, self.index) = (term, index)
         (self.confState, self.clusterTime) = (confState, clusterTime)
     }

@@ -39,10 +39,10 @@ package struct StoreStatistics: Equatable, Sendable {
         "compareAndSwapFail", "compareAndDeleteSuccess", "compareAndDeleteFail", "expireCount",
     ]
 
-    /// The values for a snapshot. New counters must be added at the end.
+    /// The values for a snapshot, whose format fixes their number.
     package var counters: [UInt64] { Self.keyPaths.map { self[keyPath: $0] } }
 
-    /// Restores the values of a snapshot. Ignores counters that a later version added, and limits
+    /// Restores the values of a snapshot. Ignores further numbers, and limits
     /// values so that counting cannot overflow.
     package init(counters: [UInt64]) {
         for (path, value) in zip(Self.keyPaths, counters) {

@@ -34,11 +34,11 @@ struct ExpirySteps {
     ) -> ClusterCommand {
         // A step grows by the writes since the last one, so that expiry keeps up at any rate.
         let writeCount = last.take().map { $0.term == term ? index - min(index, $0.index + 1) : 0 }
-        guard case .sync(let time, let stamp, _) = sync,
+        guard case .sync(let time, let stamp, _, let naming) = sync,
             !olderKvds.contains(where: { state.membership.enrolled($0) != nil }),
             let end = state.expiryStepEnd(count: keyCount + Int(writeCount ?? 0), at: time)
         else { return sync }
         last = (index, term)
-        return .sync(time: time, stamp, stepEnd: end)
+        return .sync(time: time, stamp, stepEnd: end, naming: naming)
     }
 }

@@ -8,8 +8,8 @@ import V3Store
 /// Each but `v3` and `announce` is a request of the v2 API, so that an etcd 2.3 can apply it.
 package enum ClusterCommand {
     /// Carries the leader's time, by which keys expire. With a `stepEnd`, they expire only up to
-    /// that earlier time.
-    case sync(time: Int64, WallStamp, stepEnd: Int64? = nil)
+    /// that earlier time. It can also name the history.
+    case sync(time: Int64, WallStamp, stepEnd: Int64? = nil, naming: ClusterHistory? = nil)
     case publish(MemberID, MemberAttributes)
     case setVersion(SemanticVersion)
     /// Adds or updates a learner, unless another change of it comes first.
@@ -31,7 +31,7 @@ package enum ClusterCommand {
         return request.withView { view in
             var view = view
             view.id = id
-            if case .sync(let time, let stamp, let stepEnd) = self {
+            if case .sync(let time, let stamp, let stepEnd, _) = self {
                 view.time = time
                 stamp.write(into: &view)
                 if let stepEnd { view.limitExpiry(to: stepEnd) }
@@ -42,7 +42,8 @@ package enum ClusterCommand {
 
     private var request: Request {
         switch self {
-        case .sync: return Request(method: .sync, path: [])
+        case .sync(_, _, _, let history):
+            return Request(method: .sync, path: [], value: Array((history?.text ?? "").utf8))
         case .publish(let member, let attributes):
             return Self.put(StorePath.attributes(member), MemberJSON.attributes(attributes))
         case .setVersion(let version):

@@ -1,0 +1,148 @@
+package import RaftModel
+
+/// One line of a cluster's states, like a timeline of PostgreSQL. Ids follow from the flags, so a
+/// restored cluster can repeat the ids, indices and revisions of its source. Its history differs.
+///
+///     new ──────────┬────────────▶
+///                   └─ restored ───────┬──▶
+///                                      └─ forced ──▶
+///
+/// Members that begin a history cannot agree on a random name before they meet. So a history begins
+/// without one, and its leader names it through the log.
+package struct ClusterHistory: Equatable, Sendable {
+    package struct Name: Hashable, Comparable, Sendable, CustomStringConvertible {
+        package let rawValue: UInt64
+
+        /// Returns nil for 0, which the formats use for no name.
+        package init?(_ rawValue: UInt64) {
+            guard rawValue != 0 else { return nil }
+            self.rawValue = rawValue
+        }
+
+        package init?(hex: some StringProtocol) { self.init(UInt64(hexDigits: hex) ?? 0) }
+
+        package static func < (a: Name, b: Name) -> Bool { a.rawValue < b.rawValue }
+
+        /// 16 hex digits.
+        package var description: String {
+            let digits = String(rawValue, radix: 16)
+            return String(repeating: "0", count: 16 - digits.count) + digits
+        }
+    }
+
+    package enum Origin: UInt64, Sendable {
+        /// An etcd or an earlier kvd began it, and left no record.
+        case inherited
+        case new
+        case restored
+        case recovered
+        /// By `--force-new-cluster`.
+        case forced
+    }
+
+    /// Where a history has left its parent. All is 0 or nil for one that is new or inherited.
+    package struct Fork: Equatable, Sendable {
+        /// nil if the source had no name, as a snapshot in etcd's format.
+        package var parent: Name?
+        /// The last entry that both have, and the v3 revision after it, before any raise.
+        package var index: UInt64
+        package var revision: UInt64
+
+        package init(parent: Name? = nil, index: UInt64 = 0, revision: UInt64 = 0) {
+            (self.parent, self.index, self.revision) = (parent, index, revision)
+        }
+    }
+
+    /// nil until a leader has named it, and while the log is shared with an etcd.
+    package var name: Name?
+    package var origin: Origin
+    package var fork = Fork()
+    /// The number of known ancestors.
+    package var generation: UInt64 = 0
+    /// The content hash of a restore's result. Members restored from one point have the same.
+    package var startHash: UInt64 = 0
+    /// The first members, if they all know names, because this version restored their dirs.
+    package var founders: [MemberID] = []
+
+    package static let inherited = ClusterHistory(origin: .inherited)
+
+    package init(origin: Origin) { self.origin = origin }
+
+    /// Returns the history that leaves this one after the entry `index`.
+    package func child(_ origin: Origin, index: UInt64, revision: UInt64) -> ClusterHistory {
+        var child = ClusterHistory(origin: origin)
+        child.fork = Fork(parent: name, index: index, revision: revision)
+        child.generation = generation &+ 1
+        return child
+    }
+
+    /// Takes what the log, a snapshot or a peer says about this member's history. The first name
+    /// stays. Only a forced cluster continues the log of its parent, which names both.
+    package mutating func learn(_ other: ClusterHistory) {
+        let isChild = other.origin == .forced && other.generation > generation
+        let isAncestor = origin == .forced && other.generation < generation
+        let addsName = name == nil && other.name != nil && !isAncestor
+        if isChild || addsName || self == .inherited { self = other }
+    }
+}
+
+// MARK: - Formats
+
+extension ClusterHistory {
+    private static let foundersMax = 256
+
+    /// The form in snapshots and, as `text`, in entries, notes and headers. Readers ignore further
+    /// numbers.
+    ///
+    ///     name  origin  parent  index  revision  generation  startHash  n  n × founder
+    package var numbers: [UInt64] {
+        let listed = founders.prefix(Self.foundersMax).map(\.rawValue)
+        return [
+            name?.rawValue ?? 0, origin.rawValue, fork.parent?.rawValue ?? 0, fork.index,
+            fork.revision, generation, startHash, UInt64(listed.count),
+        ] + listed
+    }
+
+    package init?(numbers: [UInt64]) {
+        guard numbers.count >= 8, let origin = Origin(rawValue: numbers[1]),
+            numbers[7] <= min(numbers.count - 8, Self.foundersMax)
+        else { return nil }
+        self.init(origin: origin)
+        (name, generation, startHash) = (Name(numbers[0]), numbers[5], numbers[6])
+        fork = Fork(parent: Name(numbers[2]), index: numbers[3], revision: numbers[4])
+        founders = numbers[8...].prefix(Int(numbers[7])).map { MemberID($0) }
+    }
+
+    /// The `numbers` in hex, separated by dots.
+    package var text: String { numbers.dottedHex }
+
+    package init?(text: some StringProtocol) { self.init(numbers: .init(dottedHex: text) ?? []) }
+}
+
+extension ClusterHistory: CustomStringConvertible {
+    /// For an operator: `history 1f… (restored from 9c… at index 12, revision 6)`.
+    package var description: String {
+        "\(name.map { "history \($0)" } ?? "an unnamed history") (\(beginning))"
+    }
+
+    package var beginning: String {
+        switch origin {
+        case .inherited: return "begun by etcd or an earlier kvd"
+        case .new: return "a new cluster"
+        case .restored, .recovered, .forced:
+            let source = fork.parent.map { " from \($0)" } ?? ""
+            let revision = fork.revision > 1 ? ", revision \(fork.revision)" : ""
+            return "\(origin)\(source) at index \(fork.index)\(revision)"
+        }
+    }
+}
+
+extension [UInt64] {
+    var dottedHex: String { map { String($0, radix: 16) }.joined(separator: ".") }
+
+    init?(dottedHex text: some StringProtocol) {
+        let parts = text.split(separator: ".")
+        self = parts.compactMap { UInt64(hexDigits: $0) }
+        guard count == parts.count else { return nil }
+    }
+}
