@@ -376,8 +376,8 @@ let swiftTargets: [Target] = [
     tests(
         "V3APITests",
         [
-            "LoadGenerator", "Passwords", "Platform", "ProcessSupport", "TestSupport",
-            "TestTraits", "V3API", "V3Model", "V3Store",
+            "Cluster", "LoadGenerator", "Passwords", "Platform", "ProcessSupport", "StateRecovery",
+            "StorageIO", "TestSupport", "TestTraits", "V3API", "V3Model", "V3Store",
         ]),
 
     module(

@@ -250,6 +250,8 @@ extension ClusterNode: MemberIO {
 
     func membersChanged(_ others: [Member]) {}
 
+    func disconnect(_ member: MemberID) {}
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
     ) {

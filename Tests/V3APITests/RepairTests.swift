@@ -1,11 +1,14 @@
+import Cluster
 import Foundation
 import ProcessSupport
+import StateRecovery
+import StorageIO
 import TestSupport
 import Testing
 import V3Model
 
 @Suite(.serialized) struct RepairTests {
-    /// Returns a cluster whose last member has another history, at a much higher revision. The
+    /// Returns a cluster whose last member has other keys, at a much higher revision. The
     /// others compare no hashes yet, or it would be repaired at its start.
     private func clusterWithOddMember(_ flags: [String]) throws -> KvdCluster {
         let source = try KeysCluster()
@@ -15,22 +18,32 @@ import V3Model
         let backup = cluster.folder.path("backup.ksnap")
         try Data(source.cluster.client(0).request("GET", "/v2/admin/backup").body)
             .write(to: URL(fileURLWithPath: backup))
-        let peers = cluster.peerPorts.enumerated().map { "m\($0 + 1)=http://127.0.0.1:\($1)" }
-        for n in 1...3 {
-            let words = [
-                "restore", backup, "--to", cluster.folder.path("m\(n).etcd"), "--name", "m\(n)",
-                "--initial-cluster", peers.joined(separator: ","),
-            ]
-            let bump = n == 3 ? ["--bump-revision", "1000000", "--mark-compacted"] : []
-            _ = try Invocation(built: "kvd-dump", words + bump).output()
+        for n in 0..<3 {
+            let bump = n == 2 ? ["--bump-revision", "1000000", "--mark-compacted"] : []
+            try cluster.restore(backup, as: n, adding: bump)
+            // At a first start the leader's store would count, whichever member leads.
+            try cluster.start(n, adding: ["--verify-every", "0"])
         }
-        // At a first start the leader's store would count, whichever member leads.
-        for n in 0..<3 { try cluster.start(n, adding: ["--verify-every", "0"]) }
+        try cluster.members[2]?.waitForLog("history mismatch")
+        cluster.killNine(2)
+        try forgeHistoryOfLastMember(cluster)
+        try cluster.start(2, adding: ["--verify-every", "0"])
         try cluster.waitReady()
         cluster.killNine(2)
         try cluster.start(2, adding: ["--verify-every", "100"])
         try cluster.waitReady()
         return cluster
+    }
+
+    /// Gives it the name of the others' history, so that its keys differ as they do after a fault.
+    private func forgeHistoryOfLastMember(_ cluster: KvdCluster) throws {
+        let files = cluster.setups.map {
+            HistoryFile(in: "\($0.dataDirectory)/member", storage: PosixStorage())
+        }
+        try waitUntil("a name") { try files[0].read()?.history.name != nil }
+        var claim = try #require(try files[2].read())
+        claim.history.name = try files[0].read()?.history.name
+        try files[2].save(claim)
     }
 
     @Test func aDamagedMemberWithTheLongestLogTakesItsStateFromACandidate() throws {

@@ -43,6 +43,7 @@ struct StatusReport {
         body.raw(",\"storeIndex\":")
         body.number(engine.state.storeIndex)
         body.raw(",\"logTerm\":\(engine.lastLogTerm),\"logIndex\":\(engine.lastLogIndex)")
+        appendHistory(to: &body)
         appendFigures(to: &body)
         appendMemory(to: &body)
         body.raw(",\"cpuSeconds\":\((ProcessFigures.readCPUSeconds() * 100).rounded() / 100)")
@@ -65,6 +66,15 @@ struct StatusReport {
         }
         body.raw("]}\n")
         return body.bytes
+    }
+
+    private func appendHistory(to body: inout JSONText) {
+        let history = engine.state.history
+        body.raw(",\"history\":{")
+        if let name = history.name { body.raw("\"name\":\"\(name)\",") }
+        body.raw("\"origin\":\"\(history.origin)\",")
+        if let parent = history.fork.parent { body.raw("\"parent\":\"\(parent)\",") }
+        body.raw("\"forkIndex\":\(history.fork.index),\"forkRevision\":\(history.fork.revision)}")
     }
 
     private func appendFigures(to body: inout JSONText) {

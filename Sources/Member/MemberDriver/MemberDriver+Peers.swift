@@ -72,6 +72,7 @@ extension MemberDriver {
     func peersChanged() {
         io.membersChanged(engine.membership.listed.filter { $0.id != ownID })
         updateFeatures()
+        updateHistory()
     }
 
     private func updateFeatures() {

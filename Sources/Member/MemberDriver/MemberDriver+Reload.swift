@@ -113,9 +113,7 @@ extension MemberDriver {
 
     private func resumeSnapshots(after count: Int, _ failure: OversizedSnapshot, number: Int) {
         guard count == 0 || engine.memory.use?.limitBytes != failure.limitBytes else {
-            let configuration = engine.configuration
-            return io.wait(configuration.heartbeatInterval * configuration.electionTicks) {
-                [weak self] in
+            return io.wait(engine.configuration.electionTimeout) { [weak self] in
                 self?.resumeSnapshots(after: count - 1, failure, number: number)
             }
         }

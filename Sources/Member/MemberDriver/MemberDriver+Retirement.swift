@@ -32,7 +32,7 @@ extension MemberDriver {
         retirement = Retirement(done: done)
         // A failed transfer ends after an election timeout.
         let configuration = engine.configuration
-        let longest = configuration.heartbeatInterval * configuration.electionTicks + .seconds(1)
+        let longest = configuration.electionTimeout + .seconds(1)
         io.wait(longest) { [weak self] in
             guard let self, retirement?.phase != .retired else { return }
             log.warning("stopping although some requests are not answered yet")

@@ -1,4 +1,4 @@
-import Cluster
+package import Cluster
 package import MemberEngine
 import Logging
 import Platform
@@ -70,6 +70,9 @@ package final class MemberDriver<IO: MemberIO> {
     /// The members whose `abilities` lack v3: see `isExcluded`. Each turn asks for them.
     var membersWithoutV3: Set<MemberID> = []
 
+    var gate: HistoryGate
+    var historyNote: HistoryNote
+
     // MARK: A log that is shared with etcd 3
 
     package weak var etcdIO: (any EtcdPeerIO)?
@@ -82,12 +85,16 @@ package final class MemberDriver<IO: MemberIO> {
 
     /// - Parameters:
     ///   - knownKvds: members that were kvds before this start.
+    ///   - claim: as the data dir has it; nil for an inherited history.
     ///   - io: must outlive the driver.
     package init(
-        engine: Engine, files: DriverFiles<IO.Disk>, knownKvds: Set<MemberID> = [], io: IO
+        engine: Engine, files: DriverFiles<IO.Disk>, knownKvds: Set<MemberID> = [],
+        claim: HistoryClaim? = nil, io: IO
     ) {
         (self.engine, self.files, self.io) = (engine, files, io)
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
+        let claim = claim ?? HistoryClaim(of: engine.memberID, .settled, in: .inherited)
+        (gate, historyNote) = (HistoryGate(claim), HistoryNote(saved: claim))
         dialect = Etcd3Dialect(
             refusalPause: 3 * engine.configuration.heartbeatInterval.inNanoseconds)
         takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.usesV3)
@@ -97,7 +104,8 @@ package final class MemberDriver<IO: MemberIO> {
     package convenience init(
         _ start: MemberStart<IO.Disk>, engine: Engine, files: DriverFiles<IO.Disk>, io: IO
     ) {
-        self.init(engine: engine, files: files, knownKvds: start.knownKvds, io: io)
+        self.init(
+            engine: engine, files: files, knownKvds: start.knownKvds, claim: start.claim, io: io)
         if start.wantsSnapshot { engine.wantSnapshot(always: true) }
     }
 
@@ -127,6 +135,7 @@ package final class MemberDriver<IO: MemberIO> {
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         releaseLog()
         sweepVolumeIfDue()
+        updateHistory()
         engine.tick()
         lookForEtcd3()
         if isBesideEtcd3 { stopUnlessRepairable() }
@@ -139,6 +148,7 @@ package final class MemberDriver<IO: MemberIO> {
     package func receive(_ messages: [Message]) {
         advance()
         var messages = excludesMembers ? messages.filter { !isExcluded($0.from) } : messages
+        messages = screen(messages)
         if isBesideEtcd3 {
             messages = messages.compactMap { Etcd3Dialect.incoming($0, term: engine.term) }
         }

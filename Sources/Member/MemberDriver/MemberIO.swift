@@ -49,6 +49,9 @@ package protocol MemberIO: AnyObject {
     /// The other members changed to these, voters and learners.
     func membersChanged(_ others: [Member])
 
+    /// Closes the streams of a member, which then connects again.
+    func disconnect(_ member: MemberID)
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void)
 

@@ -33,6 +33,7 @@ package struct MemberStart<Disk: FileStorage> {
     /// Whether this start wrote the cluster's first entries.
     package let isFounding: Bool
     private let needsStateTransfer: Bool
+    let claim: HistoryClaim
     /// The members that were kvds before this start.
     let knownKvds: Set<MemberID>
     /// Whether the data dir is an etcd's and has no snapshot of kvd yet.
@@ -121,6 +122,7 @@ package struct MemberStart<Disk: FileStorage> {
     ) throws(RecoveryError) {
         // Must be first. An empty log without the note would pass for a founding member's.
         try RecoveryError.disk { () throws(StorageError) in
+            try HistoryFile(in: directory.memberPath, storage: directory.storage).remove()
             if member.isJoining {
                 try directory.leave(.joining)
             } else {
@@ -148,12 +150,13 @@ package struct MemberStart<Disk: FileStorage> {
         (vote, state, snapshot) = (recovery.vote, recovery.state, recovery.snapshot)
         (snapshotStateBytes, replayed) = (recovery.snapshotStateBytes, recovery.replayed)
         (self.isRestart, isRejoining) = (isRestart, recovery.isRejoining)
-        isFounding = recovery.isFounding
+        (isFounding, claim) = (recovery.isFounding, recovery.claim)
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds
         let verb = isRestart ? "restarting" : "starting"
         let commit = isRestart ? " at commit index \(log.hardState.commit)" : ""
         options.logger.info(
             "\(verb) member \(identity.memberID) in cluster \(log.metadata.clusterID)\(commit)")
+        if claim.isWorthSaving { options.logger.info("this is \(state.history)") }
     }
 
     /// Returns the engine for this start. Must be called once only.

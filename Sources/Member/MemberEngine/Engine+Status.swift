@@ -146,9 +146,9 @@ extension Engine {
     package var isReadable: Bool { !isDiskStalled && standing != .behind }
 
     package var standing: Standing {
-        guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember else {
-            return .behind
-        }
+        guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember,
+            !isOutnumbered
+        else { return .behind }
         if catchingUp.isDone(applied: appliedIndex), isListed { return .caughtUp }
         let hasWaited = catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
         return hasWaited && !mayLackWrites ? .alone : .behind
@@ -173,6 +173,7 @@ extension Engine {
     var refusalOfReads: Refusal? {
         if stopReason != nil { return .stopped }
         if isDamaged { return .stateIsVoid }
+        if isOutnumbered { return .otherHistory }
         return isDiskStalled ? .diskStalled : nil
     }
 
@@ -191,6 +192,7 @@ extension Engine {
         // A leader's clients wait, because no other member could take their writes.
         if isDiskStalled, !raft.isLeader { return .diskStalled }
         if isDamaged { return .stateIsVoid }
+        if isOutnumbered { return .otherHistory }
         if state.lacksKeys { return .loadingSnapshot }
         guard pendingCount < configuration.pendingMax else {
             return .tooManyRequests(limit: configuration.pendingMax)

@@ -19,6 +19,10 @@ package final class Engine {
     package var onRaftEvent: ((Raft.Event) -> Void)?
     /// Returns whether another member can be reached.
     package var isReachable: (MemberID) -> Bool = { _ in true }
+    /// Whether this member names the history when it leads. All voters must keep a name.
+    package var mayNameHistory = false
+    /// Whether a majority of the voters has another history.
+    package private(set) var isOutnumbered = false
     /// Whether this member belongs to the cluster, as of the last applied entry.
     package private(set) var isMember = false
     package private(set) var counters = PeerCounters()
@@ -288,16 +292,23 @@ extension Engine {
     private func syncIfDue() {
         guard sharing.takesV2Entries(state), state.etcdRelease == nil || state.hasExpirations
         else { return }
-        let isNeeded = state.hasExpirations || !allMembersAreKvd || state.clock.term != term
+        let isNaming = mayNameHistory && state.history.name == nil && !state.awaitsAdoption
+        let isNeeded =
+            state.hasExpirations || !allMembersAreKvd || state.clock.term != term || isNaming
         guard
             expirySteps.isNextDue(applied: appliedIndex)
                 || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now)
         else { return }
-        let sync = leaderClock.sync(
+        var sync = leaderClock.sync(
             &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow)
         guard state.etcdRelease == nil else {
             state.clock.heardLeader(wallNow, since: now)
             return proposeAtOnce(.sync(time: wallNow, WallStamp(offset: 0, bound: nil)))
+        }
+        if isNaming, case .sync(let time, let stamp, _, _) = sync {
+            var history = state.history
+            history.name = configuration.historyName
+            sync = .sync(time: time, stamp, naming: history)
         }
         proposeAtOnce(expirySteps.divide(sync, state, index: lastLogIndex + 1, term: term))
     }
@@ -594,6 +605,12 @@ extension Engine {
             areKvd
                 ? "all members are kvds or etcds 3: pre-votes, quorum checks and read rounds are on"
                 : "not all members are known to be kvds: saying only what etcd 2.3 knows")
+    }
+
+    /// A member that its cluster has left behind must not serve keys that clients would take for
+    /// the cluster's.
+    package func setIsOutnumbered(_ isSet: Bool) {
+        if !exchange(&isOutnumbered, with: isSet), isSet { refuseReads(.otherHistory) }
     }
 
     package func setIsKvd(_ member: MemberID, _ isKvd: Bool) { raft.setIsKvd(member, isKvd) }

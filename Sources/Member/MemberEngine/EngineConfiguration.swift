@@ -1,6 +1,7 @@
 package import Cluster
 package import StateMachine
 package import Logging
+import Platform
 import Raft
 package import RaftModel
 
@@ -15,7 +16,7 @@ package struct EngineConfiguration: Sendable {
     package var heartbeatInterval: Duration
     /// `--initial-election-tick-advance`
     package var advancesFirstElection = true
-    /// Seeds the election timeouts. Every member should have a different one.
+    /// Seeds the election timeouts and `historyName`. Each start of each member needs its own.
     package var seed: UInt64
     /// The most requests that can wait at once. More are refused.
     package var pendingMax = 65_536
@@ -60,13 +61,19 @@ package struct EngineConfiguration: Sendable {
         self.seed = seed
     }
 
+    package var electionTimeout: Duration { heartbeatInterval * electionTicks }
+
     /// How long a request waits for its answer: 5 s and two election timeouts, as in etcd.
-    package var requestTimeout: Duration {
-        .seconds(5) + heartbeatInterval * (2 * electionTicks)
-    }
+    package var requestTimeout: Duration { .seconds(5) + electionTimeout * 2 }
 }
 
 extension EngineConfiguration {
+    /// The name that this member proposes for a history without one.
+    var historyName: ClusterHistory.Name? {
+        var random = SplitMix64(seed: seed)
+        return ClusterHistory.Name(max(1, random.next()))
+    }
+
     var raft: Raft.Configuration {
         var raft = Raft.Configuration(id: member, electionTicks: electionTicks, seed: seed)
         raft.fastForwardsFirstElection = advancesFirstElection

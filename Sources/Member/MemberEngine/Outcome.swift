@@ -47,6 +47,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case abandoned
     /// This member's store is damaged and is being replaced.
     case stateIsVoid
+    /// Most members have another history than this one. Nothing was written.
+    case otherHistory
     /// See `Engine.mayLackWrites`.
     case mayLackWrites
     /// A read requested a later index than this member reached in time.
@@ -102,6 +104,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
             etcdserver: this member's store is damaged and being fetched from the leader; \
             ask another member
+            """
+        case .otherHistory:
+            """
+            etcdserver: this member's data dir is of another history than the other members', as \
+            after a restore; ask another member, and see kvctl status
             """
         case .mayLackWrites:
             """

@@ -69,6 +69,8 @@ package struct MixedFiles<IO: FileStorage> {
         options.logger.notice(
             "the log is a restored one, so the notes of the member that was here are dropped")
         try setAside(try names().filter { $0 != log.snapshot }, because: "it is not the restore's")
+        // A mark at the snapshot is this restore's own, from a start without a quorum.
+        if try appliedIndex() > log.snapshot.index { try dropHistory() }
         try dropEarlierRun(hasOwnDatabase: isEtcds)
     }
 
@@ -93,6 +95,12 @@ package struct MixedFiles<IO: FileStorage> {
             for path in [directory.knownKvdPeersPath, directory.markPath]
             where try storage.kind(of: path) != nil { try storage.remove(path) }
             try storage.syncDirectory(directory.memberPath)
+        }
+    }
+
+    private func dropHistory() throws(RecoveryError) {
+        try RecoveryError.disk { () throws(StorageError) in
+            try HistoryFile(in: directory.memberPath, storage: storage).remove()
         }
     }
 
@@ -130,6 +138,7 @@ package struct MixedFiles<IO: FileStorage> {
             etcd's files were copied over \(directory.path). The member starts from them, without \
             the writes that kvd has taken here
             """)
+        try dropHistory()
         try dropEarlierRun(hasOwnDatabase: true)
     }
 

@@ -8,9 +8,9 @@ import StorageIO
 extension Recovery {
     /// `--force-new-cluster`: keeps the writes in the log, and makes this member the only one.
     mutating func forceNewCluster(
-        in directory: DataDirectory<IO>, _ logger: Logger
+        in directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) {
-        let base = replayed.end
+        let (base, logger) = (replayed.end, options.logger)
         let kept = Array(ForcedCluster.kept(log.entries, commit: log.hardState.commit))
         let (commit, metadata) = (kept.last?.index ?? base.index, log.metadata)
         logger.notice(
@@ -41,6 +41,7 @@ extension Recovery {
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? base.term
+        forkHistory(after: commit, directory, options)
         try stopWaitingForPeers(in: directory, logger)
     }
 

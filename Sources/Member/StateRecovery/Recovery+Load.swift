@@ -1,3 +1,4 @@
+import Cluster
 import Logging
 import RaftModel
 import StateMachine
@@ -35,6 +36,7 @@ extension Recovery {
         (snapshotStateBytes, hasOwnSnapshot) = (point.snapshotStateBytes, point.hasOwnSnapshot)
         replayed = ReplayedLog(after: point.snapshot, point.state, member: log.metadata.memberID)
         (self.wal, self.log) = (wal, log)
+        claim = HistoryClaim(of: log.metadata.memberID, .settled, in: .inherited)
         let storage = directory.storage
         needsStateTransfer = try RecoveryError.disk { () throws(StorageError) in
             try directory.has(.stateIsVoid)

@@ -11,7 +11,7 @@ package import StorageIO
 ///     StartingPoint: a snapshot and the log after it ─▶ are applied entries missing?
 ///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
 ///       ─▶ StreamedReplay: the committed entries; once, around it, the import from an etcd 3
-///       ─▶ the first entries of a new cluster ─▶ --force-new-cluster ─▶ the vote record
+///       ─▶ the history ─▶ a new cluster's first entries ─▶ --force-new-cluster ─▶ the vote record
 package struct Recovery<IO: FileStorage> {
     package let state: MemberState
     /// The snapshot that the state was loaded from. Its index is 0 if there is none.
@@ -31,6 +31,8 @@ package struct Recovery<IO: FileStorage> {
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
     package internal(set) var hasOwnSnapshot: Bool
+    /// As `HistoryFile` has it. The state may know more of the history.
+    package internal(set) var claim: HistoryClaim
     /// The snapshots that are newer than `snapshot`, and that the log does not contain.
     let passedOver: [SnapshotName]
 
@@ -55,6 +57,8 @@ package struct Recovery<IO: FileStorage> {
         package var rejoins = false
         /// `--force-new-cluster`
         package var forcesNewCluster = false
+        /// For a dir that begins a history: see `HistoryClaim`.
+        package var directoryTag = UInt64.random(in: 1 ... .max)
 
         package init(
             store: StateOptions, wal: WALOptions, monotonic: Int64, unixSeconds: Int64,
@@ -75,12 +79,15 @@ package struct Recovery<IO: FileStorage> {
         firstMembers: (WALMetadata) throws(Failure) -> [Member],
         failure: (RecoveryError) -> Failure
     ) throws(Failure) -> Recovery {
+        let restored = RestoredLog(directory.walPath, storage: directory.storage)
         var recovery: Recovery
         do throws(RecoveryError) { recovery = try read(directory, options) } catch {
             throw failure(error)
         }
         let members = recovery.isFounding ? try firstMembers(recovery.log.metadata) : []
-        do throws(RecoveryError) { try recovery.complete(members, directory, options) } catch {
+        do throws(RecoveryError) {
+            try recovery.complete(members, restored, directory, options)
+        } catch {
             throw failure(error)
         }
         return recovery
@@ -122,7 +129,8 @@ package struct Recovery<IO: FileStorage> {
 
     /// Adds what this start writes.
     private mutating func complete(
-        _ firstMembers: [Member], _ directory: DataDirectory<IO>, _ options: Options
+        _ firstMembers: [Member], _ restored: RestoredLog?, _ directory: DataDirectory<IO>,
+        _ options: Options
     ) throws(RecoveryError) {
         for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
         // The log can reach their index and term by other entries, if it is an earlier copy.
@@ -133,14 +141,17 @@ package struct Recovery<IO: FileStorage> {
             into: state, isSnapshotOwn: hasOwnSnapshot, directory, options.logger)
         try recallSharedLog(directory)
         // The engine applies nothing to a damaged state, and would miss the members in the tail.
-        let tail = isImporting || needsStateTransfer ? KeptTail(entryCount: 0) : options.keptTail
+        // A forced cluster notes the revision at which it begins.
+        let appliesAll = isImporting || needsStateTransfer || options.forcesNewCluster
+        let tail = appliesAll ? KeptTail(entryCount: 0) : options.keptTail
         try replay(directory.storage, keeping: tail, options)
+        try recallHistory(restored: restored, directory, options)
         if isImporting { try saveImport(directory, options) }
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
         }
-        if options.forcesNewCluster { try forceNewCluster(in: directory, options.logger) }
+        if options.forcesNewCluster { try forceNewCluster(in: directory, options) }
         recallVote()
     }
 

@@ -40,6 +40,7 @@ enum PeerHeader {
     static let minimumVersion = "X-Min-Cluster-Version"
     static let to = "X-Raft-To"
     static let urls = "X-Peerurls"
+    static let history = "X-Kvd-History"
 }
 
 extension HTTPHeaders {
@@ -49,7 +50,7 @@ extension HTTPHeaders {
 }
 
 extension TransportConfiguration {
-    /// The headers of every request to `/raft…`.
+    /// The headers of requests to `/raft…` that follow from the configuration.
     var requestHeaders: HTTPHeaders {
         var headers = HTTPHeaders()
         headers.add(name: PeerHeader.cluster, value: "\(cluster)")

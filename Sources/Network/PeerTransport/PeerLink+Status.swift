@@ -61,6 +61,8 @@ extension PeerLink {
                 \(configuration.compatibility.local): check what listens at that URL \
                 {"error":"\(text)"}
                 """, metadata: ["error": "\(text)"])
+        // The delegate has logged why.
+        case .otherHistory: break
         case .faulty:
             transport.logger.error("closed \(stream): \(fault)")
         default:

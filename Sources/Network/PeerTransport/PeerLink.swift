@@ -90,6 +90,18 @@ final class PeerLink {
         messageDialer.redial()
     }
 
+    func disconnect() {
+        for stream in [appendStream, messageStream].compactMap(\.self) {
+            detach(stream)
+            stream.end()
+        }
+        // The caller may be within a handler of these connections.
+        eventLoop.assumeIsolated().execute { [weak self] in
+            self?.appendDialer.redial()
+            self?.messageDialer.redial()
+        }
+    }
+
     // MARK: Sending
 
     /// Sends `message`. On a stream it leaves with the next `flush`.
@@ -120,6 +132,10 @@ final class PeerLink {
     }
 
     private func post(_ message: Message) {
+        guard isIdentified || !isMember || !transport.mustIdentify(id) else {
+            if message.kind == .snapshot { finishSnapshot(false) }
+            return reportUnreachable()
+        }
         guard posts.send(message) else { return drop(message, by: .post) }
         statistics.sentMessageCount += 1
     }

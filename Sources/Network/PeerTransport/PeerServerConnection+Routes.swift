@@ -178,7 +178,7 @@ extension PeerServerConnection {
         return response
     }
 
-    private static func withVersion(_ response: PeerResponse, _ rules: Rules) -> PeerResponse {
+    static func withVersion(_ response: PeerResponse, _ rules: Rules) -> PeerResponse {
         var response = withCluster(response, rules)
         response.headers.append((PeerHeader.version, "\(rules.compatibility.local)"))
         return response

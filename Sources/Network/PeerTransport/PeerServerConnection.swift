@@ -54,6 +54,13 @@ enum PeerServerConnection: ~Copyable {
         case refuse(PeerResponse)
         /// Refuses a stream to a member that is unknown here.
         case refuseUnknown(PeerCaller, PeerResponse)
+
+        var carriesMessages: Bool {
+            switch self {
+            case .message, .snapshot, .stream, .refuseUnknown: true
+            default: false
+            }
+        }
     }
 
     struct StreamRequest: Equatable {
@@ -114,9 +121,12 @@ enum PeerServerConnection: ~Copyable {
         case answerSnapshotOffset(Answer, identity: String)
     }
 
-    /// - Parameter standing: looks an id up in this member's log.
+    /// - Parameters:
+    ///   - standing: looks an id up in this member's log.
+    ///   - historyRefusal: returns why the sender of these headers is kept out, or nil.
     mutating func received(
-        _ part: HTTPServerRequestPart, _ rules: Rules, standing: (MemberID) -> PeerStanding
+        _ part: HTTPServerRequestPart, _ rules: Rules, standing: (MemberID) -> PeerStanding,
+        historyRefusal: (HTTPHeaders) -> String? = { _ in nil }
     ) -> Action {
         switch consume self {
         case .idle:
@@ -124,7 +134,10 @@ enum PeerServerConnection: ~Copyable {
                 preconditionFailure("the decoder sends a head first")
             }
             head.headers.trimValues()
-            let plan = Self.plan(head, rules, standing)
+            var plan = Self.plan(head, rules, standing)
+            if plan.carriesMessages, let text = historyRefusal(head.headers) {
+                plan = .refuse(Self.withVersion(.error(.preconditionFailed, text), rules))
+            }
             if let refusal = Self.refusal(ofBody: head, plan, rules) {
                 self = .closed
                 return .answer(Answer(response: refusal, closes: true))

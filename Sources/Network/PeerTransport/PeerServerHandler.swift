@@ -69,7 +69,8 @@ final class PeerServerHandler: ChannelInboundHandler {
         }
         guard admits(part, context) else { return }
         let action = connection.received(
-            part, transport.rules, standing: transport.standing(of:))
+            part, transport.rules, standing: transport.standing(of:),
+            historyRefusal: transport.historyRefusal(of:))
         switch (part, action) {
         case (_, .decode): break
         case (.end, _): endPost()
@@ -276,7 +277,7 @@ final class PeerServerHandler: ChannelInboundHandler {
 
     private func send(_ answer: PeerServerConnection.Answer, _ context: ChannelHandlerContext) {
         var buffer = context.channel.allocator.buffer(capacity: 256 + answer.response.body.count)
-        answer.response.encode(
+        transport.withHistory(answer.response).encode(
             into: &buffer, date: CivilTime.now.httpDate, omitsBody: answer.omitsBody,
             closes: answer.closes)
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
@@ -287,7 +288,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         _ request: PeerServerConnection.StreamRequest, _ context: ChannelHandlerContext
     ) {
         var head = context.channel.allocator.buffer(capacity: 256)
-        request.response.encodeStreamHead(
+        transport.withHistory(request.response).encodeStreamHead(
             into: &head, date: CivilTime.now.httpDate)
         context.writeAndFlush(wrapOutboundOut(head), promise: nil)
         let stream = ServedStream(

@@ -41,13 +41,13 @@ package final class PeerTransport {
 
     package private(set) var configuration: TransportConfiguration
     package let eventLoop: any EventLoop
-    private weak var delegate: (any PeerTransportDelegate)?
+    private(set) weak var delegate: (any PeerTransportDelegate)?
 
     let logger: Logger
     let dialer: Dialer
     package let client: PeerClient
     private(set) var rules: PeerServerConnection.Rules
-    private(set) var requestHeaders: HTTPHeaders
+    private(set) var fixedHeaders: HTTPHeaders
 
     /// Sorted by id. A linear search is faster than hashing for so few.
     private var links: [PeerLink] = []
@@ -79,7 +79,7 @@ package final class PeerTransport {
         client = PeerClient(
             eventLoop: eventLoop, security: configuration.tls,
             answerBytesMax: configuration.bounds.answerBytesMax)
-        requestHeaders = configuration.requestHeaders
+        fixedHeaders = configuration.requestHeaders
         rules = PeerServerConnection.Rules(
             local: configuration.member, cluster: configuration.cluster,
             compatibility: configuration.compatibility, features: configuration.features,
@@ -94,7 +94,7 @@ package final class PeerTransport {
         set {
             guard newValue != compatibility else { return }
             (configuration.compatibility, rules.compatibility) = (newValue, newValue)
-            requestHeaders = configuration.requestHeaders
+            fixedHeaders = configuration.requestHeaders
         }
     }
 
@@ -156,6 +156,9 @@ package final class PeerTransport {
         remotes.removeAll(where: \.isStopped)
         for link in links where !old.contains(where: { $0 === link }) { link.start() }
     }
+
+    /// Closes the streams of a peer. Both ends dial again.
+    package func disconnect(_ peer: MemberID) { self[member: peer]?.disconnect() }
 
     /// Sets the members of the running cluster that this member joins with an empty log.
     ///

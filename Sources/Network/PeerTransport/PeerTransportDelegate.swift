@@ -37,6 +37,10 @@ package protocol PeerTransportDelegate: AnyObject {
     /// Serves a request of an etcd 3, while `PeerTransport.compatibility` has a release.
     func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void)
     func standing(of member: MemberID) -> PeerStanding
+    /// Is told on each connection.
+    var historyClaim: HistoryClaim? { get }
+    /// Returns nil if a connection of `peer` may carry messages. Called before `learnt`.
+    func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict?
     /// For `GET /members`.
     var members: [Member] { get }
     /// For `GET /version`; nil until the cluster has agreed on one.
@@ -60,6 +64,11 @@ extension PeerTransportDelegate {
         then(EtcdCall.Response(501, text: "this member serves no etcd"))
     }
 
+    package func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
+        nil
+    }
+
+    package var historyClaim: HistoryClaim? { nil }
     package var status: [UInt8] { [] }
     package var traffic: [UInt8] { [] }
 }

@@ -11,6 +11,8 @@ enum StreamDialError: Error, Equatable, CustomStringConvertible {
     case removed
     /// 412: another cluster, another member, or a version that it cannot talk to.
     case mismatch(String)
+    /// See `HistoryClaim`.
+    case otherHistory
     case status(UInt, String)
     /// The peer ended the stream.
     case ended
@@ -28,6 +30,7 @@ enum StreamDialError: Error, Equatable, CustomStringConvertible {
         case .notRecognised(let text, _): "404 \(text)"
         case .removed: "410: this member was removed from the cluster"
         case .mismatch(let text): "412 \(text)"
+        case .otherHistory: "it has another history"
         case .status(let code, let text): "it answered \(code) \(text)"
         case .ended: "it ended the stream"
         case .cut: "the connection ended in the middle of it"

@@ -109,6 +109,10 @@ final class StreamDialer {
 
     // MARK: Events of the handler
 
+    func isOfOtherHistory(_ head: HTTPResponseHead, attempt: UInt64) -> Bool {
+        dial.isCurrent(attempt) && link.transport.isOfOtherHistory(head, from: link.id)
+    }
+
     func opened(_ features: PeerFeatures, _ version: SemanticVersion?, attempt: UInt64) {
         guard dial.isCurrent(attempt) else { return }
         dial.opened(attempt: attempt)

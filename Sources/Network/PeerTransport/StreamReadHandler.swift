@@ -35,7 +35,12 @@ final class StreamReadHandler<Decoder: FrameDecoder>: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let part = unwrapInboundIn(data)
-        if case .head(let head) = part { version = head.headers.serverVersion }
+        if case .head(let head) = part {
+            version = head.headers.serverVersion
+            if owner.isOfOtherHistory(head, attempt: attempt) {
+                return run(answer.closed(.otherHistory), context)
+            }
+        }
         run(answer.received(part), context)
     }
 

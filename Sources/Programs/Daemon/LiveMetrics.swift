@@ -22,6 +22,7 @@ final class LiveMetrics: MemberReporter {
     var archive: LiveArchive?
     var calls: LiveTraffic?
     var checker: KeyChecker?
+    var historyConflicts: () -> [HistoryConflict] = { [] }
     private var live: LiveProblems
     /// The directories of log and snapshots.
     private let storagePaths: [String]
@@ -68,7 +69,7 @@ final class LiveMetrics: MemberReporter {
             return (id: id, name: name.isEmpty ? "\(id)" : name, statistics: statistics)
         }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
-            + live.peers(named) + (archive?.problems ?? [])
+            + live.peers(named, historyConflicts()) + (archive?.problems ?? [])
             + [calls?.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
 

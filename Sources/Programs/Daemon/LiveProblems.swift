@@ -1,3 +1,4 @@
+import Cluster
 import Monitoring
 import MemberEngine
 import Metrics
@@ -111,7 +112,10 @@ struct LiveProblems {
 
     // MARK: - Peers
 
-    func peers(_ others: [(id: MemberID, name: String, statistics: PeerStatistics)]) -> [Problem] {
+    func peers(
+        _ others: [(id: MemberID, name: String, statistics: PeerStatistics)],
+        _ conflicts: [HistoryConflict]
+    ) -> [Problem] {
         var found: [Problem] = []
         if hasForceFlag, !others.isEmpty {
             found.append(
@@ -121,7 +125,9 @@ struct LiveProblems {
                         + "forced from it, and an older kvd would drop the others"))
         }
         for (id, name, statistics) in others {
-            if statistics.isMissing(for: .seconds(1)) {
+            if let conflict = conflicts.first(where: { $0.peer == id }) {
+                found.append(Problem("history \(id)", "\(conflict)", help: conflict.help))
+            } else if statistics.isMissing(for: .seconds(1)) {
                 found.append(
                     Problem(
                         "unreachable \(id)", "there is no connection to member \(name)",

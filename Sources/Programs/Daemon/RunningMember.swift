@@ -49,7 +49,7 @@ final class RunningMember {
         precondition(io.parts == nil, "a node starts once")
         io.parts = parts
         let configuration = engine.configuration
-        let patience = configuration.heartbeatInterval * configuration.electionTicks
+        let patience = configuration.electionTimeout
         engine.isReachable = { [weak peers = parts.peers] in
             !(peers?.statistics(of: $0)?.isMissing(for: patience) ?? true)
         }
@@ -164,6 +164,11 @@ extension RunningMember: PeerTransportDelegate {
         return known == nil ? .unknown : .member
     }
 
+    func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
+        driver.admit(peer, claim: claim, isKvd: isKvd)
+    }
+
+    var historyClaim: HistoryClaim? { driver.historyClaim }
     var members: [Member] { engine.membership.listed }
     var clusterVersion: SemanticVersion? { engine.clusterVersion }
     var status: [UInt8] { io.parts?.monitor.status() ?? [] }

@@ -176,6 +176,7 @@ final class Server: Sendable {
             engine, writer, node.io.statistics, node.io.turnTimes, peers, problems,
             storagePaths: [start.directory.walPath, start.directory.snapPath])
         monitor.reporter = metrics
+        metrics.historyConflicts = { [weak driver = node.driver] in driver?.historyConflicts ?? [] }
         metrics.calls = LiveTraffic(seed.traffic, engine, peers)
         metrics.archive = configuration.archive.map {
             LiveArchive(

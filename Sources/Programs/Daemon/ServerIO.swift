@@ -122,6 +122,8 @@ final class ServerIO: MemberIO {
         parts?.peers.update(peers: others.compactMap(Peer.init))
     }
 
+    func disconnect(_ member: MemberID) { parts?.peers.disconnect(member) }
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
     ) {

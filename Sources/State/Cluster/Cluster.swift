@@ -8,7 +8,8 @@
 /// running, `MemberEngine` keeps one `Membership`, which validates and applies conf changes, and
 /// writes them as JSON (`MemberJSON`) to the paths of `StorePath`. The peer port's `/members` uses
 /// the same JSON. `ClusterVersion` derives `/0/version` and the enabled `Capability`s from the
-/// members' versions. `EtcdMode` says which etcd a member stands in for.
+/// members' versions. `EtcdMode` says which etcd a member stands in for. `ClusterHistory` and
+/// `HistoryClaim` tell clusters with equal ids apart.
 ///
 /// Sources of every format: `reference/disk-format.md` §4 and §5, `reference/peer-protocol.md` §2,
 /// §3, §6 and §7, `reference/client-api.md` §8, `reference/cli.md` §3.

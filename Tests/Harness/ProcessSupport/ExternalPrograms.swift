@@ -6,6 +6,8 @@ package enum ExternalPrograms {
     package static let etcd = find("etcd", variable: "ETCD_BIN")
     /// etcd's command line client. `ETCDCTL_BIN` overrides PATH.
     package static let etcdctl = find("etcdctl", variable: "ETCDCTL_BIN")
+    /// An earlier release, for upgrades. `KVD_EARLIER_BIN` overrides PATH.
+    package static let earlierKvd = find("kvd-0.4.0", variable: "KVD_EARLIER_BIN")
     /// Prometheus's checker of alerts. `PROMTOOL_BIN` overrides PATH.
     package static let promtool = find("promtool", variable: "PROMTOOL_BIN")
     /// A browser for the page `/ui/`. `CHROMIUM_BIN` overrides PATH.

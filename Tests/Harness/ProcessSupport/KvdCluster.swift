@@ -37,9 +37,10 @@ package final class KvdCluster {
     /// - Parameters:
     ///   - origin: nil to found the cluster with all members.
     ///   - peerPort: the new peer port, if the member has moved.
+    ///   - executable: another program than the cluster's.
     package func start(
         _ n: Int, _ origin: MemberSetup.Origin? = nil, adding more: [String] = [],
-        peerPort: Int? = nil, environment: [String: String] = [:]
+        peerPort: Int? = nil, environment: [String: String] = [:], executable: URL? = nil
     ) throws {
         var setup = setups[n]
         if let peerPort {
@@ -47,8 +48,17 @@ package final class KvdCluster {
             setup.listenPeerURL = setup.peerURL
         }
         members[n] = try setup.start(
-            origin ?? .new(setups), adding: extra + more, executable: executable,
+            origin ?? .new(setups), adding: extra + more, executable: executable ?? self.executable,
             environment: environment)
+    }
+
+    /// Makes a member's data dir with `kvd-dump restore`.
+    package func restore(_ source: String, as n: Int, adding more: [String] = []) throws {
+        let words = [
+            "restore", source, "--to", setups[n].dataDirectory, "--name", setups[n].name,
+            "--initial-cluster", MemberSetup.list(setups),
+        ]
+        _ = try Invocation(built: "kvd-dump", words + more).output()
     }
 
     package func startAll() throws {

@@ -68,6 +68,11 @@ extension FuzzTarget {
             let again = CivilTime.unixNanoseconds(rfc3339: written)
             try require(again == time, "\(text) was \(time), then \(written)")
         }
+        if let claim = HistoryClaim(text: text) {
+            accepted = true
+            try require(HistoryClaim(text: claim.text) == claim, "\(text) became \(claim.text)")
+            try require(claim.agrees(with: claim), "\(text) disagrees with itself")
+        }
         let features = PeerFeatures(header: text)
         try require(PeerFeatures(header: features.header) == features, "\(text): \(features)")
         _ = RequestBytes.mediaType(text)

@@ -158,7 +158,7 @@ package final class Simulator {
             if let host = runningHost(slot, incarnation) { host.tick() }
         case .turn(let slot, let incarnation):
             runningHost(slot, incarnation)?.process?.driver.turn()
-        case .deliver(let message, let slot): try deliver(message, to: slot)
+        case .deliver(let message, let claim, let slot): try deliver(message, claim, to: slot)
         case .committed(let slot, let incarnation):
             if let host = runningHost(slot, incarnation) { try host.commitGroup() }
         case .reported(let slot, let incarnation, let sequence):

@@ -1,3 +1,4 @@
+import Cluster
 import Models
 import RaftModel
 import Storage
@@ -11,7 +12,7 @@ enum SimulatorEvent {
     case tick(Int, UInt32)
     /// A turn of the host's event loop.
     case turn(Int, UInt32)
-    case deliver(Message, to: Int)
+    case deliver(Message, HistoryClaim?, to: Int)
     /// The disk has finished a group of batches.
     case committed(Int, UInt32)
     /// The host learns that its batches are durable.
@@ -44,7 +45,8 @@ enum SimulatorEvent {
     /// The host that has to handle the event. While it is paused, the event waits.
     var host: Int? {
         switch self {
-        case .tick(let slot, _), .turn(let slot, _), .deliver(_, let slot), .committed(let slot, _),
+        case .tick(let slot, _), .turn(let slot, _), .deliver(_, _, let slot),
+            .committed(let slot, _),
             .reported(let slot, _, _), .idle(let slot, _), .segmentJob(let slot, _, _),
             .fileJob(let slot, _), .indexJob(let slot, _, _), .timer(let slot, _, _),
             .transferred(let slot, _, _, _), .stop(let slot, _, _), .end(let slot, _):

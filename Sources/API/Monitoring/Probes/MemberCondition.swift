@@ -17,6 +17,7 @@ struct MemberCondition {
     var isDiskStalled = false
     /// The store differs from the other members' and is being replaced.
     var isDamaged = false
+    var isOutnumbered = false
     var isLearner = false
     /// The alarms of the v3 API, of any member.
     var alarms: [AlarmType] = []
@@ -49,6 +50,7 @@ struct MemberCondition {
     private var localReadFailure: String? {
         if isDiskStalled { return Refusal.diskStalled.description }
         if isDamaged { return Refusal.stateIsVoid.description }
+        if isOutnumbered { return Refusal.otherHistory.description }
         return isReadable ? nil : "etcdserver: this member is catching up with the others"
     }
 }
@@ -61,8 +63,8 @@ extension MemberCondition {
             isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
             isMemoryFull: engine.memory.isFull,
             isDiskStalled: engine.isDiskStalled, isDamaged: engine.isDamaged,
-            isLearner: engine.isLearner, alarms: engine.state.v3.view.keys.alarms.map(\.alarm),
-            readRefusal: readRefusal)
+            isOutnumbered: engine.isOutnumbered, isLearner: engine.isLearner,
+            alarms: engine.state.v3.view.keys.alarms.map(\.alarm), readRefusal: readRefusal)
     }
 }
 

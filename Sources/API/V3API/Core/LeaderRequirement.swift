@@ -29,7 +29,7 @@ final class LeaderRequirement: V3Service {
         leaderlessSince = v3.engine.leader == .none ? leaderlessSince ?? now : nil
         guard let leaderlessSince else { return }
         let timing = v3.member.configuration
-        let patience = timing.heartbeatInterval * (3 * timing.electionTicks)
+        let patience = timing.electionTimeout * 3
         guard .nanoseconds(now - leaderlessSince) >= patience else { return }
         for call in exchange(&calls, with: []) { call.finish(V3Error.noLeader) }
     }

@@ -29,7 +29,7 @@ final class LeaseService: V3Service {
     /// A shorter lease could run out during an election. In seconds.
     private var ttlMin: Int64 {
         let timing = v3.member.configuration
-        let election = (timing.heartbeatInterval * timing.electionTicks).inNanoseconds
+        let election = timing.electionTimeout.inNanoseconds
         return (election / 2 * 3 + 999_999_999) / 1_000_000_000
     }
 

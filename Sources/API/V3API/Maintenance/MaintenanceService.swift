@@ -37,7 +37,7 @@ final class MaintenanceService: V3Service {
             if exchange(&isWaiting, with: false), call.isOpen { sendStatus(call, caller) }
         }
         let timing = v3.member.configuration
-        v3.schedule(in: TimeAmount(timing.heartbeatInterval * timing.electionTicks), answer)
+        v3.schedule(in: TimeAmount(timing.electionTimeout), answer)
         v3.engine.whenReadable(ticket: v3.ticket { _ in answer() })
     }
 

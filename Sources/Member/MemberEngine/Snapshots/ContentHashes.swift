@@ -7,7 +7,7 @@ import RaftModel
 /// entries have the same store. If one differs from a majority, it was restored from another
 /// backup, its memory or disk has changed data, or it has a bug that the others do not have.
 ///
-/// Members that were each restored from another backup have no majority. So in the round of a
+/// Members that have inherited different stores may have no majority. So in the round of a
 /// member's first start, a follower that differs from the leader reports again after a while, with
 /// the leader's hash. The log then decides as in any round.
 struct ContentHashes: Sendable {

@@ -44,7 +44,8 @@ package struct ClusterHistory: Equatable, Sendable {
     package struct Fork: Equatable, Sendable {
         /// nil if the source had no name, as a snapshot in etcd's format.
         package var parent: Name?
-        /// The last entry that both have, and the v3 revision after it, before any raise.
+        /// The last entry that both have, and the v3 revision after it, before any raise. A forced
+        /// cluster's revision omits the entries that were not known to be committed.
         package var index: UInt64
         package var revision: UInt64
 
@@ -61,8 +62,10 @@ package struct ClusterHistory: Equatable, Sendable {
     package var generation: UInt64 = 0
     /// The content hash of a restore's result. Members restored from one point have the same.
     package var startHash: UInt64 = 0
-    /// The first members, if they all know names, because this version restored their dirs.
+    /// The members that a restore has named.
     package var founders: [MemberID] = []
+    /// Whether etcd's tool, or that of an earlier kvd, made the restore.
+    package var isByOtherTool = false
 
     package static let inherited = ClusterHistory(origin: .inherited)
 
@@ -74,6 +77,12 @@ package struct ClusterHistory: Equatable, Sendable {
         child.fork = Fork(parent: name, index: index, revision: revision)
         child.generation = generation &+ 1
         return child
+    }
+
+    /// Whether members of the two can be about to get the same name.
+    package func beginsLike(_ other: ClusterHistory) -> Bool {
+        origin == other.origin && startHash == other.startHash
+            && (origin != .forced || fork == other.fork)
     }
 
     /// Takes what the log, a snapshot or a peer says about this member's history. The first name
@@ -94,23 +103,24 @@ extension ClusterHistory {
     /// The form in snapshots and, as `text`, in entries, notes and headers. Readers ignore further
     /// numbers.
     ///
-    ///     name  origin  parent  index  revision  generation  startHash  n  n × founder
+    ///     name origin parent index revision generation startHash isByOtherTool n founder…
     package var numbers: [UInt64] {
         let listed = founders.prefix(Self.foundersMax).map(\.rawValue)
         return [
             name?.rawValue ?? 0, origin.rawValue, fork.parent?.rawValue ?? 0, fork.index,
-            fork.revision, generation, startHash, UInt64(listed.count),
+            fork.revision, generation, startHash, isByOtherTool ? 1 : 0, UInt64(listed.count),
         ] + listed
     }
 
     package init?(numbers: [UInt64]) {
-        guard numbers.count >= 8, let origin = Origin(rawValue: numbers[1]),
-            numbers[7] <= min(numbers.count - 8, Self.foundersMax)
+        guard numbers.count >= 9, let origin = Origin(rawValue: numbers[1]),
+            numbers[8] <= min(numbers.count - 9, Self.foundersMax)
         else { return nil }
         self.init(origin: origin)
         (name, generation, startHash) = (Name(numbers[0]), numbers[5], numbers[6])
         fork = Fork(parent: Name(numbers[2]), index: numbers[3], revision: numbers[4])
-        founders = numbers[8...].prefix(Int(numbers[7])).map { MemberID($0) }
+        isByOtherTool = numbers[7] != 0
+        founders = numbers[9...].prefix(Int(numbers[8])).map { MemberID($0) }
     }
 
     /// The `numbers` in hex, separated by dots.

@@ -1,3 +1,4 @@
+import Cluster
 import MemberDriver
 import Models
 import Platform
@@ -79,10 +80,11 @@ extension Simulator {
             if isCut { reportLoss(of: message, from: from) }
             return
         }
-        schedule(.deliver(message, to: to), at: arrivals.first)
+        let claim = hosts[from].historyClaim
+        schedule(.deliver(message, claim, to: to), at: arrivals.first)
         // The transport sends proposals once. Repeating one would propose it twice.
         if let second = arrivals.second, message.kind != .propose {
-            schedule(.deliver(message, to: to), at: second)
+            schedule(.deliver(message, claim, to: to), at: second)
         }
     }
 
@@ -97,7 +99,7 @@ extension Simulator {
             }, after: 0)
     }
 
-    func deliver(_ message: Message, to slot: Int) throws(Violation) {
+    func deliver(_ message: Message, _ claim: HistoryClaim?, to slot: Int) throws(Violation) {
         let host = hosts[slot]
         guard let from = self.slot(of: message.from) else { return }
         guard host.isRunning, !network.isCut(from, slot) else {
@@ -108,7 +110,7 @@ extension Simulator {
         addToFingerprint(
             message.index &+ message.term << 40 &+ UInt64(message.kind.rawValue) << 32)
         trace.message(now) { "\(message.from) → \(message.to)  \(message.summary)" }
-        host.receive(message, from: from)
+        host.receive(message, claim, from: from)
     }
 }
 

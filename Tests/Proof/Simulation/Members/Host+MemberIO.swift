@@ -140,6 +140,9 @@ extension Host: MemberIO {
         }
     }
 
+    /// Each message has its claim, as a POST has.
+    func disconnect(_ member: MemberID) {}
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
     ) {

@@ -81,6 +81,7 @@ extension Host {
             unixSeconds: wall / Simulation.second, logger: Self.silent)
         (options.walLog, options.rejoins) = (Self.silent, rejoining)
         options.keptTail.entryCount = simulator.conditions.keptTailEntries
+        options.directoryTag = max(1, engineConfiguration.seed)
         var origin = SimulatedOrigin(host: self)
         let start = try MemberStart.run(directory, options, &origin)
         checkRecovery(start)

@@ -269,12 +269,20 @@ final class Host {
 
     // MARK: Peers
 
-    func receive(_ message: Message, from peer: Int) {
+    var historyClaim: HistoryClaim? { process?.driver.historyClaim }
+
+    /// The transport asks this before it takes anything from a connection.
+    func admits(_ member: MemberID, _ claim: HistoryClaim?) -> Bool {
+        process?.driver.admit(member, claim: claim, isKvd: true) == nil
+    }
+
+    func receive(_ message: Message, _ claim: HistoryClaim?, from peer: Int) {
         guard let process else { return }
         // The transport refuses removed members, and tells them why.
         if process.engine.membership.removed.contains(message.from) {
             return simulator.tellRemoved(peer)
         }
+        guard admits(message.from, claim) else { return }
         meet(message.from, process)
         let isLeaders = message.kind == .append || message.kind == .heartbeat
         if isLeaders, message.term >= process.engine.term { ticksWithoutLeader = 0 }
@@ -288,7 +296,9 @@ final class Host {
         for member in process.engine.membership.listed where member.id != id {
             guard !process.metPeers.contains(member.id) else { continue }
             if simulator.isReachable(member.id, from: slot),
-                simulator.diskRandom.chance(percent: 40)
+                simulator.diskRandom.chance(percent: 40),
+                let other = simulator.slot(of: member.id),
+                admits(member.id, simulator.hosts[other].historyClaim)
             {
                 meet(member.id, process)
             } else {

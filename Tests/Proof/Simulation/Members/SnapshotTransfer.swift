@@ -41,6 +41,8 @@ extension Host {
             simulator.tellRemoved(transfer.from)
             return nil
         }
+        let claim = simulator.hosts[transfer.from].historyClaim
+        guard admits(transfer.message.from, claim) else { return nil }
         let (incoming, identity) = (process.files.incoming, transfer.file.identity)
         guard let offset = incoming.offset(of: identity),
             let sink = try? incoming.take(metadata, identity: identity, offset: offset)

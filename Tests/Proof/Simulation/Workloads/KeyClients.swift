@@ -319,7 +319,8 @@ final class KeyClients: Workload {
             switch refusal {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
                 .stateIsVoid, .loadingSnapshot, .deletionTooLarge, .memberLacksV3, .memberUnheard,
-                .quotaExceeded, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd:
+                .quotaExceeded, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd,
+                .otherHistory:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,

@@ -1,0 +1,106 @@
+package import Cluster
+import Logging
+import MemberEngine
+package import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+
+/// Keeps members of other histories out. The transport tells `historyClaim` on each connection, and
+/// passes the peer's to `admit` before anything else.
+extension MemberDriver {
+    /// A conflict is reported for so many nanoseconds after the peer's last call.
+    private static var conflictLife: Int64 { 5_000_000_000 }
+
+    /// The peers that are kept out at present.
+    package var historyConflicts: [HistoryConflict] { gate.conflicts }
+
+    /// It has no effect, so the transport can ask for it while it sends.
+    package var historyClaim: HistoryClaim {
+        var claim = gate.claim
+        claim.follow(engine.state.history, engine.membership)
+        return claim
+    }
+
+    /// Returns nil if the connection may carry messages.
+    ///
+    /// - Parameter claim: nil from an etcd, or a kvd up to 0.4.0.
+    package func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
+        updateHistory()
+        let (known, now) = (gate.conflicts, io.clocks.monotonic)
+        var conflict: HistoryConflict?
+        updateHistory { [engine] in
+            conflict = $0.judge(
+                .init(claim: claim, isKvd: isKvd), of: peer, engine.membership, now: now)
+        }
+        for new in gate.conflicts where !known.contains(new) {
+            log.error("\(new). They exchange no votes or entries. To fix it, \(new.help)")
+        }
+        return conflict
+    }
+
+    /// Returns the messages that the engine may take now.
+    func screen(_ messages: [Message]) -> [Message] {
+        var isHeld = historyNote.isHolding
+        if gate.claim.stage != .settled, let first = messages.first(where: \.settlesHistory) {
+            updateHistory { $0.settle(with: first.from) }
+            isHeld = gate.claim.isWorthSaving
+        }
+        let admitted =
+            gate.dismissed.isEmpty
+            ? messages : messages.filter { !gate.dismissed.contains($0.from) }
+        guard isHeld else { return admitted }
+        historyNote.hold(admitted)
+        return []
+    }
+
+    /// Makes a change, and brings state, gate, connections and file into agreement.
+    func updateHistory(_ change: (inout HistoryGate) -> Void = { _ in }) {
+        let (before, state, membership) = (gate.claim, engine.state, engine.membership)
+        change(&gate)
+        gate.follow(state.history, membership)
+        if gate.claim != before {
+            for peer in gate.review(membership, isReachable: engine.isReachable) {
+                io.disconnect(peer)
+            }
+            state.history.learn(gate.claim.history)
+            if gate.claim.history != before.history { log.info("this is \(state.history)") }
+        }
+        gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
+        engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
+        engine.setIsOutnumbered(engine.leader == .none && gate.isOutnumbered(in: membership))
+        saveHistory()
+    }
+
+    private func saveHistory() {
+        let claim = gate.claim
+        guard historyNote.beginSaving(claim, now: io.clocks.monotonic) else { return }
+        writeNote { directory throws(StorageError) in
+            try HistoryFile(in: directory.memberPath, storage: directory.storage).save(claim)
+        } then: { [weak self] error in
+            self?.historySaved(claim, error)
+        }
+    }
+
+    private func historySaved(_ claim: HistoryClaim, _ error: StorageError?) {
+        if let error {
+            if !historyNote.hasFailed { log.warning("the history could not be noted: \(error)") }
+            return historyNote.failed(now: io.clocks.monotonic)
+        }
+        let held = historyNote.wasSaved(claim)
+        if !held.isEmpty { receive(held) }
+        saveHistory()
+    }
+}
+
+extension Message {
+    /// Whether it comes from a leader, or can make its receiver one.
+    fileprivate var settlesHistory: Bool {
+        switch kind {
+        case .append, .heartbeat, .snapshot: true
+        case .voteResponse: !reject
+        default: false
+        }
+    }
+}

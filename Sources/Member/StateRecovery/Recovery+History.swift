@@ -1,0 +1,88 @@
+import Cluster
+import Logging
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+/// The history with which a member starts.
+///
+///     the dir                      its claim
+///     founds a cluster             fresh, in a new history
+///     is restored, and unused      fresh, in the history of its snapshot
+///     has `member/history`         that file's, with the name that the log may add
+///     is empty, and joins          joining
+///     any other                    settled, in the history of its snapshot and log
+extension Recovery {
+    /// Runs after the replay, and before this start writes to the log.
+    mutating func recallHistory(
+        restored: RestoredLog?, _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) {
+        let file = HistoryFile(in: directory.memberPath, storage: directory.storage)
+        let noted = try note(in: file, options.logger)
+        state.learnHistory(from: log.entries.prefix { $0.index <= log.hardState.commit })
+        let beginning = isFounding ? ClusterHistory(origin: .new) : history(of: restored)
+        if let beginning { state.history = beginning }
+        if let noted, beginning?.beginsLike(noted.history) ?? true {
+            state.history.learn(noted.history)
+            claim = noted
+        } else if let beginning {
+            claim = HistoryClaim(of: claim.member, .fresh, in: beginning, tag: options.directoryTag)
+            try RecoveryError.disk { [claim] () throws(StorageError) in try file.save(claim) }
+        } else if log.lastIndex == 0, !isRejoining {
+            claim.stage = .joining
+        }
+    }
+
+    private func note(
+        in file: HistoryFile<IO>, _ logger: Logger
+    ) throws(RecoveryError) -> HistoryClaim? {
+        try RecoveryError.disk { () throws(StorageError) in
+            guard try file.exists() else { return nil }
+            if let noted = try file.read(), noted.member == claim.member { return noted }
+            logger.warning(
+                """
+                \(file.path) is ignored, because it is damaged or another member's. The history is \
+                taken from the snapshot and the log
+                """)
+            return nil
+        }
+    }
+
+    /// Returns nil unless the dir is as a restore has left it.
+    private func history(of restored: RestoredLog?) -> ClusterHistory? {
+        guard let restored, !isRejoining, state.hasOnlyUnstartedMembers else { return nil }
+        guard state.history == .inherited else {
+            return state.history.founders.isEmpty ? nil : state.history
+        }
+        var history = state.forkHistory(.restored)
+        // The v2 store of etcd's tool has only the members, with indices that can differ.
+        let isEtcds = restored.snapshot.format == .etcd
+        history.startHash = isEtcds ? state.v3.view.contentHash : state.contentHash
+        (history.founders, history.isByOtherTool) = (state.membership.ids, true)
+        return history
+    }
+
+    /// Begins the history of a forced cluster, which keeps the entries up to `index`.
+    mutating func forkHistory(
+        after index: UInt64, _ directory: DataDirectory<IO>, _ options: Options
+    ) {
+        state.learnHistory(from: log.entries[...])
+        state.history = state.forkHistory(.forced)
+        state.history.fork.index = index
+        claim = HistoryClaim(
+            of: claim.member, .settled, in: state.history, tag: options.directoryTag)
+        // A full disk must not stop the start. The member's first SYNC has the history, too.
+        try? HistoryFile(in: directory.memberPath, storage: directory.storage).save(claim)
+    }
+}
+
+extension MemberState {
+    /// Takes the names in committed entries that are not applied yet.
+    fileprivate func learnHistory(from entries: ArraySlice<Entry>) {
+        for entry in entries where entry.kind == .normal && LogCommand(entry.data) == .v2 {
+            let named = entry.data.withUnsafeBytes { try? RequestView.decode($0).namedHistory }
+            if let named { history.learn(named) }
+        }
+    }
+}

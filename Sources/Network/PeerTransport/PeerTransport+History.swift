@@ -1,0 +1,65 @@
+internal import Cluster
+internal import NIOHTTP1
+internal import RaftModel
+
+/// Requests to `/raft…` and their responses have the sender's `HistoryClaim` in a header. Both ends
+/// of a connection judge it, because an etcd or an earlier kvd does not.
+extension PeerTransport {
+    /// Returns why a request with messages, or for a stream, is refused; or nil.
+    func historyRefusal(of headers: HTTPHeaders) -> String? {
+        let peer = PeerCaller(headers).member ?? .none
+        // A removed member is refused as such, which stops it.
+        guard standing(of: peer) != .removed else { return nil }
+        return conflict(with: peer, headers)?.description
+    }
+
+    /// Whether the response to a request for a stream comes from another history.
+    func isOfOtherHistory(_ head: HTTPResponseHead, from peer: MemberID) -> Bool {
+        let claim = head.headers.historyClaim
+        if head.status != .ok {
+            // Another cluster or member at the peer's URL has an error of its own.
+            guard head.headers.first(name: PeerHeader.cluster) == "\(configuration.cluster)",
+                claim.map({ $0.member == peer }) ?? (head.status != .preconditionFailed)
+            else { return false }
+        }
+        if head.status == .gone, let claim, delegate?.historyClaim?.isSucceeded(by: claim) == true {
+            return false
+        }
+        return conflict(with: peer, head.headers) != nil
+    }
+
+    private func conflict(with peer: MemberID, _ headers: HTTPHeaders) -> HistoryConflict? {
+        delegate?.admit(
+            peer, claim: headers.historyClaim, isKvd: !PeerFeatures(in: headers).isEmpty)
+    }
+
+    /// Whether the peer may be a member of a restore's source that takes any message.
+    func mustIdentify(_ peer: MemberID) -> Bool {
+        delegate?.historyClaim?.history.founders.contains(peer) ?? false
+    }
+
+    /// Adds the claim to a response that names the cluster.
+    func withHistory(_ response: PeerResponse) -> PeerResponse {
+        guard response.headers.contains(where: { $0.name == PeerHeader.cluster }),
+            let claim = delegate?.historyClaim
+        else { return response }
+        var response = response
+        response.headers.append((PeerHeader.history, claim.text))
+        return response
+    }
+
+    /// The headers of every request to `/raft…`.
+    var requestHeaders: HTTPHeaders {
+        var headers = fixedHeaders
+        if let claim = delegate?.historyClaim {
+            headers.add(name: PeerHeader.history, value: claim.text)
+        }
+        return headers
+    }
+}
+
+extension HTTPHeaders {
+    fileprivate var historyClaim: HistoryClaim? {
+        first(name: PeerHeader.history).flatMap { HistoryClaim(text: $0) }
+    }
+}

@@ -1,0 +1,124 @@
+package import RaftModel
+
+/// A member's account of its history, which it tells each peer and keeps in `member/history`.
+///
+/// Two named histories are compared by their names. Before that, equal beginnings are not enough,
+/// because a point can be restored twice. So each data dir that begins a history gets a random tag,
+/// and members remember the tags of the dirs that they have worked with. A member that comes with
+/// another dir has been restored or emptied since.
+package struct HistoryClaim: Equatable, Sendable {
+    package enum Stage: String, Sendable {
+        /// The dir is empty, and takes the history of its first leader.
+        case joining
+        /// The dir is new or restored, and has not had a leader.
+        case fresh
+        case settled
+    }
+
+    /// The tag of a dir that has none, or of a member that has started and was never heard.
+    package static let noTag: UInt64 = 0
+    private static let tagsMax = 256
+
+    package let member: MemberID
+    package var stage: Stage
+    package var history: ClusterHistory
+    /// The members that have taken part, and this one.
+    package private(set) var tags: [MemberID: UInt64]
+
+    package init(
+        of member: MemberID, _ stage: Stage, in history: ClusterHistory, tag: UInt64 = noTag
+    ) {
+        (self.member, self.stage, self.history, tags) = (member, stage, history, [member: tag])
+    }
+
+    package var tag: UInt64 { tags[member] ?? Self.noTag }
+
+    /// Records that another member takes part. Its first tag stays.
+    package mutating func record(_ other: MemberID, tag: UInt64 = noTag) {
+        guard other != member, tags[other, default: Self.noTag] == Self.noTag,
+            tags.count < Self.tagsMax
+        else { return }
+        tags[other] = tag
+    }
+
+    /// Takes what the applied entries say.
+    package mutating func follow(_ applied: ClusterHistory, _ membership: Membership) {
+        history.learn(applied)
+        for started in membership.members where !started.clientURLs.isEmpty {
+            stage = .settled
+            record(started.id)
+        }
+        for id in tags.keys where id != member && membership.removed.contains(id) { tags[id] = nil }
+    }
+}
+
+// MARK: - Comparing
+
+extension HistoryClaim {
+    /// Whether the two members may exchange messages. Both come to the same result.
+    package func agrees(with other: HistoryClaim) -> Bool {
+        if stage == .joining || other.stage == .joining { return true }
+        if let name = history.name, let otherName = other.history.name { return name == otherName }
+        if knowsAnotherDir(than: other) || other.knowsAnotherDir(than: self) { return false }
+        return history.beginsLike(other.history) || continues(other) || other.continues(self)
+    }
+
+    private func knowsAnotherDir(than other: HistoryClaim) -> Bool {
+        // A member settles before it takes part, so a fresh dir is not the one that has.
+        if other.stage == .fresh { return tags[other.member, default: other.tag] != other.tag }
+        return other.tags.contains { id, tag in
+            tag != Self.noTag && ![Self.noTag, tag].contains(tags[id, default: tag])
+        }
+    }
+
+    /// Whether `other` has been in this history while it ran etcd or an earlier kvd, which keep no
+    /// record of a history's beginning.
+    private func continues(_ other: HistoryClaim) -> Bool {
+        guard other.history.origin == .inherited else { return false }
+        let isStrict = !history.founders.isEmpty && !history.isByOtherTool
+        if stage == .fresh { return !isStrict }
+        if isStrict, history.founders.contains(other.member) { return false }
+        return tags[other.member] == other.tag || (tag != Self.noTag && other.tags[member] == tag)
+    }
+
+    /// Whether a peer that tells no history may take part: an etcd, or a kvd up to 0.4.0.
+    ///
+    /// The members of a restore's source can have the ids of its founders. An id that was added
+    /// later depends on the time, so it belongs to one history only.
+    package func admits(nameless peer: MemberID, isKvd: Bool, in membership: Membership) -> Bool {
+        // An etcd can run a dir that etcd's tool has restored.
+        guard history.founders.count > 1, isKvd || !history.isByOtherTool else { return true }
+        let isAdded = membership.enrolled(peer) != nil || membership.enrolled(member) == nil
+        return isAdded && !history.founders.contains(peer)
+    }
+
+    /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
+    package func isSucceeded(by other: HistoryClaim) -> Bool {
+        other.history.origin == .forced && other.history.generation > history.generation
+    }
+}
+
+// MARK: - Format
+
+extension HistoryClaim {
+    /// Numbers are in hex. Readers ignore further words.
+    ///
+    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG…
+    package var text: String {
+        let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
+        return "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)"
+    }
+
+    package init?(text: some StringProtocol) {
+        let words = text.split(separator: " ")
+        guard words.count >= 4, let member = MemberID(hex: words[0]),
+            let stage = Stage(rawValue: String(words[1])),
+            let history = ClusterHistory(text: words[2]), let pairs = [UInt64](dottedHex: words[3]),
+            pairs.count.isMultiple(of: 2), pairs.count <= 2 * Self.tagsMax
+        else { return nil }
+        self.init(of: member, stage, in: history)
+        for place in stride(from: 0, to: pairs.count, by: 2) {
+            tags[MemberID(pairs[place])] = pairs[place + 1]
+        }
+    }
+}

@@ -1,0 +1,42 @@
+package import RaftModel
+
+/// Why a peer is kept out, for an operator.
+package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
+    package let peer: MemberID
+    private let member: MemberID
+    private let own: ClusterHistory
+    /// nil if the peer tells none.
+    private let other: ClusterHistory?
+
+    package init(of claim: HistoryClaim, with peer: MemberID, in other: ClusterHistory?) {
+        (self.peer, member, own, self.other) = (peer, claim.member, claim.history, other)
+    }
+
+    /// It names both members, because the log of each shows it.
+    package var description: String {
+        let theirs = other.map { "has \($0)" } ?? "runs etcd or an earlier kvd, and tells none"
+        return "history mismatch: member \(member) has \(own), but member \(peer) \(theirs)\(cause)"
+    }
+
+    private var cause: String {
+        guard let other, own.origin == other.origin, own.fork.parent == other.fork.parent else {
+            return ""
+        }
+        switch own.origin {
+        case .restored where own.startHash != other.startHash:
+            return ". They were restored to different states"
+        case .restored: return ". They are of two restores of that point"
+        case .new: return ". The cluster was started twice with empty data dirs"
+        default: return ""
+        }
+    }
+
+    package var help: String {
+        let upgrade = other == nil ? ", and give it this version of kvd" : ""
+        return """
+            stop the member whose data you do not want, move its data dir aside\(upgrade). If it \
+            has never run in the wanted history, restore it as the others were. Otherwise remove \
+            it and add it again, or restore all members
+            """
+    }
+}

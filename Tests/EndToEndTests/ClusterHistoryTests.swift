@@ -1,0 +1,158 @@
+import Foundation
+import ProcessSupport
+import TestSupport
+import TestTraits
+import Testing
+
+/// Members with equal ids and addresses, whose data dirs are of different histories.
+@Suite(.serialized) struct ClusterHistoryTests {
+    private let cluster: KvdCluster
+    private var backup: String { cluster.folder.path("backup.ksnap") }
+
+    /// The backup has the key `early`. The cluster also has `abandoned`.
+    init() throws {
+        cluster = try KvdCluster(size: 3).started()
+        try put("early")
+        _ = try cluster.historyName(of: 0)
+        try saveBackup()
+        try put("abandoned")
+    }
+
+    private func saveBackup() throws {
+        try Data(cluster.client(0).request("GET", "/v2/admin/backup").body)
+            .write(to: URL(filePath: backup))
+    }
+
+    private func put(_ key: String) throws {
+        try waitUntil("a write") {
+            try cluster.client(0).request("PUT", "/v2/keys/\(key)", form: "value=1").status < 300
+        }
+    }
+
+    private func keys(of n: Int) throws -> [String] {
+        try cluster.members[n]?.waitReady()
+        let nodes = try cluster.client(n).request("GET", "/v2/keys/").node["nodes"]
+        return (nodes as? [[String: Any]] ?? []).compactMap { $0["key"] as? String }.sorted()
+    }
+
+    private func killAll() { for n in 0..<3 { cluster.killNine(n) } }
+
+    private func wipe(_ n: Int) throws {
+        try FileManager.default.removeItem(atPath: cluster.setups[n].dataDirectory)
+    }
+
+    private func restore(_ n: Int) throws {
+        try wipe(n)
+        try cluster.restore(backup, as: n)
+    }
+
+    /// The first two members take a write and have these keys, and the third says why it has none.
+    private func expectThirdIsKeptOut(_ cause: String, keys wanted: [String]) throws {
+        try cluster.members[0]?.waitReady()
+        try put("new")
+        try cluster.members[2]?.waitForLog(cause)
+        try waitUntil("reads of the third member are refused") {
+            try cluster.client(2).request("GET", "/v2/keys/").text.contains("another history")
+        }
+        try waitUntil("the problem in the status") {
+            try cluster.client(0).request("GET", "/v2/status").text.contains("history mismatch")
+        }
+        for n in 0..<2 { #expect(try keys(of: n) == wanted) }
+    }
+
+    @Test func anOldMemberDoesNotUndoARestore() throws {
+        let parent = try cluster.historyName(of: 2)
+        killAll()
+        for n in 0..<2 { try restore(n) }
+        // The old member has the longest log, so it would win an election of these two.
+        for n in [2, 0] { try cluster.start(n) }
+        try cluster.members[0]?.waitForLog("history mismatch")
+        try cluster.start(1)
+        try expectThirdIsKeptOut("restored from \(parent)", keys: ["/early", "/new"])
+
+        cluster.killNine(2)
+        try restore(2)
+        try cluster.start(2)
+        #expect(try keys(of: 2) == ["/early", "/new"])
+        let names = Set(try (0..<3).map(cluster.historyName))
+        #expect(names.count == 1 && !names.contains(parent))
+    }
+
+    /// - Parameter keepsNotes: only `snap` and `wal` are replaced, as in a mounted dir.
+    @Test(.long, arguments: [false, true])
+    func aSecondRestoreOfOnePointIsAnotherHistory(keepsNotes: Bool) throws {
+        killAll()
+        for n in 0..<3 { try restore(n) }
+        try cluster.started()
+        try put("abandoned")
+        for n in 0..<3 { cluster.members[n]?.stop(SIGTERM) }
+        for n in 0..<2 {
+            let notes = try (keepsNotes ? ["history", "mark", "vote"] : []).map {
+                let file = URL(filePath: "\(cluster.setups[n].dataDirectory)/member/\($0)")
+                return (file, try Data(contentsOf: file))
+            }
+            try restore(n)
+            for (file, bytes) in notes { try bytes.write(to: file) }
+        }
+        for n in [2, 0] { try cluster.start(n) }
+        try cluster.members[0]?.waitForLog("history mismatch")
+        try cluster.start(1)
+        try expectThirdIsKeptOut("two restores of that point", keys: ["/early", "/new"])
+    }
+
+    @Test(.long) func aMemberFromAnotherBackupIsKeptOut() throws {
+        cluster.killNine(2)
+        try restore(2)
+        try saveBackup()
+        killAll()
+        for n in 0..<2 { try restore(n) }
+        try cluster.startAll()
+        try expectThirdIsKeptOut("different states", keys: ["/abandoned", "/early", "/new"])
+    }
+
+    @Test(.long) func aClusterThatBeginsAgainLeavesTheLastOldDirWhole() throws {
+        #expect(try keys(of: 2) == ["/abandoned", "/early"])
+        killAll()
+        for n in 0..<2 { try wipe(n) }
+        for n in 0..<2 { try cluster.start(n) }
+        try cluster.waitReady()
+        try cluster.start(2)
+        try expectThirdIsKeptOut("started twice", keys: ["/new"])
+        killAll()
+        try cluster.start(2, adding: ["--force-new-cluster"])
+        #expect(try keys(of: 2) == ["/abandoned", "/early"])
+    }
+
+    @Test(.long) func aForcedClusterIsAChildAndStopsTheOldMembers() throws {
+        let parent = try cluster.historyName(of: 0)
+        killAll()
+        try cluster.startAndWait(0, adding: ["--force-new-cluster"])
+        let name = try cluster.historyName(of: 0)
+        #expect(try name != parent && cluster.history(of: 0)["parent"] as? String == parent)
+        try cluster.restart(0)
+        #expect(try cluster.historyName(of: 0) == name)
+        try cluster.start(1)
+        try cluster.members[1]?.waitForLog("removed from the cluster")
+    }
+
+    @Test(.long) func aDamagedNoteCostsNoMember() throws {
+        let name = try cluster.historyName(of: 2)
+        cluster.members[2]?.stop(SIGTERM)
+        try Data("1 fresh".utf8)
+            .write(to: URL(filePath: "\(cluster.setups[2].dataDirectory)/member/history"))
+        try cluster.startAndWait(2)
+        #expect(try cluster.historyName(of: 2) == name)
+    }
+}
+
+extension KvdCluster {
+    func history(of n: Int) throws -> [String: Any] {
+        try client(n).request("GET", "/v2/status").json["history"] as? [String: Any] ?? [:]
+    }
+
+    /// Waits until the member has one.
+    func historyName(of n: Int) throws -> String {
+        try waitUntil("a name of the history") { try history(of: n)["name"] != nil }
+        return try #require(try history(of: n)["name"] as? String)
+    }
+}

@@ -1,0 +1,125 @@
+import Cluster
+import Platform
+import RaftModel
+import StateMachine
+import Testing
+
+@Suite struct HistoryClaimTests {
+    private static let ids = (1...3).map { MemberID($0) }
+    private let new = ClusterHistory(origin: .new)
+
+    private func restored(hash: UInt64 = 7, isByOtherTool: Bool = false) -> ClusterHistory {
+        var history = named(new, 1).child(.restored, index: 9, revision: 4)
+        (history.startHash, history.founders) = (hash, Self.ids)
+        history.isByOtherTool = isByOtherTool
+        return history
+    }
+
+    private func named(_ history: ClusterHistory, _ name: UInt64) -> ClusterHistory {
+        var history = history
+        history.name = ClusterHistory.Name(name)
+        return history
+    }
+
+    private func fresh(_ member: UInt64, _ history: ClusterHistory, tag: UInt64) -> HistoryClaim {
+        HistoryClaim(of: MemberID(member), .fresh, in: history, tag: tag)
+    }
+
+    private func settled(
+        _ member: UInt64, _ history: ClusterHistory, tags: [UInt64: UInt64]
+    ) -> HistoryClaim {
+        var claim = HistoryClaim(
+            of: MemberID(member), .settled, in: history, tag: tags[member] ?? 0)
+        for (other, tag) in tags { claim.record(MemberID(other), tag: tag) }
+        return claim
+    }
+
+    private func agree(_ a: HistoryClaim, _ b: HistoryClaim) -> Bool {
+        #expect(a.agrees(with: b) == b.agrees(with: a))
+        return a.agrees(with: b)
+    }
+
+    @Test func membersOfOneRestoreAgreeWheneverTheyStart() {
+        let late = fresh(3, restored(), tag: 13)
+        #expect(agree(late, fresh(1, restored(), tag: 11)))
+        #expect(agree(late, settled(1, named(restored(), 2), tags: [1: 11, 2: 12])))
+        #expect(agree(late, settled(1, named(restored(), 2), tags: [1: 11, 3: 13])))
+        #expect(!agree(late, fresh(1, restored(hash: 8), tag: 11)))
+    }
+
+    @Test(arguments: [0, 2] as [UInt64])
+    func aSecondRestoreOfOnePointIsAnotherHistory(nameOfFirst: UInt64) {
+        let first = named(restored(), nameOfFirst)
+        let again = fresh(1, restored(), tag: 21)
+        #expect(!agree(again, settled(3, first, tags: [1: 11, 3: 13])))
+        #expect(!agree(again, settled(3, first, tags: [1: 0, 3: 13])))
+        // The two have never met, but each has worked with another dir of the second member.
+        let led = settled(1, restored(), tags: [1: 21, 2: 22])
+        #expect(!agree(led, settled(3, first, tags: [2: 12, 3: 13])))
+    }
+
+    @Test func aDirOfAnEarlierReleaseStaysOutOfALaterHistory() {
+        let old = settled(3, .inherited, tags: [1: 0, 2: 0])
+        for later in [new, restored(), restored(isByOtherTool: true)] {
+            #expect(!agree(old, fresh(1, later, tag: 11)))
+            #expect(!agree(old, settled(1, named(later, 2), tags: [1: 11, 2: 12])))
+            #expect(!agree(old, settled(1, named(later, 2), tags: [1: 11, 3: 13])))
+        }
+    }
+
+    @Test func anUpgradedMemberStaysInItsHistory() {
+        let upgraded = settled(3, .inherited, tags: [2: 0])
+        #expect(agree(upgraded, settled(2, named(.inherited, 5), tags: [3: 0])))
+        #expect(agree(upgraded, settled(2, named(new, 5), tags: [2: 12, 3: 0])))
+        #expect(agree(upgraded, fresh(1, new, tag: 11)))
+    }
+
+    @Test func aPeerWithoutAClaimIsAdmittedUnlessItMayBeOfARestoresSource() {
+        let membership = Membership((1...4).map { Member(id: MemberID($0), peerURLs: []) })
+        func admitted(to history: ClusterHistory, isKvd: Bool) -> [UInt64] {
+            (3...5).filter {
+                fresh(1, history, tag: 11)
+                    .admits(nameless: MemberID($0), isKvd: isKvd, in: membership)
+            }
+        }
+        #expect(admitted(to: new, isKvd: true) == [3, 4, 5])
+        #expect(admitted(to: restored(), isKvd: false) == [4])
+        #expect(admitted(to: restored(isByOtherTool: true), isKvd: true) == [4])
+        #expect(admitted(to: restored(isByOtherTool: true), isKvd: false) == [3, 4, 5])
+    }
+
+    @Test func theFirstNameStaysUntilAClusterIsForced() {
+        var history = new
+        for name: UInt64 in [1, 2] { history.learn(named(new, name)) }
+        #expect(history == named(new, 1))
+        let forced = history.child(.forced, index: 5, revision: 1)
+        // A start replays the parent's name after it has read the child's note.
+        for told in [forced, named(new, 1), .inherited] { history.learn(told) }
+        #expect(history == forced)
+        history.learn(named(forced, 3))
+        #expect(history == named(forced, 3))
+    }
+
+    @Test func aSnapshotKeepsTheHistory() throws {
+        let state = MemberState()
+        state.history = named(restored(isByOtherTool: true), .max)
+        var decoder = StateDecoder()
+        try StateEncoder.bytes(state.image()).withUnsafeBytes { try decoder.append($0) }
+        let image = try decoder.finish(
+            index: 0, term: 0, confState: ConfState(members: []), clusterTime: 0)
+        #expect(image.history == state.history)
+    }
+
+    @Test func randomClaimsSurviveTheirText() {
+        var random = SplitMix64(seed: 1)
+        for _ in 0..<200 {
+            let tags = (0..<random.next() % 5).map { _ in (random.next(), random.next()) }
+            let claim = settled(
+                random.next(), named(restored(hash: random.next()), random.next() % 3),
+                tags: Dictionary(uniqueKeysWithValues: tags))
+            #expect(HistoryClaim(text: claim.text) == claim)
+            #expect(HistoryClaim(text: claim.text + " later") == claim)
+            #expect(HistoryClaim(text: claim.text + ".1") == nil)
+        }
+    }
+}
