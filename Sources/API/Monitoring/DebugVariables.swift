@@ -11,7 +11,7 @@ enum DebugVariables {
         var body = JSONText()
         let process = ProcessFigures.read()
         body.raw("{\n\"cmdline\": ")
-        body.strings(CommandLine.arguments)
+        body.strings(publicArguments)
         body.raw(",\n\"file_descriptor_limit\": ")
         body.number(process.openFilesMax)
         body.raw(",\n\"memstats\": ")
@@ -20,6 +20,16 @@ enum DebugVariables {
         appendRaftStatus(engine.raftStatus, to: &body)
         body.raw("\n}\n")
         return Document(.ok, .jsonWithCharset, body.bytes)
+    }
+
+    /// The archive's command can have credentials.
+    private static var publicArguments: [String] {
+        let (words, flag) = (CommandLine.arguments, "-wal-archive-command")
+        return zip([""] + words, words).map { previous, word in
+            if previous.hasSuffix(flag) { return "(hidden)" }
+            let name = word.prefix { $0 != "=" }
+            return name != word && name.hasSuffix(flag) ? "\(name)=(hidden)" : word
+        }
     }
 
     /// Uses Go's names. There is no garbage collector, so its fields are zero.
