@@ -8,7 +8,7 @@ import PackageDescription
 ///     Client     the Swift client
 ///     API        what clients ask for: the two APIs, monitoring, the proxy, discovery, the page
 ///     Network    the client port, the peer port, HTTP, gRPC, TLS
-///     Member     the engine, its driver, and a start from a data dir
+///     Member     the engine, its driver, a start from a data dir, and the archive
 ///     State      what the log's entries add up to: members, keys, users
 ///     Core       consensus, the log and snapshots
 ///     Base       threads, clocks, encodings, C
@@ -101,6 +101,12 @@ let swiftTargets: [Target] = [
     module("Sources/State/V3Model", ["ProtoWire", "TextFormats"]),
     module("Sources/State/V3Store", ["CKvd", "Passwords", "V3Model"]),
 
+    module(
+        "Sources/Member/BackupArchive",
+        [
+            "Cluster", "Platform", "RaftModel", "StateMachine", "StateRecovery", "Storage",
+            "StorageIO", "TextFormats", "V3Store",
+        ]),
     module(
         "Sources/Member/MemberDriver",
         [
@@ -199,18 +205,19 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/Daemon",
         [
-            "Addresses", "ClientPort", "Cluster", "DataDirTools", "Discovery", "EtcdFiles",
-            "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine", "Metrics",
-            "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel", "RouteServer",
-            "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage", "StorageIO",
-            "TLS", "TextFormats", "V2API", "V3API", "V3Model", "V3Store", log, nioCore, nioPosix,
+            "Addresses", "BackupArchive", "ClientPort", "Cluster", "DataDirTools", "Discovery",
+            "EtcdFiles", "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine",
+            "Metrics", "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel",
+            "RouteServer", "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage",
+            "StorageIO", "TLS", "TextFormats", "V2API", "V3API", "V3Model", "V3Store", log, nioCore,
+            nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
         [
-            "Addresses", "Cluster", "EtcdFiles", "Platform", "ProtoWire", "RaftModel",
-            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats", "V2Store",
-            "V3Model", "V3Store",
+            "Addresses", "BackupArchive", "Cluster", "EtcdFiles", "Platform", "ProtoWire",
+            "RaftModel", "StateMachine", "StateRecovery", "Storage", "StorageIO", "TextFormats",
+            "V2Store", "V3Model", "V3Store",
         ]),
     module(
         "Sources/Programs/KvctlCommands",
@@ -244,11 +251,11 @@ let swiftTargets: [Target] = [
     module(
         "Tests/Proof/Fuzzing",
         [
-            "Addresses", "Cluster", "DataDirTools", "Discovery", "EtcdFiles", "GRPCServer",
-            "KvctlCommands", "MemberEngine", "Passwords", "PeerTransport", "Platform", "ProtoWire",
-            "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery", "Storage",
-            "StorageIO", "TextFormats", "V2API", "V2Store", "V3API", "V3Model", "V3Store", nioCore,
-            nioEmbedded,
+            "Addresses", "BackupArchive", "Cluster", "DataDirTools", "Discovery", "EtcdFiles",
+            "GRPCServer", "KvctlCommands", "MemberEngine", "Passwords", "PeerTransport", "Platform",
+            "ProtoWire", "Raft", "RaftModel", "ServerSettings", "StateMachine", "StateRecovery",
+            "Storage", "StorageIO", "TextFormats", "V2API", "V2Store", "V3API", "V3Model",
+            "V3Store", nioCore, nioEmbedded,
         ]),
     module("Tests/Proof/Models", ["Platform", "RaftModel", "V3Model"]),
     module(
@@ -290,9 +297,9 @@ let swiftTargets: [Target] = [
     tests(
         "DataDirToolsTests",
         [
-            "Cluster", "DataDirTools", "EtcdFiles", "Platform", "RaftModel", "StateMachine",
-            "StateRecovery", "Storage", "StorageIO", "TestSupport", "TestTraits", "V2Store",
-            "V3Model", "V3Store", log,
+            "BackupArchive", "Cluster", "DataDirTools", "EtcdFiles", "Platform", "RaftModel",
+            "StateMachine", "StateRecovery", "Storage", "StorageIO", "TestSupport", "TestTraits",
+            "V2Store", "V3Model", "V3Store", log,
         ]),
     tests(
         "DifferentialTests",

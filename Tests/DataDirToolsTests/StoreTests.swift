@@ -136,7 +136,7 @@ import Testing
         try #require(segments.count > 3)
         let archive = "\(member.directory.path)/archive"
         for segment in segments.dropLast() {
-            _ = try LogArchive(archive, storage: member.storage).store(
+            _ = try LogArchive(archive, storage: member.storage).add(
                 segment, from: member.walPath)
             try member.storage.remove("\(member.walPath)/\(segment)")
         }

@@ -88,6 +88,35 @@ import Testing
         try kvctl.expect("\(dump) store \(archive) --path /a --values | grep -o '\"3\"'", "\"3\"\n")
     }
 
+    /// Returns a member with the key /a, once its status has the problem.
+    private func member(
+        in archive: String, command: String, problem: String
+    ) throws -> (KvdCluster, KvctlSession) {
+        let flags = ["--wal-archive", archive, "--wal-archive-command", command]
+        let (cluster, kvctl) = try KvctlSession.started(extra: MemberSetup.fastTiming + flags)
+        try waitUntil(problem) { try kvctl.run("kvctl status").output.contains(problem) }
+        try kvctl.expect("kvctl set /a 1", "")
+        return (cluster, kvctl)
+    }
+
+    @Test func theCommandAndItsOutputAreOnlyInTheLog() throws {
+        let place = try TemporaryDirectory()
+        let (cluster, _) = try member(
+            in: place.path, command: "sh -c 'echo S3CRET; false'", problem: "ended with 1")
+        try #require(cluster.members[0]).waitForLog(": S3CRET. It is tried again")
+        for path in ["/v2/status", "/v2/status/members", "/debug/vars"] {
+            #expect(try !cluster.client(0).request("GET", path).text.contains("S3CRET"), "\(path)")
+        }
+    }
+
+    @Test(arguments: [("gzip < %p > %p.gz", "is not run"), ("rm %p", "removes the files")])
+    func aCommandDestroysNoLocalFile(command: String, problem: String) throws {
+        let place = try TemporaryDirectory()
+        let (cluster, kvctl) = try member(in: place.path, command: command, problem: problem)
+        cluster.members[0]?.stop(SIGTERM)
+        try kvctl.expect("\(dump) store \(place.path) | grep -c ^/1/a", "1\n")
+    }
+
     @Test func anArchiveOfSegmentsGetsAWarning() throws {
         let place = try TemporaryDirectory()
         let segment = place.path("0000000000000000-0000000000000000.wal.lz4")
@@ -104,6 +133,9 @@ import Testing
             "--wal-archive /dev/null/x": "cannot write in \"/dev/null\"",
             "--wal-archive a --wal-archive-command 'no-such %p'": "which is no program here",
             "--wal-archive a --wal-archive-command \"cp 'x\"": "a quote that does not end",
+            "--wal-archive a --wal-archive-command 'gzip <%p >/b/%f'": "has < outside quotes",
+            "--wal-archive a --wal-archive-command 'true && cp %p /b'": "has & outside quotes",
+            "--wal-archive s3://bucket/kvd": "takes a local directory",
             "--wal-archive-command cp": "there is no archive",
         ]
         for (flags, error) in cases {

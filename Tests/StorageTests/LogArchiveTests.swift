@@ -15,7 +15,7 @@ import Testing
     private func fixture(seed: UInt64 = 1) throws -> LogFixture {
         var fixture = try LogFixture(seed: seed, segmentBytes: 8192)
         fixture.options.segmentFilesMax = 1
-        fixture.options.archiveDirectory = Self.directory
+        fixture.options.segmentArchive = Self.directory
         fixture.options.archiveRetryAfter = .milliseconds(2)
         return fixture
     }
@@ -103,7 +103,7 @@ import Testing
         let again = try fixture.recover(
             from: WALSnapshotRecord(index: base.firstIndex, term: term)
         ).wal
-        while let job = again.nextArchiving() {
+        while let job = again.takeArchiving() {
             let result = job.run()
             #expect((try? result.get()) != nil, "seed \(seed)")
             again.archived(result, by: job)
@@ -126,26 +126,26 @@ import Testing
         let fixture = try fixture()
         let wal = try closedLog(fixture)
         let archive = archive(fixture)
-        let size = try archive.store(wal.closed[0], from: LogFixture.directory)
+        let size = try archive.add(wal.closed[0], from: LogFixture.directory)
         let path = archive.path(of: wal.closed[0])
         fixture.storage.trace = []
-        #expect(try archive.store(wal.closed[0], from: LogFixture.directory) == size)
+        #expect(try archive.add(wal.closed[0], from: LogFixture.directory) == size)
         let calls = Set(fixture.storage.trace?.map(\.operation) ?? [])
         #expect(calls.isDisjoint(with: [.write, .rename, .remove, .truncate]))
         // A damaged segment is replaced.
         let good = fixture.storage.contents(of: path)
         for broken in [Array(good.dropLast(3)), good + [1], [], good.map { $0 ^ 1 }] {
             fixture.storage.replaceContents(of: path, with: broken)
-            #expect(try archive.store(wal.closed[0], from: LogFixture.directory) == size)
+            #expect(try archive.add(wal.closed[0], from: LogFixture.directory) == size)
             #expect(fixture.storage.contents(of: path) == good)
         }
         // Another log's segment is not.
-        let other = try archive.store(wal.closed[1], from: LogFixture.directory)
+        let other = try archive.add(wal.closed[1], from: LogFixture.directory)
         #expect(other > 0)
         let foreign = fixture.storage.contents(of: archive.path(of: wal.closed[1]))
         fixture.storage.replaceContents(of: path, with: foreign)
         let error = #expect(throws: ArchiveError.self) {
-            try archive.store(wal.closed[0], from: LogFixture.directory)
+            try archive.add(wal.closed[0], from: LogFixture.directory)
         }
         #expect(error?.code == .anotherLogs && error?.description.contains(path) == true)
         #expect(fixture.storage.contents(of: path) == foreign)
@@ -157,7 +157,7 @@ import Testing
         let wal = try closedLog(fixture)
         wal.release(through: wal.lastIndex)
         fixture.storage.inject(StorageFault(.write, on: "/a/", repeats: true, .fail(ENOSPC)))
-        let job = try #require(wal.nextArchiving())
+        let job = try #require(wal.takeArchiving())
         let result = job.run()
         wal.archived(result, by: job)
         guard case .failure(let error) = result else {
@@ -174,7 +174,7 @@ import Testing
         // No partial files take space.
         #expect(try fixture.storage.list(Self.directory) == [])
         fixture.storage.removeFaults()
-        while let job = wal.nextArchiving() { wal.archived(job.run(), by: job) }
+        while let job = wal.takeArchiving() { wal.archived(job.run(), by: job) }
         if let release = wal.nextRelease() { wal.released(release.run()) }
         #expect(wal.closed == [])
         #expect(try archive(fixture).segments().map(\.sequence) == Array(4..<20))
@@ -229,7 +229,7 @@ import Testing
         let fixture = try fixture()
         let wal = try closedLog(fixture)
         let archive = archive(fixture)
-        for segment in wal.closed { _ = try archive.store(segment, from: LogFixture.directory) }
+        for segment in wal.closed { _ = try archive.add(segment, from: LogFixture.directory) }
         let path = archive.path(of: wal.closed[3])
         for segment in wal.closed {
             try fixture.storage.remove("\(LogFixture.directory)/\(segment)")
@@ -268,7 +268,7 @@ import Testing
             try wal.write()
         }
         let archive = LogArchive("\(directory.path)/deep/er", storage: storage)
-        let size = try archive.store(wal.closed[0], from: "\(directory.path)/wal")
+        let size = try archive.add(wal.closed[0], from: "\(directory.path)/wal")
         let path = archive.path(of: wal.closed[0])
         try Invocation([tool, "-d", "-q", path, "\(directory.path)/out"]).output()
         let out = try storage.open("\(directory.path)/out", for: .reading).readAll()

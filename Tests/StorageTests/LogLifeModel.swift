@@ -85,7 +85,7 @@ final class LogLifeModel: @unchecked Sendable {
         if random.chance(percent: 30), let job = wal.nextReserve() {
             wal.reserveMade(try unlessFull(job.run) != nil)
         }
-        if random.chance(percent: 70), let job = wal.nextArchiving() {
+        if random.chance(percent: 70), let job = wal.takeArchiving() {
             let result = job.run()
             if case .failure(let error) = result {
                 guard case .storage(let error) = error.code, error.isOutOfSpace else { throw error }

@@ -64,7 +64,7 @@ import Testing
     private static func judgeArchive(
         _ copy: SimulatedStorage, _ options: WALOptions
     ) throws -> String? {
-        guard let archive = options.archiveDirectory else { return nil }
+        guard let archive = options.segmentArchive else { return nil }
         let storage = ArchivedLog(LogFixture.directory, archive: archive, storage: copy)
         let scan = try LogScan.run(LogFixture.directory, storage: storage) { _ in true }
         guard scan.segments.first?.name.sequence == 0 else { return "the archive's begin is gone" }
@@ -74,7 +74,7 @@ import Testing
     private func run(seed: UInt64, rounds: Int, steps: Int) throws {
         var fixture = try LogFixture(seed: seed, segmentBytes: 4096)
         fixture.options.segmentFilesMax = 1
-        fixture.options.archiveDirectory = seed % 2 == 1 ? "/a/archive" : nil
+        fixture.options.segmentArchive = seed % 2 == 1 ? "/a/archive" : nil
         let options = fixture.options
         let model = LogLifeModel(seed: seed)
         model.crampedStorage = seed % 3 == 2 ? fixture.storage : nil

@@ -390,11 +390,11 @@ import Testing
     }
 
     @Test func aFailingArchiveGivesWayOnATightVolume() throws {
-        let (fixture, wal) = try severalSegments { $0.archiveDirectory = "/archive" }
+        let (fixture, wal) = try severalSegments { $0.segmentArchive = "/archive" }
         wal.release(through: wal.lastIndex)
         wal.setSpacePressure(.tight)
         #expect(wal.nextRelease() == nil, "an archive that works gets the segments first")
-        let archiving = try #require(wal.nextArchiving())
+        let archiving = try #require(wal.takeArchiving())
         wal.archived(.failure(ArchiveError(.anotherLogs, file: "/archive")), by: archiving)
         if let job = wal.nextRelease() { wal.released(job.run()) }
         #expect(try names(fixture) == [wal.segment])

@@ -31,6 +31,13 @@ struct OutputChecks {
 
     /// The member makes a missing directory.
     private mutating func checkDirectory(_ path: String, of flag: String) {
+        // This is the form of a URL, and of a target of rclone or scp.
+        guard !path.prefix(while: { $0 != "/" }).contains(":") else {
+            return object(
+                "\(configuration.spelling(flag)) takes a local directory, not a URL or a remote",
+                advice: "Send its files there with --wal-archive-command. For a directory with a "
+                    + "colon in its name, begin the path with ./")
+        }
         // A start does not look, because a network file system may hang.
         guard configuration.isCheckOnly else { return }
         var existing = path
@@ -59,10 +66,16 @@ struct OutputChecks {
 
     private mutating func checkCommand(_ text: String) {
         let flag = configuration.spelling("wal-archive-command")
-        guard let command = ArchiveCommand(text) else {
+        guard let command = CommandTemplate(text) else {
             return findings.refuse(
                 "\(flag) has no program, or a quote that does not end",
                 advice: "Write it as: rclone copyto %p remote:kvd/%f")
+        }
+        if let character = command.shellOperator {
+            return object(
+                "\(flag) has \(character) outside quotes, but no shell runs it",
+                advice: "Start one, and pass the names as arguments: "
+                    + #"sh -c 'install -D -m 600 "$1" "/mnt/kvd/$2"' sh %p %f"#)
         }
         guard !command.isInstalled else { return }
         object(

@@ -179,9 +179,7 @@ final class Server: Sendable {
         metrics.historyConflicts = { [weak driver = node.driver] in driver?.historyConflicts ?? [] }
         metrics.calls = LiveTraffic(seed.traffic, engine, peers)
         metrics.archive = configuration.archive.map {
-            LiveArchive(
-                $0, engine, writer, walPath: start.directory.walPath,
-                continuesFolder: !configuration.forcesNewCluster)
+            LiveArchive($0, engine, writer, walPath: start.directory.walPath)
         }
         let etcds = EtcdPeers(
             node.driver, peers, seed.security.authenticator,

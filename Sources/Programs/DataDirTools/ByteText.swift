@@ -67,6 +67,20 @@ package enum ByteText {
         bytes.map { hex(UInt64($0), digits: 2) }.joined()
     }
 
+    /// Quotes a word for a shell, if it needs that.
+    package static func shellWord(_ word: String) -> String {
+        let plain = word.utf8.allSatisfy { byte in
+            switch byte {
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+                UInt8(ascii: "0")...UInt8(ascii: "9"):
+                true
+            default: "-_./:=,@%+".utf8.contains(byte)
+            }
+        }
+        guard !plain || word.isEmpty else { return word }
+        return "'" + word.replacing("'", with: "'\\''") + "'"
+    }
+
     /// Returns the text aligned to the right.
     static func padded(_ text: String, _ width: Int, with pad: Character = " ") -> String {
         String(repeating: pad, count: max(0, width - text.utf8.count)) + text

@@ -1,3 +1,6 @@
+// The commands take its `RestorePoint` and `Lineage`.
+@_exported public import BackupArchive
+
 /// The commands of `kvd-dump`: they read, check, copy and restore a member's files.
 ///
 ///     LogDump          `wal`: a line for each record, and a summary
@@ -9,7 +12,7 @@
 ///     Restoration      `restore`: the data dir of a new cluster's member, from a backup or a log
 ///     Survivor         a member's files after the loss of its quorum, for `kvctl recover`
 ///     PastKeys         the keys of an earlier time, for `kvctl undo`
-///     Archive/         writes and reads the directory of `--wal-archive`
+///     Archive/         an archive as their source, which `BackupArchive` reads
 ///     EtcdExport       `export`: a data dir that etcd 2.3 opens
 ///
 /// They show both key spaces. On the dir of an etcd 3 they import its v3 data as a start would.

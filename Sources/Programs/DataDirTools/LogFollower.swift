@@ -26,8 +26,8 @@ final class LogFollower {
     private(set) var problem: Problem?
     /// Whether the target has been reached.
     private(set) var isDone = false
-    /// The time of the first SYNC after the target time, in Unix nanoseconds.
-    private(set) var laterTime: Int64?
+    /// For a time. The follower stops at the next SYNC, which can be after the search's result.
+    private(set) var search: TimeSearch?
 
     /// - Parameter state: the state of a snapshot, or the empty one.
     init(_ state: MemberState, until target: RestorePoint) {
@@ -35,6 +35,9 @@ final class LogFollower {
         snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
         (log, replayed) = (CommittedLog(after: snapshot), ReplayedLog(reading: state))
         isDone = snapshot.index > 0 && target.isReached(by: state)
+        guard case .time(let time) = target else { return }
+        search = TimeSearch(for: time, term: snapshot.term)
+        if let synced = state.clock.synced { search?.take(synced, at: snapshot.index) }
     }
 
     var replay: LogReplay { log.replay }
@@ -95,8 +98,9 @@ final class LogFollower {
     }
 
     private func apply(_ entry: Entry) {
-        if case .time(let time) = target, let synced = Self.syncTime(entry), synced > time {
-            (isDone, laterTime) = (true, synced)
+        search?.take(entry)
+        if search?.isDone == true {
+            isDone = true
             return
         }
         if let text = replayed.follow(entry, on: state) {
@@ -104,30 +108,5 @@ final class LogFollower {
             return
         }
         isDone = target.isReached(by: state)
-    }
-
-    private static func syncTime(_ entry: Entry) -> Int64? {
-        guard entry.kind == .normal else { return nil }
-        return entry.data.withUnsafeBytes { bytes in
-            guard let view = try? RequestView.decode(bytes), view.method == .sync else {
-                return nil
-            }
-            return view.leaderTime &+ (WallStamp(view)?.offset ?? 0)
-        }
-    }
-}
-
-extension ReplayedLog {
-    /// A tool needs no voters, and reads on after the removal of the log's member.
-    init(reading state: MemberState) {
-        var start = SnapshotMetadata()
-        (start.index, start.term) = (state.appliedIndex, state.appliedTerm)
-        self.init(after: start, state, member: nil)
-    }
-
-    /// Applies the next entry. Returns why it cannot be applied, or nil.
-    mutating func follow(_ entry: Entry, on state: MemberState) -> String? {
-        _ = apply(entry, to: state, monotonic: 0, wall: 0)
-        return problem
     }
 }

@@ -106,6 +106,7 @@ package struct MemberReport {
 
     private func writeState(to output: Output) {
         guard case .success(let state) = state else { return }
+        output.line("history:     \(state.history.summary)")
         if let version = state.clusterVersion { output.line("version:     \(version)") }
         output.line(
             "store:       index \(state.v2Store.currentIndex), "
@@ -185,6 +186,7 @@ package struct MemberReport {
             line.number("nodes", state.image().nodeCount)
             line.string("hash", ByteText.hex(state.contentHash, digits: 16))
             if let version = state.clusterVersion { line.string("version", "\(version)") }
+            state.history.add(to: &line)
             V3Summary(state.v3.view).add(to: &line)
             line.objects("members", state.membership.members.map(Self.json))
         }

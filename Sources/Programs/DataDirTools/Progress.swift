@@ -1,7 +1,7 @@
 import Platform
 
 /// Reports how far a command is, from its second second on.
-package final class Progress {
+package final class Progress: ReadProgress {
     private let show: ((String) -> Void)?
     private let startedAt = MachineClock.monotonicNanoseconds
     private var nextAt: Int64
@@ -20,11 +20,11 @@ package final class Progress {
         nextAt = startedAt + Self.firstAfter
     }
 
-    func begin(_ label: String, totalBytes: Int) {
+    package func begin(_ label: String, totalBytes: Int) {
         (self.label, total, done) = (label, totalBytes, 0)
     }
 
-    func add(_ bytes: Int) {
+    package func add(_ bytes: Int) {
         done += bytes
         guard let show else { return }
         let now = MachineClock.monotonicNanoseconds

@@ -6,7 +6,7 @@ import Platform
 import RaftModel
 import StateMachine
 import StateRecovery
-import Storage
+package import Storage
 package import StorageIO
 
 /// `restore`: makes the data dir of a new cluster's member from a backup or a member's log. To be
@@ -19,6 +19,27 @@ package import StorageIO
 /// they can be the old cluster's. The new `ClusterHistory` keeps its members out. The snapshot is
 /// written first: an incomplete dir has no log, and kvd refuses to start from it.
 package struct Restoration {
+    /// What to do for a member that a restored cluster waits for: see `WaitingCluster`.
+    package enum HistoryChoice: String, CaseIterable, Sendable {
+        case join
+        case new
+    }
+
+    /// The first state of the new cluster.
+    struct Start {
+        /// The source's state, with the new members.
+        let source: MemberState
+        private(set) var image: StateImage
+        /// Sentences for the operator.
+        var notes: [String]
+
+        func raised(by amount: Int64) throws(DumpError) -> Start {
+            var start = self
+            if amount > 0 { start.image.v3 = try RevisionRewrite.bump(image.v3, by: amount) }
+            return start
+        }
+    }
+
     /// A snapshot file of kvd or etcd, a member's dir, or an archive.
     package var source = ""
     package var walDirectory: String?
@@ -29,7 +50,8 @@ package struct Restoration {
     package var name = ""
     package var initialCluster = ""
     package var token = Cluster.defaultToken
-    /// Is added to the v3 revision, so that clients see none that goes back.
+    /// Is added to the v3 revision, so that clients see none that goes back. It is added
+    /// repeatedly if an archive has seen a greater one.
     package var revisionBump: Int64 = 0
     /// Compacts the v3 store at the raised revision, so that watchers must read again.
     package var marksCompacted = false
@@ -37,6 +59,11 @@ package struct Restoration {
     package var dropsV3 = false
     /// Unix nanoseconds. Times to live go on from here if the source does not tell its wall time.
     package var now = WallClock.unixNanoseconds
+    /// A simulated disk needs small segments.
+    package var logOptions = WALOptions()
+    package var history: HistoryChoice?
+    /// If set, the source's state must be in this past.
+    var lineage: Lineage?
     var origin = ClusterHistory.Origin.restored
 
     package init() {}
@@ -47,29 +74,57 @@ package struct Restoration {
         _ = try newMembers()
         try checkRevisionFlags()
         try checkTarget(storage)
-        let (state, notes) = try load(storage, progress)
-        let summary = try write(state, storage, progress)
+        let start = try raisedStart(storage, progress)
+        let summary = try write(start, storage, progress)
         progress.end()
-        for note in notes + state.etcdReplay.takeDoubts().map(\.description) {
+        for note in start.notes + start.source.etcdReplay.takeDoubts().map(\.description) {
             output.line("\(source): \(note)")
         }
         output.line("\(target): \(summary)")
         return true
     }
 
-    /// Makes the data dir from the source's state, which it changes. Returns a description.
-    func write(
-        _ state: MemberState, _ storage: some FileStorage, _ progress: Progress
-    ) throws(DumpError) -> String {
+    private func raisedStart(
+        _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> Start {
+        guard let path = Archive.exists(at: source, storage) ? source : archive else {
+            guard history != .join else { throw .usage("--history join needs an archive.") }
+            return try start(storage, progress).raised(by: revisionBump)
+        }
+        let whole = try ArchiveSource.whole(path, storage)
+        return try ArchiveRestore(
+            restoration: self, archive: whole, storage: storage, progress: progress
+        ).start()
+    }
+
+    func start(_ storage: some FileStorage, _ progress: Progress) throws(DumpError) -> Start {
+        let (state, notes) = try load(storage, progress)
+        return try start(from: state, notes: notes)
+    }
+
+    /// Changes the source's state. The revision is not raised yet.
+    func start(from state: MemberState, notes: [String] = []) throws(DumpError) -> Start {
         guard state.appliedIndex > 0 else {
             throw DumpError(
                 "\(source): nothing is committed by then, so there is nothing to restore.")
         }
-        let (members, own) = try newMembers()
+        let members = try newMembers().all
         var image = try Self.image(of: state, with: members)
-        image.v3 = try v3(of: image.v3)
+        // The new cluster has no entries of etcd, so it has nothing to adopt.
+        let view = image.v3
+        image.v3 = view.isOn && !dropsV3 ? V3View(keys: view.keys, users: view.users) : .off
         image.history = state.forkHistory(origin)
-        (image.history.startHash, image.history.founders) = (image.contentHash, members.map(\.id))
+        image.history.founders = members.map(\.id)
+        return Start(source: state, image: image, notes: notes)
+    }
+
+    /// Makes the data dir. Returns a description.
+    func write(
+        _ start: Start, _ storage: some FileStorage, _ progress: Progress
+    ) throws(DumpError) -> String {
+        let ((members, own), state) = (try newMembers(), start.source)
+        var image = start.image
+        image.history.startHash = image.contentHash
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)
@@ -77,6 +132,7 @@ package struct Restoration {
         return "member \(own.id) (\(name)) of cluster \(cluster), index \(image.index) "
             + "(term \(image.term)), \(image.nodeCount) nodes, hash "
             + ByteText.hex(image.contentHash, digits: 16) + V3Summary(image.v3).suffix
+            + "; a new history, \(image.history.beginning)"
     }
 
     private func checkRevisionFlags() throws(DumpError) {
@@ -89,13 +145,7 @@ package struct Restoration {
         if dropsV3, revisionBump > 0 { throw .usage("--drop-v3 leaves no revision to raise.") }
     }
 
-    /// The new cluster has no entries of etcd, so it has nothing to adopt.
-    private func v3(of view: V3View) throws(DumpError) -> V3View {
-        guard revisionBump == 0 else { return try RevisionRewrite.bump(view, by: revisionBump) }
-        return view.isOn && !dropsV3 ? V3View(keys: view.keys, users: view.users) : .off
-    }
-
-    private func newMembers() throws(DumpError) -> (all: [Member], own: Member) {
+    func newMembers() throws(DumpError) -> (all: [Member], own: Member) {
         let cluster: InitialCluster
         do throws(EndpointURLError) { cluster = try InitialCluster(initialCluster) } catch {
             throw .usage("--initial-cluster: \(error)")
@@ -138,12 +188,14 @@ package struct Restoration {
             let saved = try SavedState.load(
                 source, wal: walDirectory, archive: archive, importsEtcdData: !dropsV3, storage,
                 progress)
+            try lineage?.check(saved.state, of: saved.cluster, source)
             return (saved.state, saved.notes)
         }
         guard kind == .file else {
             let earlier = try StateSource.load(
                 source, wal: walDirectory, archive: archive,
-                .init(target: restorePoint, importsEtcdData: !dropsV3), storage, progress)
+                .init(target: restorePoint, importsEtcdData: !dropsV3, lineage: lineage), storage,
+                progress)
             return (earlier.state, earlier.notes)
         }
         return try loadFile(storage, progress)
@@ -164,8 +216,14 @@ package struct Restoration {
         state.acceptsAnyVersion = true
         state.restore(snapshot.image, monotonic: 0)
         if let header = snapshot.header { state.clock.snapshotWasWritten(atWall: header.createdAt) }
-        guard let revision else { return (state, []) }
-        return (state, [try RevisionRewrite.rewind(state, to: revision, of: source)])
+        var notes: [String] = []
+        if let revision { notes = [try RevisionRewrite.rewind(state, to: revision, of: source)] }
+        if let header = snapshot.header {
+            try lineage?.check(state, of: header.cluster, at: restorePoint, source)
+        } else if lineage != nil {
+            notes.append("\(source) is in etcd's format, which does not say whose backup it is")
+        }
+        return (state, notes)
     }
 
     /// Returns the state with exactly these members, none of which has started yet. All members
@@ -248,7 +306,7 @@ package struct Restoration {
         let metadata = WALMetadata(memberID: header.member, clusterID: header.cluster)
         do throws(WALError) {
             let log = try WAL.create(
-                in: directory.walPath, storage: storage, metadata: metadata)
+                in: directory.walPath, storage: storage, metadata: metadata, options: logOptions)
             try log.append(WALSnapshotRecord(index: image.index, term: image.term))
             try log.append(
                 hardState: HardState(term: image.term, vote: .none, commit: image.index),

@@ -1,21 +1,7 @@
 import Platform
-import StateMachine
 import TextFormats
-import V3Store
 
-/// The point of a log at which a command takes the store.
-package enum RestorePoint: Equatable, Sendable {
-    /// After the last entry that is known to be committed.
-    case end
-    /// After this entry.
-    case index(UInt64)
-    /// Before the first SYNC of a later time. In Unix nanoseconds.
-    case time(Int64)
-    /// After the entry that gave the v3 store this revision.
-    case revision(Int64)
-    /// After the entry that gave the v2 store this index.
-    case storeIndex(UInt64)
-
+extension RestorePoint {
     /// Parses the flags, of which at most one may be set.
     ///
     /// - Parameter time: RFC 3339, Unix seconds, or a text such as `10 minutes ago`.
@@ -30,17 +16,6 @@ package enum RestorePoint: Equatable, Sendable {
             self = .revision(revision)
         case (_?, _?, nil): throw .usage("Give --at-index or --at-time, not both.")
         case (_, _, _?): throw .usage("Give --at-revision without --at-index and --at-time.")
-        }
-    }
-
-    /// False for a time, which only the next entry shows.
-    func isReached(by state: MemberState) -> Bool {
-        switch self {
-        case .end, .time: false
-        case .index(let index): state.appliedIndex == index
-        case .storeIndex(let index): state.storeIndex >= index
-        case .revision(let revision):
-            state.v3.view.keys.revision >= revision && state.appliedIndex >= state.v3.skipsThrough
         }
     }
 
@@ -66,14 +41,5 @@ package enum RestorePoint: Equatable, Sendable {
         }
         guard let age, age >= .zero, age < .nanoseconds(now) else { return nil }
         return now - age.inNanoseconds
-    }
-
-    /// Returns a time in RFC 3339, without a fraction.
-    package static func seconds(_ unixNanoseconds: Int64) -> String {
-        CivilTime(unixSeconds: unixNanoseconds / 1_000_000_000).rfc3339
-    }
-
-    static func text(_ unixNanoseconds: Int64) -> String {
-        CivilTime(unixNanoseconds: unixNanoseconds).rfc3339
     }
 }

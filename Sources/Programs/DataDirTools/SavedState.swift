@@ -10,6 +10,7 @@ import StorageIO
 /// are not known to be committed, as `--force-new-cluster` does.
 struct SavedState {
     let state: MemberState
+    let cluster: ClusterID
     /// See `CopiedLog.notes`.
     let notes: [String]
 
@@ -39,7 +40,7 @@ struct SavedState {
                     + "\(applied). What is left can be had with --at-index \(committed)."
             )
         }
-        return SavedState(state: source.state, notes: [])
+        return SavedState(state: source.state, cluster: source.metadata.clusterID, notes: [])
     }
 
     private static func fromNewestSnapshot(
@@ -54,7 +55,7 @@ struct SavedState {
         guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
         else { return nil }
         try apply(log.entries, to: state, files)
-        return SavedState(state: state, notes: log.notes)
+        return SavedState(state: state, cluster: log.metadata.clusterID, notes: log.notes)
     }
 
     private static func apply(

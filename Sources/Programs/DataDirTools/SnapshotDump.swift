@@ -87,6 +87,7 @@ package enum SnapshotDump {
             output.line("  format:       kvd \(header.hasV3 ? 2 : 1)")
             output.line("  written by:   member \(header.member) of cluster \(header.cluster)")
             output.line("  written at:   \(RestorePoint.text(header.createdAt))")
+            output.line("  history:      \(image.history.summary)")
         } else {
             output.line("  format:       etcd 2 JSON")
         }
@@ -122,6 +123,7 @@ package enum SnapshotDump {
             line.string("member", "\(header.member)")
             line.string("cluster", "\(header.cluster)")
             line.string("createdAt", RestorePoint.text(header.createdAt))
+            image.history.add(to: &line)
         }
         line.number("index", image.index)
         line.number("term", image.term)

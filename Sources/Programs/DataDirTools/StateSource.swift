@@ -23,7 +23,11 @@ struct StateSource {
         var importsEtcdData = true
         /// A directory with further snapshots.
         var archive: String?
+        /// If set, the state must be in this past. That chooses among an archive's histories.
+        var lineage: Lineage?
     }
+
+    var lineage: Lineage { Lineage(cluster: metadata.clusterID, history: state.history) }
 
     /// - Parameters:
     ///   - path: an archive, or see `MemberFiles.find`, also for `wal`.
@@ -33,17 +37,23 @@ struct StateSource {
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> StateSource {
         if path == archive || Archive.exists(at: path, storage) {
-            return try Archive(path, storage).load(options, progress)
+            return try ArchiveSource(path, storage).load(options, progress)
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
-        guard let archive else { return try load(files, options, storage, progress) }
-        let folders = try Archive(archive, storage)
+        guard let archive else {
+            let source = try load(files, options, storage, progress)
+            try options.lineage?.check(
+                source.state, of: source.metadata.clusterID, at: options.target, path)
+            return source
+        }
+        let folders = try ArchiveSource(archive, storage)
         let archived = ArchivedLog(files.walPath, archive: archive, storage: storage)
         var options = options
         options.archive = archive
         do throws(DumpError) { return try load(files, options, archived, progress) } catch {
             // The end of an archive may be earlier than that of a damaged log.
-            guard options.target != .end, !folders.stretches.isEmpty else { throw error }
+            guard options.target != .end, folders.hasFolders else { throw error }
+            options.lineage = try? load(files, Options(), storage, progress).lineage
             return try folders.load(options, progress)
         }
     }
@@ -162,6 +172,34 @@ struct StateSource {
         case nil: break
         }
         try check(target, follower, scan, files, passedOver)
+        if let search = follower.search {
+            return try settle(search, follower, files, loaded, options, storage, progress)
+        }
+        return try source(of: follower, files, storage)
+    }
+
+    /// Returns the state of a time, or throws if the log does not tell it.
+    private static func settle(
+        _ search: TimeSearch, _ follower: LogFollower, _ files: MemberFiles,
+        _ loaded: LoadedSnapshot?, _ options: Options, _ storage: some FileStorage,
+        _ progress: Progress
+    ) throws(DumpError) -> StateSource {
+        var found: StateSource? = try source(of: follower, files, storage)
+        if let index = search.index, index < follower.state.appliedIndex {
+            var (earlier, passedOver) = (options, [String]())
+            earlier.target = .index(index)
+            found = try follow(files, from: loaded, earlier, &passedOver, storage, progress)
+        }
+        let isEtcd3s = !options.importsEtcdData && files.databasePath(storage) != nil
+        guard let found, search.holds(for: found.state, isEtcd3s: isEtcd3s) else {
+            throw DumpError("\(files.walPath): \(search.refusal)")
+        }
+        return found
+    }
+
+    private static func source(
+        of follower: LogFollower, _ files: MemberFiles, _ storage: some FileStorage
+    ) throws(DumpError) -> StateSource {
         guard let metadata = follower.replay.metadata else {
             throw DumpError("\(files.walPath): the log does not say whose it is.")
         }
@@ -170,7 +208,8 @@ struct StateSource {
             hardState.recall(term: vote.term, vote: vote.vote)
         }
         return StateSource(
-            state: state, metadata: metadata, hardState: hardState, tail: follower.replay.entries)
+            state: follower.state, metadata: metadata, hardState: hardState,
+            tail: follower.replay.entries)
     }
 
     /// Throws if the target was not reached, or if damage precedes it.
@@ -181,11 +220,15 @@ struct StateSource {
         guard follower.isDone || scan.damage.isEmpty else {
             throw failure(scan, "\(files.walPath) is damaged", follower.state, passedOver)
         }
-        if case .time(let time) = target { try checkTime(time, follower, files) }
+        if let search = follower.search, search.index == nil {
+            throw DumpError("\(files.walPath): \(search.refusal) An --archive may have more.")
+        }
         try checkV3(target, follower.state, files)
         guard !follower.isDone else { return }
         if case .storeIndex(let index) = target {
-            throw DumpError("\(files.walPath): the log does not lead to v2's index \(index).")
+            throw DumpError(
+                "\(files.walPath): the log does not lead to v2's index \(index). "
+                    + RestorePoint.nearest(.storeIndex(follower.state.storeIndex), nil))
         }
         if case .index(let index) = target {
             throw DumpError(
@@ -210,19 +253,6 @@ struct StateSource {
                     + "keys alone with `restore --drop-v3`.")
         default: break
         }
-    }
-
-    /// Throws if no SYNC precedes `time`, because the entries of that time are then unknown. A
-    /// mistyped year would otherwise restore an empty store.
-    private static func checkTime(
-        _ time: Int64, _ follower: LogFollower, _ files: MemberFiles
-    ) throws(DumpError) {
-        guard follower.state.clock.synced == nil else { return }
-        let first = follower.laterTime.map { "its times begin at \(RestorePoint.text($0))" }
-        throw DumpError(
-            "\(files.walPath): what was committed at \(RestorePoint.text(time)) cannot be told: "
-                + "\(first ?? "it has no times"). Give a later --at-time, the --archive that has "
-                + "the log before, or an --at-index.")
     }
 
     private static func failure(

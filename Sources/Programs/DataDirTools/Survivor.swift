@@ -94,8 +94,8 @@ package struct Survivor {
         (restoration.target, restoration.name) = (new, own.name)
         restoration.initialCluster = own.peerURLs.map { "\(own.name)=\($0)" }.joined(separator: ",")
         (restoration.token, restoration.origin) = ("recovered-\(now)", .recovered)
-        restoration.revisionBump = state.v3.isOn ? revisionBump : 0
-        _ = try restoration.write(state, storage, Progress(nil))
+        let start = try restoration.start(from: state).raised(by: state.v3.isOn ? revisionBump : 0)
+        _ = try restoration.write(start, storage, Progress(nil))
         try DumpError.catching { () throws(StorageError) in
             let (member, kept) = ("\(dataDirectory)/member", "\(dataDirectory)/\(old)")
             var owner = stat()

@@ -24,7 +24,7 @@ package struct Verification<IO: FileStorage> {
         _ path: String, wal: String? = nil, _ storage: IO, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         if Archive.exists(at: path, storage) {
-            return try Archive(path, storage).verify(output, progress)
+            return try ArchiveSource(path, storage).verify(output, progress)
         }
         var verification = Verification(storage, output, progress)
         if try storage.lookUp(path) == .file {

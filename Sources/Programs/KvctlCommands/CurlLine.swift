@@ -1,3 +1,4 @@
+import DataDirTools
 internal import KVClient
 
 /// Formats a request as a curl command. The password is omitted, so curl prompts for it.
@@ -38,16 +39,5 @@ struct CurlLine: Sendable {
         return [url]
     }
 
-    static func quoted(_ word: String) -> String {
-        let plain = word.utf8.allSatisfy { byte in
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"):
-                true
-            default: "-_./:=,@%+".utf8.contains(byte)
-            }
-        }
-        guard !plain || word.isEmpty else { return word }
-        return "'" + word.replacing("'", with: "'\\''") + "'"
-    }
+    static func quoted(_ word: String) -> String { ByteText.shellWord(word) }
 }

@@ -58,7 +58,7 @@ enum Console {
         } catch {
             progress.end()
             output.flush()
-            note("\(error)")
+            note(error.description(for: CommandLine.arguments))
             status = error.isUsage ? 2 : 1
         }
         guard status == 0 else { throw ExitCode(status) }

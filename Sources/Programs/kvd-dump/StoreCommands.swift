@@ -112,7 +112,7 @@ struct RestoreCommand: ParsableCommand {
         commandName: "restore", abstract: "Make the data dir of a new cluster's member.",
         discussion: """
             Run it once for each member, with the same source and --initial-cluster, then start \
-            kvd on each with that --data-dir and --name. The new cluster has its own ids: members \
+            kvd on each with that --data-dir and --name. The new cluster is a new history: members \
             of the old one cannot join it by mistake. TTLs go on from the moment of the source. \
             The source may also be a file of `etcdctl snapshot save`, or the database of an etcd 3.
             """)
@@ -128,13 +128,15 @@ struct RestoreCommand: ParsableCommand {
     @Option(
         help: """
             Raise the v3 revision by this, beyond what clients have seen since the source was \
-            made. Needs --mark-compacted.
+            made; repeatedly, if the archive has seen more. Needs --mark-compacted.
             """)
     var bumpRevision: Int64 = 0
     @Flag(help: "Compact at the raised revision, so that v3 watchers and caches read anew.")
     var markCompacted = false
     @Flag(name: .customLong("drop-v3"), help: "Restore the v2 keys alone.")
     var dropsV3 = false
+    @Option(help: "If the archive has a restored cluster in which this member has never started.")
+    var history: Restoration.HistoryChoice?
 
     func run() throws {
         try Console.run { output, progress throws(DumpError) in
@@ -144,13 +146,15 @@ struct RestoreCommand: ParsableCommand {
             )
             (restoration.archive, restoration.restorePoint) = (point.archive, try point.value())
             (restoration.target, restoration.name) = (target.path, name)
-            restoration.initialCluster = initialCluster
+            (restoration.initialCluster, restoration.history) = (initialCluster, history)
             (restoration.token, restoration.dropsV3) = (initialClusterToken, dropsV3)
             (restoration.revisionBump, restoration.marksCompacted) = (bumpRevision, markCompacted)
             return try restoration.run(Console.storage, output, progress)
         }
     }
 }
+
+extension Restoration.HistoryChoice: ExpressibleByArgument {}
 
 /// The point of the log at which a command takes the store.
 struct RestorePointOptions: ParsableArguments {

@@ -40,11 +40,11 @@ extension FuzzTarget {
         do {
             try storage.createDirectory(logDirectory)
             storage.replaceContents(of: "\(logDirectory)/\(name)", with: bytes)
-            let found = try archive.store(name, from: logDirectory)
+            let found = try archive.add(name, from: logDirectory)
             try require(found == size, "\(found) bytes archived instead of \(size)")
             // A segment with other content must not replace it.
             storage.replaceContents(of: "\(logDirectory)/\(name)", with: bytes + [0])
-            let other = try? archive.store(name, from: logDirectory)
+            let other = try? archive.add(name, from: logDirectory)
             try require(other == nil, "a segment replaced another")
         } catch {
             throw FuzzFinding("read, but not archived again: \(error)")
@@ -59,7 +59,7 @@ extension FuzzTarget {
         do {
             try storage.createDirectory(logDirectory)
             storage.replaceContents(of: "\(logDirectory)/\(name)", with: [1, 2, 3])
-            _ = try archive.store(name, from: logDirectory)
+            _ = try archive.add(name, from: logDirectory)
             try storage.remove("\(logDirectory)/\(name)")
             let log = ArchivedLog(logDirectory, archive: archive.directory, storage: storage)
             let read = try log.open("\(logDirectory)/\(name)", for: .reading).readAll()

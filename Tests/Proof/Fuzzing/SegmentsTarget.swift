@@ -72,9 +72,9 @@ extension FuzzTarget {
         let archive = LogArchive(archiveDirectory, storage: storage)
         for part in parts.all where part.isArchived {
             do {
-                let size = try archive.store(part.name, from: logDirectory)
+                let size = try archive.add(part.name, from: logDirectory)
                 try require(
-                    try archive.store(part.name, from: logDirectory) == size,
+                    try archive.add(part.name, from: logDirectory) == size,
                     "\(part.name) was archived twice")
                 try storage.remove("\(logDirectory)/\(part.name)")
             } catch {

@@ -1,7 +1,7 @@
 import Glibc
 public import StorageIO
 
-/// Closed segments of a log, compressed and kept for ever: `--wal-archive DIR`.
+/// Closed segments of a log, compressed: the archive of a kvd before 0.4. Writing is deprecated.
 ///
 ///     DIR/<sequence>-<firstIndex>.wal.lz4         one LZ4 frame; `lz4 -d` restores the segment
 ///     DIR/<sequence>-<firstIndex>.wal.lz4.tmp     being written
@@ -38,7 +38,7 @@ public struct LogArchive<IO: FileStorage>: Sendable {
 
     /// Archives a closed segment of the log in `logDirectory`, durably. Returns its compressed
     /// size. This is slow.
-    public func store(
+    package func add(
         _ segment: WALSegmentName, from logDirectory: String
     ) throws(ArchiveError) -> Int {
         let target = path(of: segment)

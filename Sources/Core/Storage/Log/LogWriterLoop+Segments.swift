@@ -14,7 +14,7 @@ extension LogWriterLoop {
         if let release = wal.nextRelease() { segmentWorker.submit(.release(release)) }
         guard let archiveWorker, MachineClock.monotonicNanoseconds >= archiveRetryAtNanoseconds ?? 0
         else { return }
-        if let archiving = wal.nextArchiving() { archiveWorker.submit(.archive(archiving)) }
+        if let archiving = wal.takeArchiving() { archiveWorker.submit(.archive(archiving)) }
     }
 
     private var isTimeToRetry: Bool {
@@ -108,7 +108,7 @@ extension LogWriterLoop {
 
     /// Reports segments that were released without having been archived.
     private func reportUnarchived(_ outcome: SegmentRelease<IO>.Outcome) {
-        guard let archive = wal.options.archiveDirectory else { return }
+        guard let archive = wal.options.segmentArchive else { return }
         for gone in outcome.gone where gone.segment.sequence >= wal.archivedEnd {
             writer.statistics.withLock { $0.archiveFailureCount += 1 }
             writer.onEvent(

@@ -44,7 +44,7 @@ final class LogWriterLoop<IO: FileStorage> {
         }
         segmentWorker = SegmentWorker(named: "kvd-wal-segment", done: done)
         archiveWorker =
-            wal.options.archiveDirectory == nil
+            wal.options.segmentArchive == nil
             ? nil : SegmentWorker(named: "kvd-wal-archive", .background, done: done)
     }
 

@@ -9,7 +9,7 @@ public struct SegmentArchiving<IO: FileStorage>: Sendable {
 
     /// Returns the size of the archived segment.
     public func run() -> Result<Int, ArchiveError> {
-        Result { () throws(ArchiveError) in try archive.store(segment, from: directory) }
+        Result { () throws(ArchiveError) in try archive.add(segment, from: directory) }
     }
 }
 
@@ -17,12 +17,9 @@ extension WAL {
     /// The limit on released segments that wait for a failing archive. More would fill the disk.
     static var unarchivedMax: Int { 16 }
 
-    package var archiveDirectory: String? { options.archiveDirectory }
-
-    /// Returns the next segment to archive, or nil. Pass the job's result to `archived(_:by:)`;
-    /// until then this returns nil.
-    public func nextArchiving() -> SegmentArchiving<IO>? {
-        guard let archive = options.archiveDirectory, !isArchiving, isOpen,
+    /// See `nextArchiving`.
+    package func takeArchiving() -> SegmentArchiving<IO>? {
+        guard let archive = options.segmentArchive, !isArchiving, isOpen,
             let segment = closed.first(where: { $0.sequence >= archivedEnd })
         else { return nil }
         isArchiving = true
@@ -42,7 +39,7 @@ extension WAL {
 
     /// Returns how many of the `count` oldest segments the archive allows to release.
     func archivedCount(ofOldest count: Int) -> Int {
-        guard options.archiveDirectory != nil, !isArchiveFailing || spacePressure < .tight else {
+        guard options.segmentArchive != nil, !isArchiveFailing || spacePressure < .tight else {
             return count
         }
         let done = closed.prefix(count).prefix { $0.sequence < archivedEnd }.count

@@ -15,8 +15,8 @@ public struct WALOptions: Sendable {
     public var segmentFilesMax = 5
     /// Whether a file is reserved for a full disk.
     public var keepsReserve = true
-    /// `--wal-archive`: the directory for closed segments; nil for none.
-    public var archiveDirectory: String?
+    /// See `archiveDirectory`.
+    package var segmentArchive: String?
     /// Pause after a failure of the archive.
     var archiveRetryAfter = Duration.seconds(30)
     /// Pause before a retry on a full disk.

@@ -1,60 +1,37 @@
-import DataDirTools
 import Glibc
 import Platform
 import Synchronization
 
-/// `--wal-archive-command`. No shell runs it, so a name is never more than an argument.
+/// Runs `--wal-archive-command`.
 final class ArchiveCommand: Sendable {
-    let words: [String]
+    struct Failure: Error {
+        /// For the status, which needs no password.
+        let summary: String
+        /// Only for the member's log, because a command and its output can have credentials.
+        var detail = ""
+    }
+
+    private let template: CommandTemplate
     /// The process group of the running command, and whether `stop` was called.
     private let running = Mutex<(group: pid_t?, isStopping: Bool)>((nil, false))
 
     /// The end of the command's output that an error quotes.
     private static let quotedBytesMax = 300
 
-    /// Splits the text at blanks outside quotes. Returns nil if it has no word, or an open quote.
-    init?(_ text: String) {
-        var (words, word, quote) = ([String](), String?.none, Character?.none)
-        for character in text + " " {
-            if character == quote {
-                quote = nil
-            } else if quote == nil, character == "'" || character == "\"" {
-                (quote, word) = (character, word ?? "")
-            } else if quote == nil, character.isWhitespace {
-                if let whole = word.take() { words.append(whole) }
-            } else {
-                word = (word ?? "") + String(character)
-            }
-        }
-        guard quote == nil, !words.isEmpty else { return nil }
-        self.words = words
-    }
-
-    /// Whether the program is where the system would look for it.
-    var isInstalled: Bool {
-        guard !words[0].contains("/") else { return access(words[0], X_OK) == 0 }
-        let folders = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
-        return folders.split(separator: ":").contains { access("\($0)/\(words[0])", X_OK) == 0 }
-    }
-
-    /// `%p` is the file's path, and `%f` its name within the archive. Without either, both follow
-    /// as the last two arguments.
-    private func arguments(path: String, name: String) -> [String] {
-        let filled = words.map { word in
-            word.split(separator: "%p", omittingEmptySubsequences: false)
-                .map { String($0).replacing("%f", with: name) }.joined(separator: path)
-        }
-        return filled == words ? words + [path, name] : filled
-    }
+    init(_ template: CommandTemplate) { self.template = template }
 
     /// Runs the command. It has a minute, and four more seconds for each megabyte.
-    func run(path: String, name: String, bytes: Int) throws(DumpError) {
+    func run(path: String, name: String, bytes: Int) throws(Failure) {
+        if let character = template.shellOperator {
+            throw Failure(
+                summary: "--wal-archive-command is not run, because its \(character) needs a shell")
+        }
         var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0 else { throw Self.failure("cannot start", errno) }
+        guard pipe(&ends) == 0 else { throw failedStart(errno) }
         defer { close(ends[0]) }
-        let (process, code) = spawn(arguments(path: path, name: name), output: ends[1])
+        let (process, code) = spawn(template.arguments(path: path, name: name), output: ends[1])
         close(ends[1])
-        guard code == 0 else { throw Self.failure("cannot start \(words[0])", code) }
+        guard code == 0 else { throw failedStart(code) }
         let seconds = 60 + Int64(bytes >> 18)
         let deadline = MachineClock.monotonicNanoseconds + seconds * 1_000_000_000
         var (output, status, isLate) = ([UInt8](), Int32(0), false)
@@ -73,9 +50,9 @@ final class ArchiveCommand: Sendable {
             ? "did not end within \(seconds) s"
             : signal == 0 ? "ended with \(status >> 8 & 0xff)" : "was ended by signal \(signal)"
         let said = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isWhitespace)
-        throw DumpError(
-            "--wal-archive-command \(end) for \(name)" + (said.isEmpty ? "" : ": ")
-                + said.joined(separator: " "))
+        throw Failure(
+            summary: "--wal-archive-command \(end) for \(name)", detail: said.joined(separator: " ")
+        )
     }
 
     /// Kills the running command, and starts no other.
@@ -86,8 +63,10 @@ final class ArchiveCommand: Sendable {
         }
     }
 
-    private static func failure(_ text: String, _ code: Int32) -> DumpError {
-        DumpError("--wal-archive-command \(text): \(String(cString: strerror(code)))")
+    private func failedStart(_ code: Int32) -> Failure {
+        Failure(
+            summary: "--wal-archive-command cannot start: \(String(cString: strerror(code)))",
+            detail: template.words[0])
     }
 
     /// The lock keeps `stop` from killing another process that has got the same id.

@@ -1,4 +1,4 @@
-import DataDirTools
+import BackupArchive
 import Logging
 import Platform
 import Storage
@@ -22,6 +22,7 @@ final class ArchiveSender: Sendable {
         var waitingSince: Int64?
         var failure: String?
         var failureCount: UInt64 = 0
+        var removesFiles = false
         var isStopping = false
     }
 
@@ -41,6 +42,8 @@ final class ArchiveSender: Sendable {
 
     var failure: String? { queue.withLock { $0.failure } }
     var failureCount: UInt64 { queue.withLock { $0.failureCount } }
+    /// Whether the last command has removed its file from the archive.
+    var removesFiles: Bool { queue.withLock { $0.removesFiles } }
     /// Monotonic nanoseconds since which the oldest unsent file has waited; nil if there is none.
     var waitingSince: Int64? { queue.withLock { $0.waitingSince } }
     /// Whether files wait for a command that works.
@@ -62,18 +65,21 @@ final class ArchiveSender: Sendable {
     private func run() {
         var pause = Duration.zero
         while hasWork() {
-            do throws(DumpError) {
+            do {
                 try step()
                 pause = .zero
                 if queue.withLock({ $0.failure.take() }) != nil {
                     log.notice("--wal-archive-command works again")
                 }
             } catch {
+                let failure = error as? ArchiveCommand.Failure ?? .init(summary: "\(error)")
                 let isFirst = queue.withLock { queue in
                     queue.failureCount += 1
-                    return exchange(&queue.failure, with: "\(error)") == nil && !queue.isStopping
+                    return exchange(&queue.failure, with: failure.summary) == nil
+                        && !queue.isStopping
                 }
-                if isFirst { log.error("\(error). It is tried again") }
+                let detail = failure.detail.isEmpty ? "" : ": \(failure.detail)"
+                if isFirst { log.error("\(failure.summary)\(detail). It is tried again") }
                 pause = min(.seconds(10), max(.milliseconds(250), pause * 2))
                 _ = queue.wait(upTo: pause, orElse: false) { $0.isStopping ? true : nil }
             }
@@ -87,15 +93,19 @@ final class ArchiveSender: Sendable {
         }
     }
 
-    private func step() throws(DumpError) {
+    private func step() throws {
         guard let item = queue.withLock({ $0.items.first }) else { return try list() }
         let path = item.folder.path(of: item.file)
-        guard let bytes = try? PosixStorage().open(path, for: .reading).sizeBytes() else {
+        guard let original = try? PosixStorage().open(path, for: .reading) else {
             // The directory is gone or was replaced.
             MachineClock.sleep(nanoseconds: 1_000_000_000)
             return queue.withLock { ($0.items, $0.needsListing) = ([], true) }
         }
-        try command.run(path: path, name: item.name, bytes: bytes)
+        let bytes = try original.sizeBytes()
+        let outcome = Result { try command.run(path: path, name: item.name, bytes: bytes) }
+        let wasRemoved = try item.folder.putBack(item.file, from: original)
+        queue.withLock { $0.removesFiles = wasRemoved }
+        try outcome.get()
         try item.folder.noteSent(item.file)
         queue.withLock { queue in
             queue.items.removeFirst()
@@ -105,16 +115,16 @@ final class ArchiveSender: Sendable {
     }
 
     /// Finds the unsent files, also those of earlier runs.
-    private func list() throws(DumpError) {
+    private func list() throws(BackupError) {
         queue.withLock { $0.needsListing = false }
         var found: [Item] = []
-        do throws(DumpError) {
+        do throws(BackupError) {
             // The first round makes the directory.
             let exists = (try? PosixStorage().kind(of: archive)) != nil || waitingSince != nil
             let folders = exists ? try ArchiveFolder.all(in: archive, PosixStorage()) : []
             for folder in folders where folder.isOf(owner) && found.count <= Self.itemsMax {
-                let sent = folder.sentIndex(kind)
-                found += try folder.files().filter { $0.kind == kind && $0.end.index > sent }
+                let sent = folder.sent(kind)
+                found += try folder.files().filter { $0.kind == kind && !sent.covers($0) }
                     .prefix(Self.itemsMax + 1).map { Item(folder: folder, file: $0) }
             }
         } catch {

@@ -1,4 +1,4 @@
-import DataDirTools
+import BackupArchive
 import Dispatch
 import Logging
 import Platform
@@ -13,18 +13,18 @@ import Synchronization
 ///     LiveArchive ─Round─▶ kvd-archive ──▶ .klog  ─▶ ArchiveSender ─▶ the operator's command
 ///                              └▶ kvd-archive-snp ─▶ .ksnap ─▶ ArchiveSender ─┘
 final class Archiver: Sendable {
+    typealias Rounds = ArchiveRounds<PosixStorage>
+
     struct Round: Sendable {
         let mark: ArchiveMark
-        /// See `MemberState.historyNumber`.
-        let historyNumber: UInt64
         /// The state of the mark, if `Progress.wantsSnapshot` was set.
         let snapshot: ArchivedState?
     }
 
     struct Progress: Sendable {
-        /// The last archived entry, and the hash of the state after it.
-        var index: UInt64 = 0
-        var contentHash: UInt64?
+        /// See `ArchiveRounds` for these three.
+        var archived: ArchiveMark?
+        var vanishedIndex: UInt64?
         var wantsSnapshot = true
         /// Why the last round and the last snapshot beside it failed.
         var failure: String?
@@ -32,23 +32,19 @@ final class Archiver: Sendable {
         var fileCount: UInt64 = 0
         var failureCount: UInt64 = 0
         fileprivate var roundCount = 0
-        fileprivate var isWritingSnapshot = false
 
+        var index: UInt64 { archived?.point.index ?? 0 }
         var isBusy: Bool { roundCount > 0 }
     }
 
     /// Only the thread `rounds` uses it.
     private final class Own: @unchecked Sendable {
-        let writer: ArchiveWriter<PosixStorage>
-        var historyNumber: UInt64 = 0
-        var prunedAt: Int64 = 0
+        let rounds: Rounds
 
-        init(_ writer: ArchiveWriter<PosixStorage>) { self.writer = writer }
+        init(_ rounds: Rounds) { self.rounds = rounds }
     }
 
     private let own: Own
-    /// In nanoseconds; nil keeps all files.
-    private let retention: Int64?
     private let rounds = SerialWorker(named: "kvd-archive", .usual)
     private let snapshots = SerialWorker(named: "kvd-archive-snp", .background)
     private let senders: [ArchiveFile.Kind: ArchiveSender]
@@ -56,18 +52,16 @@ final class Archiver: Sendable {
     private let states = Mutex<[ArchivedState]>([])
     private let log = Logger(label: "archive")
 
-    private static let day: Int64 = 86_400_000_000_000
-
-    init(_ settings: ArchiveSettings, walPath: String, of owner: WALMetadata, _ continues: Bool) {
+    init(_ settings: ArchiveSettings, walPath: String, of owner: WALMetadata) {
         own = Own(
-            ArchiveWriter(
-                settings.directory, walPath: walPath, of: owner, continuesFolder: continues,
+            Rounds(
+                settings.directory, walPath: walPath, of: owner,
+                retention: settings.retention?.inNanoseconds, isSent: settings.command != nil,
                 storage: PosixStorage()))
-        retention = settings.retention?.inNanoseconds
         var senders: [ArchiveFile.Kind: ArchiveSender] = [:]
         for kind in ArchiveFile.Kind.allCases {
-            senders[kind] = settings.command.flatMap(ArchiveCommand.init).map {
-                ArchiveSender(kind, in: settings.directory, of: owner, by: $0)
+            senders[kind] = settings.command.flatMap(CommandTemplate.init).map {
+                ArchiveSender(kind, in: settings.directory, of: owner, by: ArchiveCommand($0))
             }
         }
         self.senders = senders
@@ -88,6 +82,8 @@ final class Archiver: Sendable {
         ].compactMap(\.self).first
     }
 
+    var commandRemovesFiles: Bool { senders.values.contains(where: \.removesFiles) }
+
     /// In nanoseconds. A snapshot may take long, so only logs count.
     func unsentAge(now: Int64) -> Int64 { senders[.log]?.waitingSince.map { now - $0 } ?? 0 }
 
@@ -95,13 +91,7 @@ final class Archiver: Sendable {
         shared.withLock { $0.roundCount += 1 }
         if let state = round.snapshot { states.withLock { $0.append(state) } }
         rounds.submit { [self] in
-            do throws(DumpError) {
-                try run(round)
-                note(nil, in: \.failure)
-            } catch {
-                if let state = round.snapshot { forget(state) }
-                note("\(error)", in: \.failure)
-            }
+            run(round)
             shared.withLock { $0.roundCount -= 1 }
         }
     }
@@ -125,7 +115,7 @@ final class Archiver: Sendable {
 
     /// A job that was written for them would go on without an error, and copy nothing.
     private func warnOfSegments(in directory: String) {
-        guard ArchivedSegments.exist(in: directory, PosixStorage()) else { return }
+        guard Archive.hasSegments(in: directory, PosixStorage()) else { return }
         log.warning(
             """
             \(directory) has .wal.lz4 files of a kvd before 0.4, and gets no more of them. A job \
@@ -133,75 +123,59 @@ final class Archiver: Sendable {
             """)
     }
 
-    private func run(_ round: Round) throws(DumpError) {
-        let (writer, mark) = (own.writer, round.mark)
-        if own.historyNumber != round.historyNumber {
-            writer.abandonFolder()
-        }
-        own.historyNumber = round.historyNumber
-        let now = mark.header.createdAt
-        let ageMax = min(Self.day, (retention ?? .max) / 2)
-        switch try writer.append(through: mark) {
-        case .wrote(let file): wrote(file, in: writer.folder)
-        case .unchanged: break
-        case .needsSnapshot(let reason):
-            if let reason { log.warning("\(reason). The archive goes on with a new snapshot") }
-            shared.withLock { $0.wantsSnapshot = true }
-            guard let state = round.snapshot else { return }
-            wrote(try writer.begin(at: mark, state.next), in: writer.folder)
-        }
-        shared.withLock { ($0.index, $0.contentHash) = (mark.point.index, mark.header.contentHash) }
-        var isDue = writer.wantsSnapshot(now: now, ageMax: ageMax) && !progress.isWritingSnapshot
-        if let state = round.snapshot {
-            if isDue, let folder = writer.folder {
-                write(state, as: mark.snapshotFile, into: folder)
-                isDue = false
-            } else {
-                forget(state)
-            }
-        }
-        shared.withLock { [isDue] in $0.wantsSnapshot = isDue }
-        prune(now: now)
-    }
-
-    private func write(
-        _ state: ArchivedState, as file: ArchiveFile, into folder: ArchiveFolder<PosixStorage>
-    ) {
-        shared.withLock { $0.isWritingSnapshot = true }
-        snapshots.submit { [self] in
-            do throws(DumpError) {
-                let bytes = try folder.write(file, state.next)
-                wrote(file, in: folder)
-                note(nil, in: \.snapshotFailure)
-                rounds.submit { [self] in own.writer.noteSnapshot(file, bytes: bytes) }
-            } catch {
-                forget(state)
-                note("\(error)", in: \.snapshotFailure)
-                // Each attempt may fill the volume, which the logs need.
-                MachineClock.sleep(nanoseconds: 30_000_000_000)
-            }
-            forget(state)
-            rounds.submit { [self] in shared.withLock { $0.isWritingSnapshot = false } }
-        }
-    }
-
-    private func prune(now: Int64) {
-        guard let retention, let folder = own.writer.folder,
-            now - own.prunedAt >= min(Self.day / 24, retention / 4)
-        else { return }
-        own.prunedAt = now
-        do throws(DumpError) {
-            let count = try folder.prune(before: now - retention, keepsUnsent: !senders.isEmpty)
-            if count > 0 { log.info("removed \(count) files that are older than the retention") }
+    private func run(_ round: Round) {
+        var job: Rounds.SnapshotJob?
+        do throws(BackupError) {
+            job = try own.rounds.run(to: round.mark, round.snapshot, report)
+            note(nil, in: \.failure)
         } catch {
-            log.warning("old files could not be removed: \(error)")
+            note("\(error)", in: \.failure)
+        }
+        publish()
+        if let job { write(job) } else if let state = round.snapshot { forget(state) }
+    }
+
+    private func publish() {
+        let (archived, vanished) = (own.rounds.archived, own.rounds.vanishedIndex)
+        let wants = own.rounds.wantsSnapshot
+        shared.withLock {
+            ($0.archived, $0.vanishedIndex, $0.wantsSnapshot) = (archived, vanished, wants)
+        }
+    }
+
+    private func report(_ event: Rounds.Event) {
+        switch event {
+        case .wrote(let file, let folder): wrote(file, in: folder)
+        case .gap(let reason): log.warning("\(reason). The archive goes on with a new snapshot")
+        case .pruned(let count):
+            log.info("removed \(count) files that are older than the retention")
+        case .notPruned(let error): log.warning("old files could not be removed: \(error)")
+        }
+    }
+
+    private func write(_ job: Rounds.SnapshotJob) {
+        snapshots.submit { [self] in
+            var bytes: Int?
+            do throws(BackupError) {
+                bytes = try job.write()
+                wrote(job.file, in: job.folder)
+                note(nil, in: \.snapshotFailure)
+            } catch {
+                note("\(error)", in: \.snapshotFailure)
+            }
+            forget(job.state)
+            // Each attempt may fill the volume, which the logs need.
+            if bytes == nil { MachineClock.sleep(nanoseconds: 30_000_000_000) }
+            rounds.submit { [self, bytes] in
+                own.rounds.finish(job, bytes: bytes)
+                publish()
+            }
         }
     }
 
     // MARK: On any thread
 
-    private func wrote(_ file: ArchiveFile, in folder: ArchiveFolder<PosixStorage>?) {
-        guard let folder else { return }
+    private func wrote(_ file: ArchiveFile, in folder: ArchiveFolder<PosixStorage>) {
         shared.withLock { $0.fileCount += 1 }
         if file.kind == .snapshot { log.info("archived a snapshot as \(folder.path(of: file))") }
         senders[file.kind]?.send(file, in: folder)

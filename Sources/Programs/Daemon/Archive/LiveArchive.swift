@@ -1,5 +1,5 @@
+import BackupArchive
 import Cluster
-import DataDirTools
 import MemberEngine
 import Monitoring
 import Platform
@@ -25,25 +25,31 @@ final class LiveArchive {
     private var changedAt: Int64?
     private var archivedIndex: UInt64 = 0
     private var segmentsAtArchivedIndex: UInt64 = 0
+    /// See `ArchiveRounds.vanishedIndex`.
+    private var vanished: (index: UInt64, segmentCount: UInt64)?
+    private var times = ObservedTimes()
+    /// The last SYNC of a round with changes. Their time is known once the next one is archived.
+    private var syncBeforeChanges: Int64?
     /// The member and the archive may each need the log after an index.
     private var release = (wanted: UInt64(0), done: UInt64(0))
     /// The rules of a shared log, and the number of their changes.
     private var rules: (last: SharedLog, changeCount: UInt64)
     var pressure = SpacePressure.none
 
-    /// SYNCs alone are archived so seldom, in nanoseconds.
-    private static let idleInterval: Int64 = 60_000_000_000
+    /// Time alone is archived so seldom, in nanoseconds. The last SYNC can be ten seconds older,
+    /// and the archive still covers the time of a minute ago.
+    private static let idleInterval: Int64 = 45_000_000_000
     /// The log waits for the archive until it has grown by so many segments.
     private static let heldSegmentsMax: UInt64 = 16
 
     init(
         _ settings: ArchiveSettings, _ engine: Engine, _ log: LogWriter<PosixStorage>,
-        walPath: String, continuesFolder: Bool
+        walPath: String
     ) {
         (self.engine, self.log, interval) = (engine, log, settings.interval.inNanoseconds)
         rules = (engine.state.v3.sharedLog, 0)
         identity = WALMetadata(memberID: engine.memberID, clusterID: engine.clusterID)
-        archiver = Archiver(settings, walPath: walPath, of: identity, continuesFolder)
+        archiver = Archiver(settings, walPath: walPath, of: identity)
     }
 
     func tick() {
@@ -52,18 +58,33 @@ final class LiveArchive {
             (archivedIndex, segmentsAtArchivedIndex) = (progress.index, log.metrics.segmentCount)
             changedAt = startedAt
         }
-        let hasChanged = progress.contentHash != engine.state.contentHash
+        if progress.vanishedIndex != vanished?.index {
+            vanished = progress.vanishedIndex.map { ($0, log.metrics.segmentCount) }
+        }
+        if let archived = progress.archived { times.forget(through: archived.point) }
+        observeTime(now: now)
+        let hasChanged =
+            progress.archived?.header.contentHash != engine.state.contentHash
+            || progress.archived?.history != engine.state.history
         changedAt = hasChanged && (isCurrent || progress.index > 0) ? changedAt ?? now : nil
         archiver.dropStalledSnapshots(now: now)
         if waiting == nil, !progress.isBusy, isDue(now - startedAt, hasChanged, progress) {
             waiting = makeRound(progress)
-            if waiting != nil { startedAt = now }
+            if waiting != nil {
+                (startedAt, syncBeforeChanges) = (now, hasChanged ? engine.state.clock.synced : nil)
+            }
         }
         if let round = waiting, engine.durablyAppliedIndex >= round.mark.point.index {
             waiting = nil
             archiver.start(round)
         }
         releaseLog(through: release.wanted)
+    }
+
+    private func observeTime(now: Int64) {
+        guard engine.state.awaitsAdoption, isCurrent else { return }
+        times.observe(
+            commitIndex: engine.commitIndex, monotonic: now, wall: WallClock.unixNanoseconds)
     }
 
     /// Archives the rest at a stop. `Archiver.finish` waits for it.
@@ -75,7 +96,8 @@ final class LiveArchive {
     }
 
     private func isDue(_ age: Int64, _ hasChanged: Bool, _ progress: Archiver.Progress) -> Bool {
-        guard hasChanged || progress.wantsSnapshot || progress.failure != nil else {
+        let isDated = syncBeforeChanges.map { $0 != engine.state.clock.synced } ?? false
+        guard hasChanged || isDated || progress.wantsSnapshot || progress.failure != nil else {
             return age >= max(interval, Self.idleInterval)
         }
         // A slow command gets fewer and larger files, or it would never catch up.
@@ -93,7 +115,7 @@ final class LiveArchive {
         guard !state.isWithinEntry, !state.lacksKeys, !engine.needsStateTransfer,
             state.appliedIndex > 0, isCurrent || progress.index > 0
         else { return nil }
-        let mark = ArchiveMark(state, of: identity, now: WallClock.unixNanoseconds)
+        var mark = ArchiveMark(state, of: identity, now: WallClock.unixNanoseconds, times: times)
         // A restore follows the rules of its snapshot, so it cannot pass a change of them.
         let shared = state.v3.sharedLog
         if shared.release != nil,
@@ -101,21 +123,22 @@ final class LiveArchive {
         {
             rules = (shared, rules.changeCount + 1)
         }
+        mark.historyNumber += rules.changeCount
         let hasSnapshot = progress.wantsSnapshot && isCurrent
         return Archiver.Round(
-            mark: mark, historyNumber: state.historyNumber + rules.changeCount,
-            snapshot: hasSnapshot ? ArchivedState(state.image(), mark.header) : nil)
+            mark: mark, snapshot: hasSnapshot ? ArchivedState(state.image(), mark.header) : nil)
     }
 
     /// Releases the log that the archive has, too. A full disk goes before a gap in the archive.
     func releaseLog(through index: UInt64) {
         release.wanted = index
         guard index > release.done else { return }
-        let holds =
-            pressure < .tight && !engine.isDiskFull
-            && log.metrics.segmentCount - segmentsAtArchivedIndex < Self.heldSegmentsMax
-        let kept = min(archivedIndex, ArchiveWriter<PosixStorage>.comparedCount)
-        let allowed = holds ? min(index, archivedIndex - kept) : index
+        var allowed = index
+        let ends = [(archivedIndex, segmentsAtArchivedIndex), vanished].compactMap(\.self)
+        for (end, segmentCount) in ends where pressure < .tight && !engine.isDiskFull {
+            guard log.metrics.segmentCount - segmentCount < Self.heldSegmentsMax else { continue }
+            allowed = min(allowed, end - min(end, Archiver.Rounds.comparedCount))
+        }
         guard allowed > release.done else { return }
         release.done = allowed
         log.release(through: allowed)
@@ -132,7 +155,13 @@ final class LiveArchive {
     var problems: [Problem] {
         let lag = lagSeconds
         let failure = archiver.failure
-        guard failure != nil || lag > 2 * Double(interval) / 1e9 + 10 else { return [] }
+        guard failure != nil || lag > 2 * Double(interval) / 1e9 + 10 else {
+            let removal = Problem(
+                "archive", "--wal-archive-command removes the files that it is to copy",
+                help: "check that its target has them, and give a command that leaves %p alone. "
+                    + "The member writes each file again")
+            return archiver.commandRemovesFiles ? [removal] : []
+        }
         return [
             Problem(
                 "archive",

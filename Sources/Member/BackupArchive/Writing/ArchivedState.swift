@@ -1,14 +1,13 @@
-import DataDirTools
 import Platform
-import StateMachine
+package import StateMachine
 import StateRecovery
-import Storage
+package import Storage
 import StorageIO
 import Synchronization
 
 /// A state on its way into the archive. It keeps replaced values in memory, so another thread can
 /// drop it while its writer hangs in the file system.
-final class ArchivedState: Sendable {
+package final class ArchivedState: Sendable {
     private final class Encoding {
         var stream: SnapshotStream
 
@@ -22,25 +21,27 @@ final class ArchivedState: Sendable {
 
     private static let patience: Int64 = 30_000_000_000
 
-    init(_ image: StateImage, _ header: SnapshotHeader) {
+    package init(_ image: StateImage, _ header: SnapshotHeader) {
         encoding = Mutex(Encoding(image, header))
     }
 
     /// Returns the next piece of the snapshot, or nil at its end.
-    func next() throws(DumpError) -> [UInt8]? {
+    func next() throws(BackupError) -> [UInt8]? {
         usedAt.store(MachineClock.monotonicNanoseconds, ordering: .relaxed)
-        return try encoding.withLock { encoding throws(DumpError) in
+        return try encoding.withLock { encoding throws(BackupError) in
             guard let running = encoding else {
-                throw DumpError("a snapshot was given up, because the archive's disk stalled")
+                throw BackupError("a snapshot was given up, because the archive's disk stalled")
             }
             do throws(StorageError) { return try running.stream.next() } catch {
-                throw DumpError("\(error)")
+                throw BackupError("\(error)")
             }
         }
     }
 
-    func isStalled(now: Int64) -> Bool { now - usedAt.load(ordering: .relaxed) > Self.patience }
+    package func isStalled(now: Int64) -> Bool {
+        now - usedAt.load(ordering: .relaxed) > Self.patience
+    }
 
     /// Frees the state, which can take long.
-    func drop() { encoding.withLock { $0 = nil } }
+    package func drop() { encoding.withLock { $0 = nil } }
 }

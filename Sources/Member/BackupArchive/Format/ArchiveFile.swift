@@ -4,7 +4,7 @@ import V3Store
 /// A state of the cluster, by each measure that a restore can ask for.
 package struct ArchivePoint: Equatable, Sendable {
     package var index: UInt64
-    var revision: UInt64
+    package var revision: UInt64
     var storeIndex: UInt64
     /// A wall time in Unix nanoseconds.
     package var time: Int64
@@ -40,6 +40,13 @@ package struct ArchivePoint: Equatable, Sendable {
         case .storeIndex(let wanted): storeIndex == wanted
         }
     }
+
+    /// For an operator.
+    func range(to end: ArchivePoint) -> String {
+        let v3 = end.revision > 1 ? ", revision \(revision) to \(end.revision)" : ""
+        return "\(RestorePoint.seconds(time)) to \(RestorePoint.seconds(end.time)), "
+            + "index \(index) to \(end.index)\(v3)"
+    }
 }
 
 /// The name of a file in an archive. It has all that a reader needs to choose the file, and names
@@ -47,6 +54,8 @@ package struct ArchivePoint: Equatable, Sendable {
 ///
 ///     INDEX-REVISION-STOREINDEX-TIME.ksnap         the state at that point
 ///     INDEX-REVISION-STOREINDEX-TIME-FIRST.klog    the entries from FIRST to that point
+///
+/// A log whose FIRST is INDEX + 1 has only a label.
 package struct ArchiveFile: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: String, CaseIterable, Sendable {
         case snapshot = "ksnap"
@@ -58,6 +67,7 @@ package struct ArchiveFile: Equatable, Sendable, CustomStringConvertible {
     let firstIndex: UInt64?
 
     package var kind: Kind { firstIndex == nil ? .snapshot : .log }
+    var hasEntries: Bool { firstIndex ?? .max <= end.index }
 
     init(end: ArchivePoint, firstIndex: UInt64? = nil) {
         (self.end, self.firstIndex) = (end, firstIndex)
@@ -69,12 +79,19 @@ package struct ArchiveFile: Equatable, Sendable, CustomStringConvertible {
         let numbers = parts[0].split(separator: "-").compactMap { UInt64($0, radix: 16) }
         guard numbers.count == (kind == .log ? 5 : 4), numbers[0] < .max else { return nil }
         self.init(end: ArchivePoint(numbers: numbers), firstIndex: kind == .log ? numbers[4] : nil)
-        guard description == name, firstIndex ?? 0 <= end.index else { return nil }
+        guard description == name, (1...end.index + 1).contains(firstIndex ?? 1) else { return nil }
     }
 
     package var description: String {
         let numbers = [end.index, end.revision, end.storeIndex, UInt64(end.time), firstIndex]
-        return numbers.compactMap { $0.map { ByteText.hex($0, digits: 16) } }
+        return numbers.compactMap { $0?.paddedHex }
             .joined(separator: "-") + ".\(kind.rawValue)"
+    }
+}
+
+extension UInt64 {
+    var paddedHex: String {
+        let digits = String(self, radix: 16)
+        return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }

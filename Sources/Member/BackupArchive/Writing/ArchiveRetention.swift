@@ -1,0 +1,107 @@
+import Cluster
+import RaftModel
+import Storage
+import StorageIO
+
+/// `--wal-archive-retention`: removes the files that no recent time of a member's history needs.
+/// The folders of other histories stay, unless this one has replaced them.
+struct ArchiveRetention<IO: FileStorage> {
+    let archive: String
+    let owner: WALMetadata
+    /// Whether files stay that the operator's command has not sent.
+    let keepsUnsent: Bool
+    let storage: IO
+
+    /// Returns the number of removed files. Nothing goes before one of the member's own folders
+    /// reaches back to the cutoff.
+    ///
+    /// - Parameter current: the member's folder. A full volume can keep it from beginning one.
+    func prune(
+        before cutoff: Int64, of history: ClusterHistory, writing current: String?
+    ) throws(BackupError) -> Int {
+        // A server has no memory to spare for the snapshots of other folders.
+        let all = try ArchiveFolder.all(in: archive, storage).compactMap {
+            try? FolderContents($0, loadsSnapshot: false)
+        }
+        let tree = HistoryTree(all)
+        let newest =
+            all.first { $0.folder.name == current }
+            ?? all.last { $0.folder.isOf(owner) && $0.history.mayBe(history) }
+        guard let newest, let line = tree.history(of: newest) else { return 0 }
+        for own in line.folders.reversed() where own.folder.isOf(owner) {
+            guard let base = base(of: own, cutoff) else { continue }
+            let old = Array(own.files.prefix { $0.end != base.end })
+            let others = replaced(by: own, in: line, tree).filter {
+                $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
+            }
+            guard !old.isEmpty || !others.isEmpty else { return 0 }
+            try own.folder.check(base)
+            // The own files go last, because they prove that the others are of this history.
+            for other in others {
+                try remove(other.files, from: other.folder)
+                removeRest(of: other.folder)
+            }
+            try remove(old, from: own.folder)
+            return others.reduce(old.count) { $0 + $1.files.count }
+        }
+        return 0
+    }
+
+    /// Returns the snapshot from which the cutoff is restored.
+    private func base(of contents: FolderContents<IO>, _ cutoff: Int64) -> ArchiveFile? {
+        sent(contents).last { $0.kind == .snapshot && $0.end.time <= cutoff }
+    }
+
+    /// Returns the files before the first one that waits for the command.
+    private func sent(_ contents: FolderContents<IO>) -> [ArchiveFile] {
+        guard keepsUnsent else { return contents.files }
+        let (logs, snapshots) = (contents.folder.sent(.log), contents.folder.sent(.snapshot))
+        return Array(contents.files.prefix { ($0.kind == .log ? logs : snapshots).covers($0) })
+    }
+
+    /// Returns the folders that are known to lead to `own`, or to have been given up for it.
+    private func replaced(
+        by own: FolderContents<IO>, in line: ArchivedHistory<IO>, _ tree: HistoryTree<IO>
+    ) -> [FolderContents<IO>] {
+        var found = line.folders.filter {
+            $0.folder.name != own.folder.name && $0.end.index <= own.end.index
+                && ($0.history.name != nil || $0.kinship(with: own) == .proven)
+        }
+        var child = line
+        for parent in tree.ancestors(of: line) {
+            // A restore with other ids can be a test, whose source is only down for a while.
+            let isSuccessor = child.cluster == parent.cluster || child.history.origin == .recovered
+            guard isSuccessor, tree.isSuperseded(parent), tree.children(of: parent).count == 1
+            else { break }
+            found += parent.folders
+            child = parent
+        }
+        return found
+    }
+
+    /// Snapshots go first. Readers ignore the logs before a folder's first snapshot, so a power
+    /// failure leaves no hole. The last log goes last, because it names the folder's history.
+    private func remove(_ old: [ArchiveFile], from folder: ArchiveFolder<IO>) throws(BackupError) {
+        let logs = old.filter { $0.kind == .log }
+        let steps = [old.filter { $0.kind == .snapshot }[...], logs.dropLast(), logs.suffix(1)]
+        for files in steps where !files.isEmpty {
+            do throws(StorageError) {
+                for file in files { try storage.remove(folder.path(of: file)) }
+                try storage.syncDirectory(folder.path)
+            } catch {
+                // Another member is pruning the same folder.
+                if error.isMissing { return }
+                throw BackupError("\(error)")
+            }
+        }
+    }
+
+    /// A folder with other files than kvd's stays.
+    private func removeRest(of folder: ArchiveFolder<IO>) {
+        for name in (try? storage.list(folder.path)) ?? []
+        where name == "LOCK" || name.hasPrefix("sent-") || name.hasSuffix(".tmp") {
+            try? storage.remove("\(folder.path)/\(name)")
+        }
+        try? storage.remove(folder.path)
+    }
+}

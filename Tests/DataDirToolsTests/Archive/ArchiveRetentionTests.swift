@@ -1,0 +1,78 @@
+import Cluster
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+import StorageIO
+import Testing
+import V3Store
+
+@testable import BackupArchive
+@testable import DataDirTools
+
+@Suite struct ArchiveRetentionTests {
+    private let site = ArchiveSite()
+
+    private func pruning(_ member: ArchivingMember) -> ArchivingMember {
+        member.retentionSeconds = 8
+        return member
+    }
+
+    @Test func itKeepsAllThatItsTimesNeedAndAllThatIsNotSent() throws {
+        let member = pruning(try ArchivingMember(site, name: 1))
+        member.isSent = true
+        try member.run(1...20)
+        #expect(try site.state(.index(5)).contentHash == member.hashes[5])
+        for file in try member.folder.files() { try member.folder.noteSent(file) }
+        try member.run(21...22)
+        #expect(site.refusal(.time(time(second: 12))).contains("does not have that point"))
+        #expect(try site.state(.time(time(second: 14))).contentHash == member.hashes[60])
+        #expect(try site.verify().isWell)
+    }
+
+    @Test(arguments: [[1, 2], [0, 0], [1, 1]] as [[UInt64]], ["other", Cluster.defaultToken])
+    func anotherHistoryStays(names: [UInt64], token: String) throws {
+        let lost = try ArchivingMember(site, name: names[0], token: token).run(1...2, value: "b")
+        let folder = try lost.folder.path
+        lost.stop()
+        try pruning(ArchivingMember(site, name: names[1])).run(11...35)
+        #expect(try site.state(.index(6), in: folder).contentHash == lost.hashes[6])
+    }
+
+    @Test(arguments: [0, 1] as [UInt64])
+    func aFormerMembersCopyGoes(name: UInt64) throws {
+        let former = try ArchivingMember(site, name: name).run(1...4)
+        let member = pruning(try ArchivingMember(site, name: name))
+        try member.run(1...1, archives: false).run(2...2)
+        former.stop()
+        try member.run(3...20)
+        #expect(try site.storage.list(site.path) == [member.folder.name])
+    }
+
+    @Test(arguments: ["test", Cluster.defaultToken])
+    func aParentGoesOnlyIfItsChildHasTakenItsPlace(token: String) throws {
+        try ArchivingMember(site, name: 1).run(1...2)
+        let restored = try site.restore { $0.token = token }
+        try pruning(ArchivingMember(site, name: 2, from: restored)).run(11...25)
+        #expect(try site.storage.list(site.path).count == (token == "test" ? 2 : 1))
+    }
+
+    @Test func aDamagedSnapshotReplacesNothing() throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...6)
+        let newest = try #require(try member.folder.files().last { $0.kind == .snapshot })
+        site.storage.flipBit(0, ofByte: 150, in: try member.folder.path(of: newest))
+        try member.run(7...14)
+        #expect(try site.state(.index(26)).contentHash == member.hashes[26])
+    }
+
+    @Test(arguments: [false, true])
+    func aFullVolumeIsPruned(restarts: Bool) throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...6)
+        try member.run(7...7, archives: false)
+        site.storage.capacityBytes = site.storage.usedBytes
+        if restarts { member.stop() }
+        #expect(throws: BackupError.self) { try member.round(at: 7) }
+        for second in 8...15 { try? member.round(at: Double(second)) }
+        #expect(try site.state(.end).contentHash == member.state.contentHash)
+    }
+}
