@@ -35,7 +35,7 @@ package struct FuzzTarget: Sendable {
         .memberJSON, .gatewayJSON, .authJSON, .registryJSON, .dns, .texts, .commandLine, .log,
         .segments, .archive, .configurationFile,
         .marks, .snapshotFile, .state, .apply, .raft, .etcdSnapshot, .etcdStore, .v3Store,
-        .etcdLog, .exportFile,
+        .etcdLog, .exportFile, .entryFile, .kubernetesValue,
     ]
 
     package static func named(_ name: String) -> FuzzTarget? {
