@@ -6,9 +6,10 @@ import Testing
 ///
 /// One test at a time, as the members have their old peer URLs.
 @Suite(.serialized) struct ReleasedDataDirTests {
-    static let commits = ["73b9b07", "467216b", "08357522"]
+    static let commits = ["73b9b07", "467216b", "08357522", "30aaea1b"]
+    static let withV3 = ["08357522-v3", "30aaea1b-v3"]
     /// The beginnings of the names of all data dirs, also of those with v3 data.
-    static let series = commits + ["08357522-v3"]
+    static let series = commits + withV3
 
     @Test(arguments: series, ["stopped", "killed", "log"])
     func opens(commit: String, kind: String) throws {
@@ -22,6 +23,8 @@ import Testing
             dirs.kill()
         }
     }
+
+    @Test func aSharedLogOpens() throws { try opens(commit: "30aaea1b-v3", kind: "shared") }
 
     @Test(arguments: commits) func theFirstV3WriteLeadsToFormat2(commit: String) throws {
         let dirs = try ReleasedDataDirs("\(commit)-killed")
@@ -48,7 +51,7 @@ import Testing
         try dirs.compareAnswers()
     }
 
-    @Test(arguments: ["08357522-v3"]) func anArchiveIsRestored(commit: String) throws {
+    @Test(arguments: withV3 + ["30aaea1b"]) func anArchiveIsRestored(commit: String) throws {
         let dirs = try ReleasedDataDirs("\(commit)-archive")
         try dirs.restoreArchive()
         try dirs.start()
@@ -63,8 +66,8 @@ import Testing
         #expect(try client.request("GET", "/v2/keys/empty", headers: anna).status == 401)
     }
 
-    @Test func passwordsAndRightsOfV3Stay() throws {
-        let dirs = try ReleasedDataDirs("08357522-v3-stopped")
+    @Test(arguments: withV3) func passwordsAndRightsOfV3Stay(commit: String) throws {
+        let dirs = try ReleasedDataDirs("\(commit)-stopped")
         try dirs.start()
         func status(_ key: String, _ password: String) throws -> Int {
             try dirs.client().request(
