@@ -12,7 +12,9 @@ import Testing
         return try #require(found)
     }
 
-    @Test(arguments: [("0", nil), ("2", 7200), ("90s", 90), ("1h30m", 5400)] as [(String, Int?)])
+    @Test(
+        arguments: [("0", nil), ("2", 7200), ("90s", 90), ("1h30m", 5400), ("7d", 604_800)]
+            as [(String, Int?)])
     func aPeriodicRetentionIsHoursOrADuration(_ text: String, _ seconds: Int?) throws {
         let settings = try read("--auto-compaction-retention=\(text)").keySpace
         #expect(settings.retainedTime == seconds.map { .seconds($0) })

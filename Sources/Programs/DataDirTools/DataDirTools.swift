@@ -11,6 +11,7 @@
 ///     Backup           `backup`: that store as one snapshot file
 ///     Restoration      `restore`: the data dir of a new cluster's member, from a backup or a log
 ///     Survivor         a member's files after the loss of its quorum, for `kvctl recover`
+///     Moment           the forms in which the tools take a time
 ///     PastKeys         the keys of an earlier time, for `kvctl undo`
 ///     Archive/         an archive as their source, which `BackupArchive` reads
 ///     EtcdExport       `export`: a data dir that etcd 2.3 opens

@@ -4,7 +4,7 @@ import TextFormats
 extension RestorePoint {
     /// Parses the flags, of which at most one may be set.
     ///
-    /// - Parameter time: RFC 3339, Unix seconds, or a text such as `10 minutes ago`.
+    /// - Parameter time: Unix seconds, or a `Moment`.
     package init(index: UInt64?, time: String?, revision: Int64? = nil) throws(DumpError) {
         switch (index, time, revision) {
         case (nil, nil, nil): self = .end
@@ -29,17 +29,8 @@ extension RestorePoint {
                 + "as '10 minutes ago'.")
     }
 
-    /// Parses RFC 3339, `10 minutes ago` or `1h30m ago` into Unix nanoseconds.
+    /// Parses one of the forms of `Moment` into Unix nanoseconds.
     package static func moment(_ text: String, now: Int64) -> Int64? {
-        let words = text.split(separator: " ")
-        guard words.last == "ago" else { return CivilTime.unixNanoseconds(rfc3339: text) }
-        var age = words.count == 2 ? GoValue.duration(String(words[0])) : nil
-        if words.count == 3, let count = UInt32(words[0]) {
-            let units: [Substring: Int] = ["second": 1, "minute": 60, "hour": 3600, "day": 86_400]
-            age = units[words[1].hasSuffix("s") ? words[1].dropLast() : words[1]]
-                .map { .seconds($0 * Int(count)) }
-        }
-        guard let age, age >= .zero, age < .nanoseconds(now) else { return nil }
-        return now - age.inNanoseconds
+        Moment.parse(text, now: now)
     }
 }

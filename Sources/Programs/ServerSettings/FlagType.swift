@@ -82,7 +82,7 @@ extension FlagType where Value == Duration? {
     }
 
     /// One of Go's durations. An empty text is nil.
-    static var duration: Self { Self(kind: .syntax(.duration)) { .some(GoValue.duration($0)) } }
+    static var duration: Self { Self(kind: .syntax(.duration)) { .some(TimeSpan.parse($0)) } }
 
     static func duration(default value: Duration) -> Self {
         let seconds = value.components.seconds

@@ -38,7 +38,7 @@ package struct KeySpaceSettings: Equatable, Sendable {
     /// A number without a unit means hours. Returns nil if the text is no retention.
     static func time(_ text: String) -> Duration? {
         guard let hours = Int(text) else {
-            return GoValue.duration(text).flatMap {
+            return TimeSpan.parse(text).flatMap {
                 $0 < .zero ? nil : min($0, .seconds(retainedHoursMax * 3600))
             }
         }

@@ -2,7 +2,7 @@ internal import TextFormats
 
 /// Values with a syntax of their own. An empty one stands for the default.
 enum ValueSyntax: Sendable, Equatable {
-    /// One of Go's durations.
+    /// One of Go's durations, or another `TimeSpan`.
     case duration
     case integer
     /// A number, or a duration.
@@ -18,7 +18,7 @@ enum ValueSyntax: Sendable, Equatable {
         guard !text.isEmpty else { return }
         switch self {
         case .duration:
-            guard GoValue.duration(text) != nil else {
+            guard TimeSpan.parse(text) != nil else {
                 throw ValueError("parse error", advice: "Write a number and its unit, such as 10s.")
             }
         case .integer:
