@@ -74,6 +74,12 @@ struct BrowserTests {
 
         cluster.killNine(2)
         try wait(for: "There is no connection to member m3", in: "#problems", browser)
+        try wait(for: "On m1 and m2", in: "#problems summary", browser)
+        let line = try browser.text("#problems li")
+        #expect(!line.contains("How to fix it"))
+        try browser.value("document.querySelector('#problems summary').click()")
+        try waitUntil("a refresh") { try !line.contains(browser.text("#problems summary")) }
+        #expect(try browser.text("#problems li").contains("m2: there is no connection"))
         try wait(for: "only 2 of 3 members answer", in: "#health", browser)
         try wait(for: "m3", in: "#members .down", browser)
         cluster.killNine(1)

@@ -3,7 +3,7 @@
 import { duration, element, moment, pause, replaceChildren, visible } from './dom.js';
 import { askJSON, hangUp } from './http.js';
 import { counted, size } from './text.js';
-import { judge, nameOf } from './verdict.js';
+import { finding, judge, nameOf } from './verdict.js';
 
 const health = document.getElementById('health');
 const problemList = document.getElementById('problems');
@@ -41,7 +41,7 @@ function show(answer) {
   const isDated = level === 'well' && since.length > 0;
   showSummary(isDated ? `${text} since ${moment(new Date(Math.max(...since)))}` : text, level);
   document.title = [level !== 'well' && text, ownName, 'kvd'].filter(Boolean).join(' – ');
-  replaceChildren(problemList, problems.map(sentence));
+  showProblems(problems);
   const leader = members.find(({ role, isDown }) => role === 'leader' && !isDown);
   replaceChildren(table, members.map((member) => row(member, leader)));
   replaceChildren(stores, members.filter(({ status }) => status).map(storeRow));
@@ -52,10 +52,9 @@ function showSilence() {
   document.body.classList.add('lost');
   showSummary('No answer: the page shows an old state.', 'bad');
   document.title = 'No answer – kvd';
-  replaceChildren(problemList, [sentence({
-    text: 'This member does not answer',
-    help: 'see that it runs and can be reached from here. The page goes on by itself',
-  })]);
+  showProblems([finding(
+    'This member does not answer',
+    'see that it runs and can be reached from here. The page goes on by itself')]);
 }
 
 /** Screen readers say this text when it changes. */
@@ -65,13 +64,28 @@ function showSummary(text, className) {
   health.className = className;
 }
 
-function sentence({ text, help, seconds, names = [] }) {
-  const facts = `On ${list.format(names)} for ${duration(seconds)}.`;
-  return element(
-    'li', {},
-    element('strong', {}, `${text[0].toUpperCase()}${text.slice(1)}.`), ' ',
-    names.length > 0 && element('span', { className: 'facts' }, facts),
-    element('p', {}, `What helps: ${help}${help.endsWith('?') ? '' : '.'}`));
+/** A problem keeps its element, so that it stays open and keeps the focus. */
+function showProblems(problems) {
+  const old = [...problemList.children];
+  const items = problems.map((problem) => {
+    const problemID = problem.id ?? problem.title;
+    const item = old.find((one) => one.problemID === problemID) ?? element(
+      'li', { problemID }, element('details', {}, element('summary'), element('div')));
+    describe(problem, ...item.firstChild.children);
+    return item;
+  });
+  const isSame = items.length === old.length && items.every((item, place) => item === old[place]);
+  if (!isSame) problemList.replaceChildren(...items);
+}
+
+function describe({ title, seconds, names, reports, helps }, summary, details) {
+  const facts = names.length > 0 && ` On ${list.format(names)} for ${duration(seconds)}.`;
+  replaceChildren(summary, [
+    element('strong', {}, `${title.charAt(0).toUpperCase()}${title.slice(1)}.`),
+    element('span', { className: 'facts' }, facts),
+  ]);
+  const lines = [...reports, ...helps.map((help) => `How to fix it: ${help}`)];
+  replaceChildren(details, lines.map((line) => element('p', {}, line.replace(/[^.?]$/, '$&.'))));
 }
 
 function row(member, leader) {

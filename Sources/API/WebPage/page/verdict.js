@@ -11,6 +11,24 @@ const kindsByWeight = [
   'connections', 'clock', 'learner',
 ];
 
+/** The members' own texts of these kinds begin with figures, which differ between them. */
+const titles = new Map(Object.entries({
+  archive: 'the archive is behind',
+  clock: 'a clock is wrong',
+  connections: 'few client connections are left',
+  damage: 'files are damaged',
+  history: 'a member of another history is kept out',
+  'little-memory': 'little memory is left',
+  'little-space': 'little disk space is left',
+  'memory-too-small': 'the keys do not fit into the memory limit',
+  'no-leader': 'no leader is known',
+  'quota-soon': 'the v3 store will soon reach its quota',
+  'slow-disk': 'the disk is slow',
+}));
+
+/** A problem that the page itself has found. */
+export const finding = (title, help) => ({ title, names: [], reports: [], helps: [help] });
+
 const weight = ({ kind }) => kindsByWeight.indexOf(kindsByWeight.includes(kind) ? kind : 'other');
 export const nameOf = (member) => member?.name || member?.member || '';
 
@@ -31,7 +49,7 @@ export function judge({ member: id, members: listed }) {
   const result = verdict(members, problems);
   const refusal = result.level !== 'bad' && refusalOfV3(members);
   // A cluster that serves only v2 is well with this refusal, so the verdict does not count it.
-  if (refusal) problems.push({ text: 'v3 writes are refused', help: refusal });
+  if (refusal) problems.push(finding('v3 writes are refused', refusal));
   return { members, problems, ...result };
 }
 
@@ -46,16 +64,21 @@ function problemsOf(members) {
     for (const { name, problem: text, help, seconds } of member.status?.problems ?? []) {
       if (followUps.has(name)) continue;
       const [kind] = name.split(' ');
-      const known = problems.get(text) ?? { name, kind, text, help, seconds: 0, names: [] };
+      const title = titles.get(kind) ?? text.replace(/ \(.*?\)/g, '').split(': ')[0];
+      const id = titles.has(kind) ? kind : name;
+      const known =
+        problems.get(id) ?? { id, kind, title, seconds: 0, names: [], reports: [], helps: [] };
       known.seconds = Math.max(known.seconds, seconds);
-      known.names.push(nameOf(member));
-      problems.set(text, known);
+      known.names = [...new Set([...known.names, nameOf(member)])];
+      known.helps = [...new Set([...known.helps, help])];
+      known.reports.push(`${nameOf(member)}: ${text}`);
+      problems.set(id, known);
     }
   }
-  const names = new Set([...problems.values()].map(({ name }) => name));
-  const silent = down.filter(({ member }) => !names.has(`unreachable ${member}`)).map((member) => ({
-    kind: 'unreachable', text: `nothing is heard of ${nameOf(member)}`, seconds: member.seconds,
-    help: 'wait; if it lasts, see the log there',
+  const unreported = down.filter(({ member }) => !problems.has(`unreachable ${member}`));
+  const silent = unreported.map((member) => ({
+    ...finding(`nothing is heard of ${nameOf(member)}`, 'wait; if it lasts, see the log there'),
+    kind: 'unreachable', seconds: member.seconds,
   }));
   return [...problems.values(), ...silent]
     .sort((a, b) => weight(a) - weight(b) || b.seconds - a.seconds);
