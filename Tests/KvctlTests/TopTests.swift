@@ -54,10 +54,13 @@ import Testing
         _ = try kvctl.run(
             """
             export ETCDCTL_API=3 KVCTL_API=3
+            etcdctl member add early --learner --peer-urls http://127.0.0.1:1
             etcdctl user add root:sesame; etcdctl user add ann:sesame
             etcdctl user grant-role root root; etcdctl auth enable
             kvctl -u root:sesame set /a hunter2; kvctl -u root:sesame mk /a hunter2
             kvctl -u root:sesame rm /a
+            for user in root ann; do etcdctl --user $user:sesame snapshot save $user.db; done
+            kvctl -u root:sesame --api 2 member add late http://127.0.0.1:2
             kvctl -u ann:sesame set /b hunter2; kvctl -u ann:sesame get /c
             kvctl -u ann:wrong-sesame get /c; timeout 5 kvctl -u ann:sesame watch /w
             curl \(url)/v2/auth/users/x -X PUT -d value=hunter2 -u mallory:sesame
@@ -79,10 +82,13 @@ import Testing
         for line in [
             "UserAdd ann ok", "AuthEnable ok", "root Put /a ok", "root DeleteRange /a 1 ok",
             "ann Put /b refused", "ann Range /c refused", "ann Authenticate refused",
+            "root Snapshot ok", "ann Snapshot refused",
             "mallory put /v2/auth/users/x refused", "ann get /v2/admin/top refused",
         ] {
             #expect(lines.count { $0 == line } == 1, "\(line) in\n\(text)")
         }
+        let added = text.matches(of: /"member":"\w+","peerURLs":\["http:..127.0.0.1:(\d)"\]/)
+        #expect(added.map(\.1) == ["1", "2"], "\(text)")
         #expect(lines.contains("ann Watch /w refused"), "\(text)")
         #expect(lines.contains { $0.contains(/post \/queue\/\d+ ok/) }, "\(text)")
     }

@@ -1,4 +1,5 @@
 import ClientPort
+import Cluster
 import HTTPServer
 import MemberEngine
 import Monitoring
@@ -6,6 +7,7 @@ import NIOCore
 import NIOHTTP1
 import Passwords
 import Platform
+import RaftModel
 import RouteServer
 import StateMachine
 import V2Store
@@ -81,8 +83,16 @@ extension V2Connection {
         }
     }
 
-    /// Takes the key from the event, because a POST makes its name.
+    /// Takes the key from the event, because a POST makes its name. The same holds for a member.
     func observe(_ outcome: Outcome, _ number: UInt32) {
+        switch outcome {
+        case .memberChange(_, .success(.added(let member))),
+            .memberChange(_, .success(.updated(let member))):
+            traffic.audited[number]?.member = "\(member.id)"
+            traffic.audited[number]?.peerURLs = member.peerURLs
+        case .memberChange(_, .success(.removed(let id))): traffic.audited[number]?.member = "\(id)"
+        default: break
+        }
         guard case .applied(.v2Event(let event), _) = outcome, traffic.audited[number]?.key != nil
         else { return }
         traffic.audited[number]?.key = event.withKey { Array(ByteWriter.clientKey($0)) }

@@ -16,6 +16,9 @@ package struct AuditRecord: Sendable {
     package var rangeEnd: [UInt8] = []
     /// The user, role, lease or path that a call without a key concerns.
     package var target: String?
+    /// The id of the member that a call concerns, and the URLs of a new or changed one.
+    package var member: String?
+    package var peerURLs: [String] = []
     /// The revision of v3 or the index of v2 after the change.
     package var number: UInt64?
     /// The number of keys that a deletion of v3 has removed.
@@ -44,6 +47,8 @@ package struct AuditRecord: Sendable {
         if let key { add("key", key) }
         if !rangeEnd.isEmpty { add("rangeEnd", rangeEnd) }
         if let target { line.string("target", target) }
+        if let member { line.string("member", member) }
+        if !peerURLs.isEmpty { line.strings("peerURLs", peerURLs) }
         if let deleted { line.number("deleted", deleted) }
         if let number { line.number(api == 3 ? "revision" : "index", number) }
         line.string("result", result)

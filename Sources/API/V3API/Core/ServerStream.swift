@@ -58,6 +58,7 @@ private final class SingleRequestHandler<Stream: ServerStream>: CallHandler {
         do { request = try v3.decode(message) } catch { return call.finish(error) }
         v3.identify(call) { [call, stream] caller in
             guard call.isOpen else { return }
+            (call as? AuditedCall)?.describe(request, by: caller)
             call.attempt { () throws(V3Error) in try stream.start(request, by: caller.get()) }
         }
     }

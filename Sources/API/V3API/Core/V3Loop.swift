@@ -95,7 +95,7 @@ package final class V3Loop {
             do throws(V3Error) {
                 try admit(call, onLearner: onLearner)
                 let request: Request = try decode(bytes)
-                guard !isAnonymous(call) else { return try body(call, request, Caller()) }
+                if audit == nil, isAnonymous(call) { return try body(call, request, Caller()) }
                 identify(call) { [audit] caller in
                     // A deadline may have passed meanwhile. Its code says that nothing was written.
                     guard call.isOpen else { return }

@@ -31,6 +31,7 @@ final class KeepAliveStream: CallHandler {
         waiting.append((request.id, nil))
         updateReading()
         v3.identify(call) { [self] caller in
+            if v3.audit != nil { (call as? AuditedCall)?.describe(EmptyMessage(), by: caller) }
             call.attempt { () throws(V3Error) in try renew(request.id, number, by: caller.get()) }
         }
     }

@@ -54,6 +54,7 @@ final class ClusterService: V3Service {
         let urls = try urls(request.peerURLs)
         asRoot(call, caller) { [self] () throws(V3Error) in
             let member = try newMember(at: urls, isLearner: request.isLearner)
+            (call as? AuditedCall)?.describe(member: member.id.rawValue)
             let reply = { [self] in
                 let all = listing
                 call.reply(

@@ -98,6 +98,7 @@ private final class SnapshotTransfer: CallHandler {
         call.attempt { () throws(V3Error) in try v3.admit(call, onLearner: true) }
         guard call.isOpen else { return }
         v3.identify(call) { [self] caller in
+            if v3.audit != nil { (call as? AuditedCall)?.describe(EmptyMessage(), by: caller) }
             v3.read(isSerializable: true, for: call) { [self] view throws(V3Error) in
                 try view.users.authorizeRoot(caller.get())
                 try memory.requireAtMost(

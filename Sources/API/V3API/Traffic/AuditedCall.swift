@@ -17,6 +17,7 @@ final class AuditedCall: Call {
     /// These are logged whatever their result.
     private static let alwaysLogged: Set<String> = [
         "MemberAdd", "MemberRemove", "MemberUpdate", "MemberPromote", "MoveLeader", "Snapshot",
+        "Adopt",
     ]
 
     /// Returns the methods, with every call wrapped.
@@ -51,10 +52,28 @@ final class AuditedCall: Call {
         case let deletion as DeleteRangeRequest: range = deletion.range
         case let txn as TxnRequest: range = txn.compare.first?.range
         case let login as AuthenticateRequest: record.user = String(login.name.prefix(256))
-        case let removal as MemberRemoveRequest: record.target = String(removal.id, radix: 16)
+        case let addition as MemberAddRequest: describe(peerURLs: addition.peerURLs)
+        case let update as MemberUpdateRequest:
+            describe(member: update.id)
+            describe(peerURLs: update.peerURLs)
+        case let removal as MemberRemoveRequest: describe(member: removal.id)
+        case let promotion as MemberPromoteRequest: describe(member: promotion.id)
+        case let move as MoveLeaderRequest: describe(member: move.targetID)
         default: break
         }
         (record.key, record.rangeEnd) = (range?.key, range?.end ?? [])
+    }
+
+    func describe(member id: UInt64) {
+        record.member = String(id, radix: 16)
+        record.target = record.member
+    }
+
+    /// The caller may have no rights, so its text is cut.
+    private func describe(peerURLs: [String]) {
+        record.peerURLs = peerURLs.prefix(8).map {
+            String(decoding: $0.utf8.prefix(256), as: UTF8.self)
+        }
     }
 
     static func isRefusal(code: UInt8, message: String) -> Bool {
