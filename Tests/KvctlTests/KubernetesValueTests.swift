@@ -23,6 +23,7 @@ import Testing
         let dir = cluster.folder.path("m1.etcd")
         for line in [
             "kvctl get /r/secret", "kvctl history /r/secret --values",
+            "kvctl watch /r/secret --after 1 --once",
             "\(dump) store \(dir) --path /r/secret --values",
         ] {
             let shown = try kvctl.onTerminal(line)

@@ -1,3 +1,4 @@
+import DataDirTools
 import Foundation
 import KVClient
 
@@ -14,6 +15,7 @@ struct WatchFollower {
     /// Nil to print the changes.
     var command: [String]?
     var output: OutputFormat
+    var display: ValueDisplay
 
     /// Linux starts no program with a variable of more than 128 KiB, name included.
     private static let variableBytesMax = 131_050
@@ -23,6 +25,9 @@ struct WatchFollower {
         if output == .json { return try JSONOutput.show(json) }
         var line = Array("\(change.index)  \(change.action)  ".utf8)
         line += (change.isDirectory ? change.key.asDirectory : change.key).bytes
+        if let object = change.value.flatMap({ display.lines($0.bytes) }) {
+            return Console.print(lines: [line] + object.map { Array("  \($0)".utf8) })
+        }
         if let value = change.value { line += "  ".utf8 + value.bytes }
         Console.print(lines: [line])
     }

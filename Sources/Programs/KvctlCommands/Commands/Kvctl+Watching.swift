@@ -1,4 +1,5 @@
 import ArgumentParser
+import DataDirTools
 import KVClient
 
 extension Kvctl {
@@ -18,9 +19,11 @@ extension Kvctl {
         @Option(
             help: ArgumentHelp("Run this for each change, with sh.", valueName: "command"))
         var exec: String?
+        @OptionGroup var display: ValueOptions
 
         func run() async throws {
-            try await arguments.follow(exec.map { ["/bin/sh", "-c", $0] }, isOnce: once)
+            try await arguments.follow(
+                exec.map { ["/bin/sh", "-c", $0] }, isOnce: once, display: display.form)
         }
     }
 
@@ -55,8 +58,8 @@ struct WatchArguments: KeyAndConnection {
     var after: UInt64?
 
     /// - Parameter command: the command to run for each change; nil to print the changes.
-    func follow(_ command: [String]?, isOnce: Bool) async throws {
-        let follower = WatchFollower(command: command, output: connection.output)
+    func follow(_ command: [String]?, isOnce: Bool, display: ValueDisplay = .bytes) async throws {
+        let follower = WatchFollower(command: command, output: connection.output, display: display)
         let client = try connection.client(learnsMembers: true)
         // The watch must not begin later because of the hint.
         let hint = Task { [connection, key] in await connection.hintAtOtherAPI(key) }

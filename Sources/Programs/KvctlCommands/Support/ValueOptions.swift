@@ -9,10 +9,13 @@ struct ValueOptions: ParsableArguments {
     @Flag(help: "The same, with the data of Secrets.")
     var showSecrets = false
 
-    func print(_ value: ByteString) {
-        let display = ValueDisplay(
+    var form: ValueDisplay {
+        ValueDisplay(
             isTerminal: Console.printsToTerminal, decodes: decode, showsSecrets: showSecrets)
-        guard let lines = display.lines(value.bytes) else {
+    }
+
+    func print(_ value: ByteString) {
+        guard let lines = form.lines(value.bytes) else {
             return Console.write(value.bytes + [UInt8(ascii: "\n")])
         }
         Console.print(lines: lines.map { Array($0.utf8) })
