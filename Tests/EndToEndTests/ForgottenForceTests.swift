@@ -40,4 +40,10 @@ import Testing
         #expect(try restart(isForced: false) == 2)
         #expect(try restart(isForced: true) == 1)
     }
+
+    @Test func aMemberThatAcceptsConnectionsAndDoesNotAnswerStays() throws {
+        cluster.members[1]?.kill(SIGSTOP)
+        defer { cluster.killNine(1) }
+        #expect(try restart(isForced: true) == 2)
+    }
 }

@@ -56,4 +56,42 @@ import Testing
         try kvctl.expect(
             "kvctl set /a 2; kvctl undo /a -y --from \(old) >/dev/null; kvctl get /a", "1\n")
     }
+
+    @Test func aMemberThatIsNotUnderstoodIsNotLost() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 2, extra: MemberSetup.fastTiming)
+        try kvctl.expect("kvctl set /a 1", "")
+        cluster.killNine(0)
+        let recover = "ETCDCTL_ENDPOINTS= kvctl recover \(cluster.folder.path("m1.etcd")) -y >said"
+        func expectRefusal(_ evidence: String, _ options: String = "") throws {
+            let result = try kvctl.run("\(recover) \(options)")
+            #expect(result.status == 1 && result.errors.contains(evidence), "\(result)")
+        }
+        cluster.members[1]?.kill(SIGSTOP)
+        try expectRefusal("add --lost m2", "--timeout 1")
+        cluster.killNine(1)
+
+        // It serves clients at another address than the advertised one, and only with TLS.
+        let files = try TestAuthority("ca", in: kvctl.folder.path("ca")).issue("m2")
+        let port = try FreePorts.take(1)[0]
+        let url = "https://127.0.0.1:\(port)"
+        try cluster.start(
+            1,
+            adding: [
+                "--listen-client-urls", url, "--cert-file", files.certificate, "--key-file",
+                files.key,
+            ])
+        try waitUntil("the status at the other address") {
+            try kvctl.run("curl -fk \(url)/v2/status").status == 0
+        }
+        try expectRefusal(":\(cluster.peerPorts[1]) accepts connections", "-e \(url)")
+        try expectRefusal(
+            "is not lost", "-e \(url) --insecure-skip-tls-verify --lost m2 --timeout 60")
+        cluster.killNine(1)
+
+        try cluster.start(1, .alone, adding: ["--data-dir", cluster.folder.path("other")])
+        try cluster.waitReady()
+        try expectRefusal("it is of cluster", "--timeout 60")
+        try kvctl.expect("\(recover) --lost m9", "", status: 2, errors: "m9 is no member")
+        try kvctl.expect("\(recover) --lost m2", "")
+    }
 }

@@ -34,6 +34,39 @@ extension KVClient {
         public let cpuSeconds: Double?
         /// nil unless the cluster applies its log by the rules of etcd 3.
         public let sharedLog: SharedLog?
+        /// The cluster's id, from a header of the response.
+        package var cluster: String?
+        /// nil for a kvd that does not report it.
+        package let history: History?
+
+        package struct History: Equatable, Sendable, Decodable, CustomStringConvertible {
+            /// nil until a leader has named it.
+            package let name: String?
+            package let origin: String
+            package let forkIndex: UInt64?
+
+            package init(name: String?, origin: String, forkIndex: UInt64?) {
+                (self.name, self.origin, self.forkIndex) = (name, origin, forkIndex)
+            }
+
+            /// A member that joins, or has just been upgraded, has yet to learn its history.
+            private var isKnown: Bool { name != nil || origin != "inherited" }
+
+            /// Whether the two are certainly different histories.
+            package func differs(from other: History) -> Bool {
+                if name != nil, other.name != nil { return name != other.name }
+                return isKnown && other.isKnown && beginning != other.beginning
+            }
+
+            private var beginning: String {
+                guard let forkIndex, forkIndex > 0 else { return origin }
+                return "\(origin) at index \(forkIndex)"
+            }
+
+            package var description: String {
+                "\(name.map { "history \($0)" } ?? "an unnamed history") (\(beginning))"
+            }
+        }
 
         /// The state of a member that shares its log with etcd 3.
         public struct SharedLog: Equatable, Sendable, Codable {
@@ -100,9 +133,10 @@ extension KVClient {
             if error.kind == .cancelled { throw .cancelled }
             throw .unreachable([EndpointFailure(endpoint, error.description)])
         }
-        guard let status = JSON.decode(Status.self, answer.body) else {
+        guard var status = JSON.decode(Status.self, answer.body) else {
             throw .notEtcd(EndpointFailure(endpoint, "it has no /v2/status, so it is no kvd"))
         }
+        status.cluster = answer.headers["X-Etcd-Cluster-Id"]
         return status
     }
 

@@ -31,6 +31,10 @@ package struct PeerClient: Sendable {
         return http.send(HTTPCall(.get, path, connectTimeout: limit, answerTimeout: limit), to: url)
     }
 
+    package func probe(_ url: EndpointURL, timeout: Duration) -> PortProbe {
+        PortProbe(url, timeout: timeout, on: eventLoop)
+    }
+
     /// Asks `urls` until `accept` returns a value for an answer: see `FirstAnswer`.
     private func getFirst<Value: Sendable>(
         _ path: String, from urls: [EndpointURL], timeout: TimeAmount,

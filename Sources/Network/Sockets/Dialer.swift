@@ -39,7 +39,8 @@ package struct Dialer: Sendable {
         return naming(proxy, tunnel).flatMap { Self.then($0) { try prepare($0, url) } }
     }
 
-    private func open(_ server: EndpointURL, timeout: TimeAmount) -> EventLoopFuture<any Channel> {
+    /// Connects without TLS.
+    func open(_ server: EndpointURL, timeout: TimeAmount) -> EventLoopFuture<any Channel> {
         let plain = ClientBootstrap(group: eventLoop).connectTimeout(timeout)
         if let path = server.socketPath { return plain.connect(unixDomainSocketPath: path) }
         let bound = security.sourceAddress.map { plain.bind(to: $0) } ?? plain

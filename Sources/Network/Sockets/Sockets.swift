@@ -4,5 +4,5 @@
 /// `ConnectTunnel`. Both set `SocketOptions`, and take TLS as closures (`TransportSecurity`), so
 /// this module does not depend on a TLS library. `HTTPCaller` sends one `HTTPCall` on a connection
 /// of its own. `SchemeSelector` lets one port serve HTTP and HTTPS. `DNSResolver` looks up
-/// SRV records, for discovery and for etcdctl.
+/// SRV records, for discovery and for etcdctl. `PortProbe` tells whether a port is open.
 package enum Sockets {}

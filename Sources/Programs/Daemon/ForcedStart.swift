@@ -5,6 +5,7 @@ import NIOCore
 import PeerTransport
 import RaftModel
 import ServerSettings
+import Sockets
 import StateRecovery
 import Storage
 import StorageIO
@@ -13,7 +14,8 @@ import StorageIO
 /// drop the members that were added since. It has no effect if there are other members, and
 ///
 /// - the last start at this place had the flag, too, which `member/FORCED` shows; or
-/// - enough of the others answer to make a quorum with this one.
+/// - enough of the others answer to make a quorum with this one. A peer URL that accepts a
+///   connection counts, unless its response shows that this member is none of its cluster.
 ///
 /// A copy of a data dir at another place is not that member, so the flag works on it.
 struct ForcedStart {
@@ -70,15 +72,26 @@ struct ForcedStart {
             return nil
         }
         let voters = preview.membership.members.filter { $0.id != preview.identity.memberID }
-        let answers = voters.compactMap(Peer.init).map {
-            client.fetchMembers(from: $0.urls, timeout: .seconds(3))
+        let inquiries = voters.compactMap(Peer.init).map { peer in
+            (
+                listing: client.fetchMembers(from: peer.urls, timeout: .seconds(3)),
+                probes: peer.urls.map { client.probe($0, timeout: .seconds(3)) }
+            )
         }
-        let running = answers.count { answer in
-            guard let listing = try? answer.wait() else { return false }
-            return listing.cluster == preview.identity.clusterID
-                && listing.members.contains { $0.id == preview.identity.memberID }
+        var (answering, listening) = (0, 0)
+        for inquiry in inquiries {
+            if let listing = try? inquiry.listing.wait() {
+                let isListed = listing.members.contains { $0.id == preview.identity.memberID }
+                if isListed, listing.cluster == preview.identity.clusterID { answering += 1 }
+            } else if inquiry.probes.contains(where: { (try? $0.result.wait()) == .listening }) {
+                listening += 1
+            }
         }
+        let running = answering + listening
         guard running > 0, 2 * (running + 1) > voters.count + 1 else { return nil }
-        return "the cluster has a quorum, as \(running) of the \(voters.count) other members answer"
+        let count = "\(running) of the \(voters.count) other members"
+        guard listening > 0 else { return "the cluster has a quorum, as \(count) answer" }
+        return "the cluster may have a quorum, as the peer URLs of \(count) accept connections. "
+            + "If other programs listen there, use kvctl recover --lost"
     }
 }

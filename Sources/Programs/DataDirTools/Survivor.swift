@@ -38,6 +38,7 @@ package struct Survivor {
     private let state: MemberState
 
     package var end: LogEnd { LogEnd(term: state.appliedTerm, index: state.appliedIndex) }
+    package var history: ClusterHistory { state.history }
     /// nil while v3 is off.
     package var revision: Int64? { state.v3.isOn ? state.v3.view.keys.revision : nil }
     /// The last time in the log, in Unix nanoseconds.

@@ -75,6 +75,26 @@ struct ConnectionOptions: ParsableArguments {
             + etcdctl3.words + (curl ? ["--curl"] : [])
     }
 
+    /// The options by which a printed command gets the same access. They have no password.
+    var accessWords: [String] {
+        let tls = anonymous.tls
+        let name = (passwordFile == nil ? user : userText).map { String($0.prefix { $0 != ":" }) }
+        let options: [(String, String?)] = [
+            ("--ca-file", tls.trustedAuthorities), ("--cert-file", tls.certificate),
+            ("--key-file", tls.key), ("--user", name), ("--password-file", passwordFile),
+            ("--timeout", timeout?.text),
+        ]
+        let words: [String] = options.flatMap { option, value in value.map { [option, $0] } ?? [] }
+        return words + (tls.acceptsAnyServer ? ["--insecure-skip-tls-verify"] : [])
+    }
+
+    /// nil if neither an option nor a variable names endpoints.
+    var givenEndpoints: String? {
+        endpoints
+            ?? ["ETCDCTL_ENDPOINTS", "ETCDCTL_ENDPOINT", "ETCDCTL_PEERS"]
+            .compactMap(Environment.value).first
+    }
+
     var isV3: Bool { (api?.rawValue ?? Environment.value(of: "KVCTL_API")) == "3" }
 
     /// Whether the user has chosen an API, and so knows that there are two.
@@ -97,10 +117,7 @@ struct ConnectionOptions: ParsableArguments {
 
     /// The endpoints, certificates and time limits, without a user.
     var anonymous: KVClient.Configuration {
-        let text =
-            endpoints ?? Environment.value(of: "ETCDCTL_ENDPOINTS") ?? Environment.value(
-                of: "ETCDCTL_ENDPOINT")
-            ?? Environment.value(of: "ETCDCTL_PEERS") ?? "http://127.0.0.1:2379"
+        let text = givenEndpoints ?? "http://127.0.0.1:2379"
         let (files, isOfEtcdctl3) = etcdctl3.filling(
             TLSFiles(trustedAuthorities: caFile, certificate: certFile, key: keyFile),
             mayUseTLS: Self.urls(text, scheme: "https").contains { $0.hasPrefix("https") })

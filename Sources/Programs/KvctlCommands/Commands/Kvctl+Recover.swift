@@ -13,7 +13,8 @@ extension Kvctl {
             discussion: """
                 Stop this machine's member, and leave the other survivors running: their logs are \
                 compared with its own. It says which writes may be missing, asks, keeps the old \
-                files, and prints how to add the other members. It refuses if a quorum is left.
+                files, and prints how to add the other members. It refuses if a quorum is left, \
+                or if a member gives no status although one of its URLs accepts connections.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The data dir of this machine's member.", completion: .directory)
@@ -26,6 +27,11 @@ extension Kvctl {
         var walDir: String?
         @Option(help: "Raise the v3 revision by this, so that watchers and caches read anew.")
         var bumpRevision: Int64 = 1_000_000_000
+        @Option(
+            help: ArgumentHelp(
+                "Members that you know not to run, although their addresses accept connections or "
+                    + "cannot be tried. Separated by commas.", valueName: "names"))
+        var lost: [String] = []
         @OptionGroup var confirmation: Confirmation
 
         private static let shownWritesMax = 20
@@ -50,6 +56,9 @@ extension Kvctl {
                     throw CommandError(
                         "\(path) is of cluster \(other.cluster), not \(own.cluster).")
                 }
+                if KVClient.Status.History(other.history).differs(from: .init(own.history)) {
+                    throw CommandError("\(path) is of \(other.history), not \(own.history).")
+                }
                 rows.append(SurvivorRow(other))
                 if other.end > best.end { best = other }
             }
@@ -58,11 +67,13 @@ extension Kvctl {
                     "\(dataDir) is of no started member. Name another survivor's, or use kvd-dump "
                         + "restore.")
             }
-            let running = try await SurvivorRow.ask(best.membership, but: own.member, connection)
-            let report = SurvivorReport(best, rows + running)
+            let search = try await SurvivorSearch(best, but: own.member, connection)
+            let report = SurvivorReport(best, files: rows, search)
             report.table.show()
             try report.checkQuorumIsLost(own: own.member)
+            try report.checkDoubts(lost: lost.flatMap { $0.split(separator: ",").map(String.init) })
             Console.print("\n\(report.loss)")
+            if let silence = report.silence { Console.print(silence) }
             let doubtful = best.doubtfulWrites
             if !doubtful.isEmpty {
                 Console.print(
@@ -78,7 +89,8 @@ extension Kvctl {
             let kept = try best.replace(
                 dataDir, wal: walDir, as: member, revisionBump: bumpRevision,
                 now: Console.unixNanoseconds)
-            Console.print("The old files are in \(kept).\n\n\(report.nextSteps(from: member))")
+            let steps = report.nextSteps(from: member, access: connection.accessWords)
+            Console.print("The old files are in \(kept).\n\n\(steps)")
         }
 
         private func lock() throws -> DataDirectoryReservation<PosixStorage> {

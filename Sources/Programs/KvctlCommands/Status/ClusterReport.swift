@@ -4,9 +4,11 @@ internal import KVClient
 struct ClusterReport {
     private(set) var members: [MemberReport]
     let hasQuorum: Bool
+    private let disagreement: MemberReport.Problem?
 
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
     private static let kindsByWeight: [Substring?] = [
+        Disagreement.splitKind[...], Disagreement.divergenceKind[...],
         "alarm-corrupt", "state-void", "damage", "disk-full", "memory-full", "alarm-nospace",
         "disk-stalled", "down", "memory-too-small",
         "no-leader", "memory", "snapshot", "unreachable", "little-space", "little-memory", nil,
@@ -15,6 +17,8 @@ struct ClusterReport {
 
     init(_ client: KVClient, isV3: Bool) async throws {
         let listed = try await MemberAccess(client, isV3: isV3).members
+        async let found = Disagreement.find(
+            among: client.endpoints + listed.flatMap(\.clientURLs), client)
         members = await withTaskGroup(of: MemberReport.self) { group in
             for member in listed { group.addTask { await MemberReport(member, client) } }
             return await group.reduce(into: [MemberReport]()) { $0.append($1) }
@@ -26,7 +30,11 @@ struct ClusterReport {
                 hasQuorum = await MemberReport.hasQuorum(endpoint, client) ?? true
             }
         }
-        self.hasQuorum = hasQuorum
+        (self.hasQuorum, disagreement) = (hasQuorum, await found)
+        // The output in JSON has only members.
+        if let disagreement {
+            for member in members.indices { members[member].problems.append(disagreement) }
+        }
         guard !hasQuorum else { return }
         for member in members.indices {
             for problem in members[member].problems.indices {
@@ -37,7 +45,7 @@ struct ClusterReport {
 
     /// What to do about a lost quorum; nil if there is a quorum.
     var wayOut: String? {
-        guard !hasQuorum else { return nil }
+        guard !hasQuorum, disagreement == nil else { return nil }
         let answering = started.filter(\.answers)
         guard answering.count <= started.count / 2 else {
             return "A majority runs, and has no leader. If that lasts, see that the members reach "
@@ -66,7 +74,7 @@ struct ClusterReport {
         return all.filter { problem in
             let isCommon =
                 ["not-started", "quota-soon"].contains(problem.kind)
-                || problem.kind.hasPrefix("alarm-")
+                || problem.kind.hasPrefix("alarm-") || problem == disagreement
             return !followUps.contains(problem.name)
                 && (!isCommon || listed.insert(problem.name).inserted)
         }.sorted { Self.rank($0) < Self.rank($1) }
@@ -80,6 +88,11 @@ struct ClusterReport {
 
     /// One line that says what clients can do.
     var verdict: String {
+        if let disagreement {
+            return disagreement.name == Disagreement.splitKind
+                ? "These are not one cluster: what clients see depends on the endpoint."
+                : "The members have different data: what clients see depends on the endpoint."
+        }
         let (answering, problems) = (started.count(where: \.answers), problems)
         let count =
             "\(answering) of \(started.count) members \(answering == 1 ? "answers" : "answer")"

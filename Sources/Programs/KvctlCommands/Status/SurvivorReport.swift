@@ -20,39 +20,13 @@ extension SurvivorRow {
         self.init(member: files.member, source: files.path, end: files.end, isWhole: files.isWhole)
     }
 
-    /// Returns the rows of the members that answer at their advertised client URLs.
-    static func ask(
-        _ membership: Membership, but own: MemberID, _ connection: ConnectionOptions
-    ) async throws -> [SurvivorRow] {
-        let members = membership.listed.filter { $0.id != own && !$0.clientURLs.isEmpty }
-        guard !members.isEmpty else { return [] }
-        var options = connection
-        options.endpoints = members.flatMap(\.clientURLs).joined(separator: ",")
-        let client = try options.client(answerTimeout: .seconds(3))
-        return await withTaskGroup(of: SurvivorRow?.self) { group in
-            for member in members { group.addTask { await ask(member, client) } }
-            return await group.reduce(into: [SurvivorRow]()) { rows, row in
-                if let row { rows.append(row) }
-            }
-        }.sorted { $0.source < $1.source }
-    }
-
-    private static func ask(_ member: Survivor.Peer, _ client: KVClient) async -> SurvivorRow? {
-        for url in member.clientURLs {
-            guard let status = try? await client.status(of: url), status.member == "\(member.id)"
-            else { continue }
-            // A kvd before 0.4 tells only how far it has applied.
-            let end = Survivor.LogEnd(
-                term: status.logTerm ?? 0, index: status.logIndex ?? status.raftIndex)
-            var row = SurvivorRow(
-                member: member.id, source: url, end: end, isWhole: status.logIndex != nil,
-                isRunning: true)
-            if status.knowsLeader {
-                row.hasQuorum = await MemberReport.hasQuorum(url, client) ?? true
-            }
-            return row
-        }
-        return nil
+    /// An etcd and a kvd before 0.4 tell only how far they have applied.
+    init(_ id: MemberID, _ witness: Witness, hasQuorum: Bool) {
+        let index = witness.status?.logIndex
+        self.init(
+            member: id, source: witness.url,
+            end: .init(term: witness.status?.logTerm ?? 0, index: index ?? witness.appliedIndex),
+            isWhole: index != nil, isRunning: true, hasQuorum: hasQuorum)
     }
 }
 
@@ -61,8 +35,11 @@ struct SurvivorReport {
     /// The files with the longest log.
     private let best: Survivor
     private let rows: [SurvivorRow]
+    private let search: SurvivorSearch
 
-    init(_ best: Survivor, _ rows: [SurvivorRow]) { (self.best, self.rows) = (best, rows) }
+    init(_ best: Survivor, files: [SurvivorRow], _ search: SurvivorSearch) {
+        (self.best, rows, self.search) = (best, files + search.running, search)
+    }
 
     private var voters: Set<MemberID> { Set(best.membership.ids) }
     private var quorum: Int { voters.count / 2 + 1 }
@@ -78,7 +55,8 @@ struct SurvivorReport {
             table.add(name(row.member), term, "\(row.end.index)", row.source)
         }
         for id in best.membership.ids where !rows.contains(where: { $0.member == id }) {
-            table.add(name(id), "-", "-", "no answer", isAlarming: true)
+            let source = search.doubts[id] == nil ? "no answer" : "may be running"
+            table.add(name(id), "-", "-", source, isAlarming: true)
         }
         return table
     }
@@ -87,9 +65,13 @@ struct SurvivorReport {
     func checkQuorumIsLost(own: MemberID) throws {
         let running = rows.filter(\.isRunning)
         let alive = voters.intersection(running.map(\.member) + [own])
-        guard alive.count < quorum, !running.contains(where: \.hasQuorum) else {
+        let evidence =
+            alive.count >= quorum
+            ? "\(alive.count) of \(voters.count) members are there"
+            : running.first(where: \.hasQuorum).map { "\($0.source) has one" }
+        if let evidence {
             throw CommandError(
-                "the quorum is not lost: \(alive.count) of \(voters.count) members are there. "
+                "the quorum is not lost: \(evidence). "
                     + "Start this one, and replace the others by kvctl member remove and add.")
         }
         let longer = running.filter {
@@ -99,6 +81,34 @@ struct SurvivorReport {
         throw CommandError(
             "\(name(longest.member)) has writes that these files lack. Start this member again, "
                 + "stop that one, and run kvctl recover there.")
+    }
+
+    /// Throws if a member may be running, unless the operator names it as lost.
+    func checkDoubts(lost: [String]) throws {
+        let known = best.membership.listed.flatMap { [name($0.id), "\($0.id)"] }
+        if let stranger = lost.first(where: { !known.contains($0) }) {
+            throw CommandError.usage("--lost \(stranger) is no member. Give its name or its id.")
+        }
+        let open = search.doubts.filter {
+            !lost.contains(name($0.key)) && !lost.contains("\($0.key)")
+        }
+        guard !open.isEmpty else { return }
+        for line in open.map({ "\(name($0.key)): \($0.value)" }).sorted() {
+            Console.note("kvctl: \(line)")
+        }
+        let names = search.doubts.keys.map(name).sorted().joined(separator: ",")
+        throw CommandError(
+            "members that may be running can have a quorum or later writes, so nothing is changed. "
+                + "Give the --cacert, --cert, --key, --user or --endpoints by which they answer, "
+                + "or stop them. If you have made sure that they do not run, add --lost "
+                + CurlLine.quoted(names))
+    }
+
+    /// A warning if a network partition would look the same.
+    var silence: String? {
+        guard !search.silent.isEmpty else { return nil }
+        return "Make sure that these members are down, and not only cut off from this machine: "
+            + "\(search.silent.map(name).sorted().joined(separator: ", "))."
     }
 
     /// A committed entry is in the logs of a majority. So none is missing if the members that were
@@ -113,7 +123,8 @@ struct SurvivorReport {
             + "\(unseen.map(name).sorted().joined(separator: ", "))."
     }
 
-    func nextSteps(from own: Survivor.Peer) -> String {
+    /// - Parameter access: the options for certificates and user.
+    func nextSteps(from own: Survivor.Peer, access: [String]) -> String {
         var lines = ["Start \(own.name) with its usual flags."]
         let others = best.membership.members.filter { $0.id != own.id }.sorted { $0.name < $1.name }
         guard !others.isEmpty else { return lines[0] }
@@ -123,8 +134,9 @@ struct SurvivorReport {
             let (name, urls) = (name(member.id), member.peerURLs)
             cluster += urls.map { "\(name)=\($0)" }
             let endpoint = own.clientURLs.prefix(1).flatMap { ["-e", $0] }
+            let add: [String] = ["kvctl"] + endpoint + ["member", "add", name]
             let commands = [
-                ["kvctl"] + endpoint + ["member", "add", name] + urls,
+                add + urls + access,
                 ["kvd", "--name", name, "--initial-cluster-state", "existing", "--initial-cluster"]
                     + [cluster.joined(separator: ",")],
             ].map { $0.map(CurlLine.quoted).joined(separator: " ") }

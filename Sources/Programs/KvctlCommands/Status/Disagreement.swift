@@ -1,0 +1,92 @@
+import KVClient
+
+/// Finds endpoints and members that cannot be parts of one cluster with one state.
+enum Disagreement {
+    static let splitKind = "split"
+    static let divergenceKind = "diverged"
+
+    /// A member with one of these problems does not have the state of its applied index.
+    private static let unsettled = ["state-void", "catching-up", "memory-too-small"]
+
+    static func find(among urls: [String], _ client: KVClient) async -> MemberReport.Problem? {
+        let first = await Witness.ask(urls, client).filter { $0.cluster ?? $0.member != nil }
+        if let problem = split(first, by: { $0.cluster.map { "cluster \($0)" } }) { return problem }
+        if let problem = historySplit(first) { return problem }
+        guard leaderSplit(first) != nil || divergence(first) != nil else { return nil }
+        // An election or a write between two responses looks the same, but does not last.
+        try? await Task.sleep(for: .milliseconds(500))
+        var serving: Set<String> = []
+        for witness in first where await witness.hasQuorum(client) { serving.insert(witness.url) }
+        let rounds = zip(first, await Witness.ask(first.map(\.url), client))
+        let steady = rounds.filter { $0.term == $1.term && serving.contains($0.url) }
+        let exact = rounds.filter { old, new in
+            hasOwnLog(new) || old.appliedIndex == new.appliedIndex && old.revision == new.revision
+        }
+        return leaderSplit(steady.map(\.1)) ?? divergence(exact.map(\.1))
+    }
+
+    private static func historySplit(_ all: [Witness]) -> MemberReport.Problem? {
+        let histories = all.compactMap(\.status?.history)
+        guard histories.contains(where: { histories.contains(where: $0.differs) }) else {
+            return nil
+        }
+        return split(all) { $0.status?.history?.description }
+    }
+
+    /// An etcd and an earlier kvd keep all ids in a forced or restored cluster.
+    private static func leaderSplit(_ all: [Witness]) -> MemberReport.Problem? {
+        split(all) { $0.leader.map { "a quorum under leader \($0)" } }
+    }
+
+    private static func split(_ all: [Witness], by label: (Witness) -> String?)
+        -> MemberReport.Problem?
+    {
+        let groups = Dictionary(grouping: all, by: label).compactMap { label, members in
+            label.map { "\($0) at \(members.map(\.name).joined(separator: ", "))" }
+        }
+        guard groups.count > 1 else { return nil }
+        return MemberReport.Problem(
+            name: splitKind,
+            text: "There is \(groups.sorted().joined(separator: "; and ")). Check the endpoints. "
+                + "If they are right, choose the cluster to keep. Back the other up, stop its "
+                + "members, and add them again with empty data dirs")
+    }
+
+    /// An etcd does not read its index and its revision at one instant, and its store index need
+    /// not be that of a kvd beside it.
+    private static func hasOwnLog(_ witness: Witness) -> Bool {
+        witness.status != nil && witness.status?.sharedLog == nil
+    }
+
+    /// Revision and store index never fall along the log, so members need not be at one index.
+    static func divergence(_ all: [Witness]) -> MemberReport.Problem? {
+        let settled = all.filter { witness in
+            witness.appliedIndex > 0
+                && witness.status?.problems.contains { unsettled.contains($0.name) } != true
+        }
+        for early in settled {
+            for late in settled where early.appliedIndex <= late.appliedIndex {
+                guard let (high, low) = fall(from: early, to: late) else { continue }
+                return MemberReport.Problem(
+                    name: divergenceKind,
+                    text: "\(early.name) has \(high) at raft index \(early.appliedIndex), but "
+                        + "\(late.name) has \(low) at \(late.appliedIndex). Back both up and "
+                        + "compare their keys. Remove the wrong member, and add it again with an "
+                        + "empty data dir")
+            }
+        }
+        return nil
+    }
+
+    private static func fall(from early: Witness, to late: Witness) -> (String, String)? {
+        if let high = early.revision, let low = late.revision, high > low {
+            return ("revision \(high)", "\(low)")
+        }
+        guard hasOwnLog(early), hasOwnLog(late), let high = early.status, let low = late.status,
+            high.storeIndex > low.storeIndex,
+            // The store index also rises in the middle of an entry that expires many keys.
+            high.raftIndex < low.raftIndex || high.logIndex == high.raftIndex
+        else { return nil }
+        return ("store index \(high.storeIndex)", "\(low.storeIndex)")
+    }
+}
