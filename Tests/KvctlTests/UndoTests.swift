@@ -98,4 +98,119 @@ import Testing
             "\(undo) --from \(cluster.folder.path("m1.etcd")) >/dev/null && kvctl ls /app | xargs",
             "/app/a /app/b /app/c /app/d\n")
     }
+
+    @Test func anUndoThatMatchesNothingFailsAndNamesTheOptions() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        try kvctl.expect("kvctl set --api 3 app:1 1; kvctl rm app:1", "")
+        try kvctl.expect("kvctl undo app: --to 2", "", status: 1, errors: "--prefix")
+        try kvctl.expect("kvctl undo /conf --to 2", "", status: 1, errors: "--api 2")
+        try kvctl.expect(
+            "kvctl undo app:1 --to '2200-01-01 00:00'", "", status: 1, errors: "future")
+        try kvctl.expect("kvctl undo app: --prefix --to 2 -y >said; kvctl get app:1", "1\n")
+    }
+
+    @Test func theWayBackHasTheConnectionButNoPassword() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        let files = try TestAuthority("ca", in: kvctl.folder.path("ca")).issue("client")
+        let said = try kvctl.run(
+            """
+            for n in 1 2; do kvctl set --api 3 /a $n; done
+            kvctl undo /a --to 2 -y -u ann:sesame --cert \(files.certificate) --key \(files.key)
+            """
+        ).output
+        let options = "--cert-file \(files.certificate) --key-file \(files.key) --user ann\n"
+        #expect(said.contains("--to 3 --prune -e \(kvctl.endpoints) \(options)"), "\(said)")
+    }
+
+    @Test func bytesOfV2ComeBackExactlyOrNotAtAll() throws {
+        let write = "/app/a?value=%E9%26%2B"
+        let (cluster, kvctl) = try KvctlSession.started()
+        func put(_ target: String) throws -> Int {
+            try cluster.client(0).request("PUT", "/v2/keys\(target)").status
+        }
+        for target in [write, "/app/%E7?value=%E7", "/app/mark?value=%EF%BF%BD%5Cufffd"] {
+            #expect(try put(target) == 201)
+        }
+        let good = try number("/app/mark", kvctl, 2)
+        // The API returns the same text for both values.
+        #expect(try put(write.replacing("=%E9", with: "=%E8")) == 200)
+        try kvctl.expect(
+            "kvctl rm /app/mark; kvctl undo /app/mark --to \(good) -y >said; kvctl get /app/mark",
+            "\u{FFFD}\\ufffd\n")
+        let undo = "kvctl undo /app --to \(good) --prune -y >said"
+        try kvctl.expect(undo, "", status: 1, errors: "Add --from")
+        try kvctl.expect(
+            "\(undo) --from \(cluster.folder.path("m1.etcd")) && tail -1 said", "Changed 1 of 1.\n")
+        #expect(try put(write + "&prevValue=%E9%26%2B") == 200)
+        try kvctl.expect(
+            "kvctl rm -r /app; \(undo) --from \(cluster.folder.path("m1.etcd"))", "", status: 1,
+            errors: "Write /v2/keys/app/%E7 with curl")
+    }
+
+    @Test(arguments: [2, 3]) func aChangedLeaseOrTTLIsReverted(_ api: Int) throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        let use = "export KVCTL_API=\(api);"
+        try kvctl.expect(
+            "\(use) kvctl set /k/a 1; for k in b c; do kvctl set /k/$k 1 --ttl 9000; done", "")
+        let good = try number("/k/c", kvctl, api)
+        try kvctl.expect(
+            """
+            \(use) kvctl set /k/b 1; for k in a c; do kvctl set /k/$k 1 --ttl 900; done
+            kvctl undo /k --to \(good) -y >said
+            kvctl ls -l /k | awk 'NR > 1 {print ($2 + 0 > 0) + ($2 + 0 > 900)}' | xargs
+            """, "0 2 2\n")
+    }
+
+    @Test(arguments: [2, 3]) func valuesAtTheRequestLimitComeBack(_ api: Int) throws {
+        let (cluster, kvctl) = try KvctlSession.started(
+            extra: KvctlSession.calm + [
+                "--max-request-bytes=2000", "--max-txn-ops=2", "--compatibility=etcd2",
+            ])
+        let use = "export KVCTL_API=\(api);"
+        try kvctl.expect("\(use) for k in a c d e; do kvctl set /k/$k 1; done", "")
+        let largest = try (1900...2000).reversed().first { count in
+            let value = String(repeating: "{", count: count)
+            let json = #"{"key":"L2svYg==","value":"\#(Data(value.utf8).base64EncodedString())"}"#
+            let (method, path, body) =
+                api == 2 ? ("PUT", "/v2/keys/k/b", "value=\(value)") : ("POST", "/v3/kv/put", json)
+            return try cluster.client(0).request(method, path, form: body).status < 300
+        }
+        let good = try number("/k/b", kvctl, api)
+        try kvctl.expect(
+            "\(use) kvctl rm -r /k; kvctl undo /k --to \(good) -y >said && kvctl get /k/b | wc -c",
+            "\(try #require(largest) + 1)\n")
+    }
+
+    @Test func keysAndDirectoriesOfV2ChangePlaces() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        try kvctl.expect("kvctl mkdir /k/t; kvctl set /k/d/e/x 2; kvctl set /k/a 1", "")
+        let undo = "kvctl undo /k --to \(try number("/k/a", kvctl, 2)) -y >said"
+        try kvctl.expect(
+            """
+            kvctl rm /k/a; kvctl set /k/a/b/c 3; kvctl rm -r /k/d; kvctl set /k/d/e 4
+            kvctl updatedir /k/t --ttl 900; \(undo); kvctl get /k/d/e
+            """, "4\n", errors: "/k/a has become a directory. --prune")
+        try kvctl.expect("\(undo) --prune && kvctl get /k/a && kvctl get /k/d/e/x", "1\n2\n")
+        #expect(try !cluster.client(0).request("GET", "/v2/keys/k/t").text.contains("ttl"))
+        try kvctl.expect(
+            "$(sed -n 's/To take this back://p' said) -y >again "
+                + "&& kvctl get /k/a/b/c && kvctl get /k/d/e",
+            "3\n4\n")
+    }
+
+    @Test func aTimeWithoutAZoneIsLocalAndNeverAmbiguous() throws {
+        let kvctl = try KvctlSession(KvdCluster(size: 1))
+        let undo = "TZ=CET-1CEST,M3.5.0,M10.5.0/3 kvctl undo /a --api 3 --from none --to"
+        for (text, meaning) in [
+            "2020-07-01 12:00:00.498023": "is 2020-07-01T10:00:00Z",
+            "2020-10-25 02:30:00 CET": "is 2020-10-25T01:30:00Z",
+            "2020-10-25 02:30:00": "is no point", "2020-03-29 02:30:00": "is no point",
+        ] {
+            #expect(try kvctl.run("\(undo) '\(text)'").errors.contains(meaning), "\(text)")
+        }
+    }
 }

@@ -9,6 +9,8 @@ struct APIRequest: Sendable {
     /// Additional query parameters, already percent-encoded.
     var encodedQuery = ""
     var form: FormFields?
+    /// Takes the place of `form`.
+    var encodedForm: [UInt8]?
     var json: [UInt8]?
 
     init(_ method: String = "GET", path: String) { (self.method, self.path) = (method, path) }
@@ -20,9 +22,9 @@ struct APIRequest: Sendable {
         let parameters = [query.encoded, encodedQuery].filter { !$0.isEmpty }
         if !parameters.isEmpty { request.url += "?" + parameters.joined(separator: "&") }
         if let credentials { request.headers.append(credentials.basicHeader) }
-        if let form {
+        if let body = encodedForm ?? form.map({ Array($0.encoded.utf8) }) {
             request.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
-            request.body = Array(form.encoded.utf8)
+            request.body = body
         } else if let json {
             request.headers.append(("Content-Type", "application/json"))
             request.body = json

@@ -23,8 +23,8 @@ struct KeysBody {
                 if json.takeNull() { continue }
                 switch String(decoding: name, as: UTF8.self) {
                 case "action": action = KeysResponse.Action(rawValue: json.text())
-                case "node": node = json.node()
-                case "prevNode": prevNode = json.node()
+                case "node": node = json.node(in: bytes)
+                case "prevNode": prevNode = json.node(in: bytes)
                 case "next": next = json.text()
                 default: json.skip()
                 }
@@ -42,13 +42,22 @@ extension JSONPull {
         return String(decoding: bytes, as: UTF8.self)
     }
 
+    /// Servers write a stored U+FFFD as it is, and escape the one that stands for another byte.
+    private mutating func storedText(in document: UnsafeRawBufferPointer) -> (String, isLossy: Bool)
+    {
+        let (start, text) = (offset, text())
+        guard isFine, text.utf8.contains(0xEF) else { return (text, false) }
+        let source = Array(document[start..<offset]).replacing(#"\\"#.utf8, with: [0])
+        return (text, source.contains(#"\ufffd"#.utf8))
+    }
+
     /// Reads a node with all its descendants, without recursion.
-    fileprivate mutating func node() -> KVClient.Node {
+    fileprivate mutating func node(in document: UnsafeRawBufferPointer) -> KVClient.Node {
         var (parents, node, name) = ([KVClient.Node](), KVClient.Node(key: "/"), [UInt8]())
         expect("{", "a node")
         while isFine {
             if nextField(&name) {
-                guard beginsChildren(afterField: name, of: &node) else { continue }
+                guard beginsChildren(afterField: name, of: &node, document) else { continue }
             } else {
                 guard var parent = parents.popLast() else { break }
                 parent.children.append(node)
@@ -66,12 +75,12 @@ extension JSONPull {
 
     /// Reads a field's value into `node`. Returns true if it is a list whose first child follows.
     private mutating func beginsChildren(
-        afterField name: [UInt8], of node: inout KVClient.Node
+        afterField name: [UInt8], of node: inout KVClient.Node, _ document: UnsafeRawBufferPointer
     ) -> Bool {
         if takeNull() { return false }
         switch String(decoding: name, as: UTF8.self) {
-        case "key": node.key = text()
-        case "value": node.value = text()
+        case "key": (node.key, node.isKeyLossy) = storedText(in: document)
+        case "value": (node.value, node.isValueLossy) = storedText(in: document)
         case "dir": node.isDirectory = bool()
         case "createdIndex": node.createdIndex = unsigned()
         case "modifiedIndex": node.modifiedIndex = unsigned()

@@ -19,6 +19,9 @@ extension KVClient {
         public var secondsToLive: Int64?
         /// The expiration time, exactly as the server sent it.
         package var expirationText: String?
+        /// Whether the server has put U+FFFD in the place of bytes that are not UTF-8.
+        package var isKeyLossy = false
+        package var isValueLossy = false
 
         /// The expiration time; nil if the node does not expire.
         public var expiration: Date? { expirationText.flatMap(Timestamp.date) }

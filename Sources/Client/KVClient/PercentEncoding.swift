@@ -26,6 +26,13 @@ package enum PercentEncoding {
         encode(bytes) { isPlain($0) || $0 == space }.replacing(" ", with: "+")
     }
 
+    /// Encodes a value for a body, and escapes only the bytes that have a meaning there.
+    static func shortest(_ bytes: [UInt8]) -> [UInt8] {
+        escape(bytes) { !formMarks.contains($0) }
+    }
+
+    private static let formMarks = Set("%&+;".utf8)
+
     private static let space = UInt8(ascii: " ")
 
     private static let pathBytes = Set("/$&+,:;=@".utf8)
@@ -44,6 +51,12 @@ package enum PercentEncoding {
     private static func encode(
         _ bytes: some Sequence<UInt8>, _ isKept: (UInt8) -> Bool
     ) -> String {
+        String(decoding: escape(bytes, isKept), as: UTF8.self)
+    }
+
+    private static func escape(
+        _ bytes: some Sequence<UInt8>, _ isKept: (UInt8) -> Bool
+    ) -> [UInt8] {
         let digits = Array("0123456789ABCDEF".utf8)
         var encoded: [UInt8] = []
         for byte in bytes {
@@ -53,7 +66,7 @@ package enum PercentEncoding {
                 encoded += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
             }
         }
-        return String(decoding: encoded, as: UTF8.self)
+        return encoded
     }
 }
 

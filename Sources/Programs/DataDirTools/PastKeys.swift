@@ -14,6 +14,9 @@ package struct KeyVersion: Equatable, Sendable {
     package var lease: Int64
     /// The wall time at which a v2 key expires, in Unix nanoseconds, or nil.
     package var expiration: Int64?
+    /// Whether the v2 API has put U+FFFD in the place of bytes that are not UTF-8.
+    package var isKeyLossy = false
+    package var isValueLossy = false
 
     package init(value: [UInt8]?, modified: UInt64, lease: Int64 = 0, expiration: Int64? = nil) {
         (self.value, self.modified) = (value, modified)

@@ -87,7 +87,7 @@ extension Kvctl {
         var key: String
         @Option(
             help: ArgumentHelp(
-                "'10 minutes ago', a time in RFC 3339, or a revision of v3 or an index of v2.",
+                "'10 minutes ago', a date with a time, or a revision of v3 or an index of v2.",
                 valueName: "point"))
         var to: String?
         @Option(
@@ -98,6 +98,8 @@ extension Kvctl {
         var from: String?
         @Option(help: "For --from: where the log is, if --wal-dir put it elsewhere.")
         var walDir: String?
+        @Flag(help: "In v3: all keys that begin with this text, and not only a directory.")
+        var prefix = false
         @Flag(help: "Remove the keys that were made since.")
         var prune = false
         @Option(
@@ -122,14 +124,11 @@ extension Kvctl {
         func run() async throws {
             let clock = WriteClock(client: try connection.client(), isV3: connection.isV3)
             let point = try point()
-            let target: any UndoTarget =
-                clock.isV3
-                ? V3UndoTarget(client: clock.client.v3, directory: ByteString(key))
-                : V2UndoTarget(clock.client, directory: key)
+            let target = try target(clock.client)
             let stored = try from.map { try read(from: $0, at: point, target) }
             // The present is read last, so that it is not older than the point.
             let number = stored == nil ? try await number(of: point, clock) : 0
-            let present = try await target.present()
+            let present = try await target.present(knowing: stored)
             guard number <= present.number else {
                 throw CommandError("the store is only at \(clock.unit) \(present.number).")
             }
@@ -137,22 +136,60 @@ extension Kvctl {
                 if let stored { stored } else {
                     try await target.past(at: number, present: present)
                 }
+            guard !past.keys.isEmpty || !present.keys.isEmpty else {
+                throw CommandError(
+                    "no key matches \(key), now or at \(clock.unit) \(past.number). \(scope)")
+            }
             let plan = UndoPlan(
                 past: past, present: present, ended: try await target.ended(among: past),
                 prunes: prune, revives: revive != nil)
             try show(plan, "\(clock.unit) \(past.number)")
-            guard !plan.writes.isEmpty, try confirmation.ask("Make these changes?") else { return }
+            if plan.writes.isEmpty { return Console.note("kvctl: \(scope)") }
+            for text in plan.obstacles.prefix(Self.shownStepsMax) { Console.note("kvctl: \(text)") }
+            guard plan.obstacles.isEmpty else { throw CommandError("nothing is changed.") }
+            guard try confirmation.ask("Make these changes?") else { return }
             // This comes first, so that it is also there after an interruption.
-            say(
-                "To take this back: kvctl undo \(CurlLine.quoted(key)) --api \(clock.isV3 ? 3 : 2) "
-                    + "--to \(present.number) --prune")
+            say("To take this back: \(command(backTo: present.number))")
             let missed = try await target.write(plan.writes, ttl: revive)
             say("Changed \(plan.writes.count - missed.count) of \(plan.writes.count).")
-            for key in missed {
-                Console.note(
-                    "kvctl: \(ByteString(key)) has changed meanwhile, and is left as it is.")
-            }
+            for miss in missed { Console.note("kvctl: \(miss.text)") }
             if !missed.isEmpty { throw Exit(1) }
+        }
+
+        private func target(_ client: KVClient) throws -> any UndoTarget {
+            guard connection.isV3 else {
+                if prefix { throw CommandError.usage("only v3 has --prefix. Add --api 3.") }
+                return V2UndoTarget(client, directory: key)
+            }
+            let name = ByteString(key)
+            return V3UndoTarget(
+                client: client.v3, directory: name,
+                prefix: prefix ? name : V3KeySpace.prefix(of: name))
+        }
+
+        /// Says which keys were compared, and how to reach the others.
+        private var scope: String {
+            guard connection.isV3 else {
+                return "This covers v2 without the names below it that begin with _. --api 3 "
+                    + "looks in v3."
+            }
+            let below = V3KeySpace.prefix(of: ByteString(key))
+            guard !prefix, below != ByteString(key) else {
+                return "This covers v3. --api 2 looks in v2."
+            }
+            return "This covers the v3 keys \(key) and \(below)*. --prefix takes \(key)*, and "
+                + "--api 2 looks in v2."
+        }
+
+        private func command(backTo number: UInt64) -> String {
+            var options = ["--api", connection.isV3 ? "3" : "2", "--to", "\(number)", "--prune"]
+            if prefix { options.append("--prefix") }
+            if connection.givenEndpoints != nil {
+                options += ["-e", connection.anonymous.endpoints.joined(separator: ",")]
+            }
+            options += connection.accessWords
+            let words = key.hasPrefix("-") ? options + ["--", key] : [key] + options
+            return "kvctl undo " + words.map(CurlLine.quoted).joined(separator: " ")
         }
 
         private func point() throws -> RestorePoint {
@@ -165,6 +202,12 @@ extension Kvctl {
                     "--to \(to) is no point. Give '10 minutes ago', 2026-11-27T10:00:00Z, or a "
                         + "number that kvctl history shows.")
             }
+            let text = RestorePoint.seconds(time)
+            // The margin is for a time from a member whose clock is ahead.
+            guard time < Console.unixNanoseconds + 60_000_000_000 else {
+                throw CommandError("--to \(to) is in the future: \(text). Check its time zone.")
+            }
+            if !to.hasSuffix("Z") { Console.note("kvctl: \(to) is \(text).") }
             return .time(time)
         }
 

@@ -15,6 +15,9 @@ extension ByteString {
         return ByteString(bytes[..<end])
     }
 
+    /// The directories that it is in, the nearest first.
+    var parents: [[UInt8]] { sequence(first: self, next: \.parent).dropFirst().map(\.bytes) }
+
     /// The prefix of the keys below this one.
     var asDirectory: ByteString {
         bytes.last == Self.slash ? self : ByteString(bytes + [Self.slash])

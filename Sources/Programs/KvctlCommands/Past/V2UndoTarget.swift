@@ -28,11 +28,21 @@ struct V2UndoTarget: UndoTarget {
         key == directory || key.starts(with: directory + [ByteString.slash])
     }
 
-    func present() async throws -> PastKeys {
+    func present(knowing stored: PastKeys?) async throws -> PastKeys {
         let (root, index) = try await client.treeOrNothing(directory, isRecursive: true)
         var keys: [[UInt8]: KeyVersion] = [:]
+        // A listing has no exact name for these keys, but an unchanged one has its old index.
+        let unlisted = Dictionary(
+            grouping: stored?.keys.filter { ByteString($0.key).text == nil } ?? [:]
+        ) {
+            $0.value.modified
+        }
         for node in root.map({ [$0] + $0.descendants }) ?? [] where node.key != "/" {
-            keys[Array(node.key.utf8)] = KeyVersion(node)
+            let name = Array(node.key.utf8)
+            let exact = unlisted[node.modifiedIndex]?.first {
+                node.isKeyLossy && $0.key.ascii == name.ascii
+            }
+            keys[exact?.key ?? name] = KeyVersion(node)
         }
         return PastKeys(keys: keys, number: index)
     }
@@ -40,6 +50,10 @@ struct V2UndoTarget: UndoTarget {
     func past(at number: UInt64, present: PastKeys) async throws -> PastKeys {
         guard number < present.number else { return present }
         var changes = try await history(from: number + 1, through: present.number)
+        // Several such names look alike, so their changes cannot be told apart.
+        if let lossy = changes.compactMap(\.previousNode).first(where: \.isKeyLossy) {
+            throw CommandError(UndoPlan.needsFiles(ByteString(lossy.key)))
+        }
         let removed = changes.filter(\.isRemoval).compactMap(\.previousNode)
             .filter { $0.isDirectory && $0.createdIndex <= number }
         if let first = removed.map(\.createdIndex).min() {
@@ -65,6 +79,11 @@ struct V2UndoTarget: UndoTarget {
                 keys[key] = version
             }
         }
+        // Such a parent needs a write only if a key has taken its place.
+        for parent in Set(keys.keys.flatMap { ByteString($0).parents })
+        where keys[parent] == nil && present.keys[parent]?.value != nil {
+            keys[parent] = KeyVersion(value: nil, modified: 0)
+        }
         return PastKeys(keys: keys.filter { covers($0.key) }, number: number)
     }
 
@@ -87,62 +106,71 @@ struct V2UndoTarget: UndoTarget {
         return Set(keys.keys.keys.filter { hasEnded(ByteString($0)) })
     }
 
-    func write(_ writes: [UndoPlan.Step], ttl: Int64?) async throws -> [[UInt8]] {
+    func write(_ writes: [UndoPlan.Step], ttl: Int64?) async throws -> [UndoPlan.Miss] {
+        let removals = writes.filter { $0.old == nil }
         // Keys that go make room for directories, and those get their TTLs before their keys come.
-        let directories = writes.filter { $0.old != nil && $0.old?.value == nil }
-        var missed = try await write(concurrently: writes.filter { $0.old == nil }, ttl)
-        for step in directories { missed += try await write(concurrently: [step], ttl) }
+        var missed = try await write(concurrently: removals.filter { !$0.removesDirectory }, ttl)
+        let emptied: [UndoPlan.Step] = removals.filter(\.removesDirectory).reversed()
+        for step in emptied + writes.filter({ $0.old?.isDirectory == true }) {
+            missed += try await write(concurrently: [step], ttl)
+        }
         return try await missed + write(concurrently: writes.filter { $0.old?.value != nil }, ttl)
     }
 
-    private func write(concurrently steps: [UndoPlan.Step], _ ttl: Int64?) async throws -> [[UInt8]]
+    private func write(concurrently steps: [UndoPlan.Step], _ ttl: Int64?) async throws
+        -> [UndoPlan.Miss]
     {
-        try await withThrowingTaskGroup(of: [UInt8]?.self) { group in
-            var missed: [[UInt8]] = []
+        try await withThrowingTaskGroup(of: UndoPlan.Miss?.self) { group in
+            var missed: [UndoPlan.Miss] = []
             for (position, step) in steps.enumerated() {
-                if position >= Self.concurrentWrites, case let key?? = try await group.next() {
-                    missed.append(key)
+                if position >= Self.concurrentWrites, case let miss?? = try await group.next() {
+                    missed.append(miss)
                 }
-                group.addTask { try await write(step, ttl) ? nil : step.key }
+                group.addTask { try await attempt(step, ttl) }
             }
-            for try await case let key? in group { missed.append(key) }
+            for try await case let miss? in group { missed.append(miss) }
             return missed
         }
     }
 
-    /// Returns false if the key has changed, or if the API cannot take its bytes.
-    private func write(_ step: UndoPlan.Step, _ newTTL: Int64?) async throws -> Bool {
-        let value = step.old?.value.map { ByteString($0).text }
-        guard let key = ByteString(step.key).text, value != .some(nil) else { return false }
-        let left = step.old?.expiration.map { max(1, $0 - Console.unixNanoseconds) }
-        let ttl: Duration? =
-            step.action == .revive ? newTTL.map { .seconds($0) } : left.map { .nanoseconds($0) }
-        do throws(KVClientError) {
-            if let present = step.present, present.value == nil {
-                // It fails if the directory has keys.
-                try await client.deleteDirectory(key)
-            } else if let present = step.present {
-                let unchanged = KVClient.Comparison.modifiedIndex(present.modified)
-                if case let text?? = value {
-                    try await client.compareAndSwap(key, unchanged, to: text, ttl: ttl)
-                    return true
-                }
-                try await client.delete(key, if: unchanged)
-            }
-            if case let text?? = value {
-                try await client.create(key, value: text, ttl: ttl)
-            } else if step.old != nil {
-                try await client.createDirectory(key, ttl: ttl)
-            }
-            return true
-        } catch {
-            let changed: [EtcdError.Code?] = [
-                .compareFailed, .keyExists, .keyNotFound, .notAFile, .notADirectory,
-                .directoryNotEmpty,
-            ]
-            guard changed.contains(error.code) else { throw error }
-            return false
+    private func attempt(_ step: UndoPlan.Step, _ ttl: Int64?) async throws -> UndoPlan.Miss? {
+        // AsyncHTTPClient would send such a path as `/`.
+        guard let key = ByteString(step.key).text else {
+            let path = PercentEncoding.path(step.key)
+            return UndoPlan.Miss(
+                key: step.key, refusal: "its name is not UTF-8. Write /v2/keys\(path) with curl.")
         }
+        do { try await write(step, to: key, ttl) } catch {
+            let changed: [EtcdError.Code?] = [.compareFailed, .keyExists, .keyNotFound, .notAFile]
+            if changed.contains(error.code) { return UndoPlan.Miss(key: step.key) }
+            // The codes from 300 on concern the cluster, and not this key.
+            var isOfKey = error.code.map { $0.rawValue < 300 } ?? false
+            if case .refused(let status, _) = error { isOfKey = status < 500 }
+            guard isOfKey else { throw error }
+            return UndoPlan.Miss(key: step.key, refusal: error.description)
+        }
+        return nil
+    }
+
+    private func write(_ step: UndoPlan.Step, to key: String, _ newTTL: Int64?)
+        async throws(KVClientError)
+    {
+        var query = ["prevExist": "false"]
+        if let present = step.present {
+            let unchanged =
+                present.isDirectory ? ["dir": "true"] : ["prevIndex": "\(present.modified)"]
+            if step.old?.isDirectory == present.isDirectory {
+                query = present.isDirectory ? ["prevExist": "true"] : unchanged
+            } else {
+                // It fails for a directory that has keys.
+                try await client.request("DELETE", key: key, unchanged)
+            }
+        }
+        guard let old = step.old else { return }
+        let left = old.expiration.map { max(0, $0 - Console.unixNanoseconds) / 1_000_000_000 + 1 }
+        query["ttl"] = (step.action == .revive ? newTTL : left).map { "\($0)" }
+        if old.isDirectory { query["dir"] = "true" }
+        try await client.request("PUT", key: key, value: old.value, query)
     }
 }
 
@@ -152,5 +180,6 @@ extension KeyVersion {
             value: node.isDirectory ? nil : Array((node.value ?? "").utf8),
             modified: node.isDirectory ? node.createdIndex : node.modifiedIndex,
             expiration: node.expirationText.flatMap { CivilTime.unixNanoseconds(rfc3339: $0) })
+        (isKeyLossy, isValueLossy) = (node.isKeyLossy, node.isValueLossy)
     }
 }

@@ -7,15 +7,17 @@ struct V3UndoTarget: UndoTarget {
 
     let client: V3
     let directory: ByteString
+    /// The beginning of the keys that it covers beside `directory` itself.
+    let prefix: ByteString
 
     /// A transaction stays below the default limits of a server.
     private static let batchMax = (count: 60, bytes: 512 << 10)
 
     func covers(_ key: [UInt8]) -> Bool {
-        key == directory.bytes || key.starts(with: V3KeySpace.prefix(of: directory).bytes)
+        key == directory.bytes || key.starts(with: prefix.bytes)
     }
 
-    func present() async throws -> PastKeys { try await read(at: nil) }
+    func present(knowing _: PastKeys?) async throws -> PastKeys { try await read(at: nil) }
 
     func past(at number: UInt64, present: PastKeys) async throws -> PastKeys {
         do { return try await read(at: Int64(clamping: number)) } catch {
@@ -27,7 +29,7 @@ struct V3UndoTarget: UndoTarget {
     }
 
     private func read(at revision: Int64?) async throws -> PastKeys {
-        let below = V3.Keys.prefix(V3KeySpace.prefix(of: directory))
+        let below = V3.Keys.prefix(prefix)
         var get = V3.Get(below, limit: 500, revision: revision)
         var keys: [[UInt8]: KeyVersion] = [:]
         func add(_ page: V3.GetResult) {
@@ -45,7 +47,7 @@ struct V3UndoTarget: UndoTarget {
             let end = below.rangeEnd.bytes == [0] ? nil : below.rangeEnd
             get.keys = .from(ByteString(last.key.bytes + [0]), before: end)
         }
-        if directory != V3KeySpace.prefix(of: directory) {
+        if directory != prefix {
             // A user may have rights only below the directory.
             do throws(V3ClientError) {
                 add(try await client.get(V3.Get(.key(directory), revision: get.revision)))
@@ -64,12 +66,12 @@ struct V3UndoTarget: UndoTarget {
         return Set(keys.keys.filter { gone.contains($0.value.lease) }.keys)
     }
 
-    func write(_ writes: [UndoPlan.Step], ttl: Int64?) async throws -> [[UInt8]] {
+    func write(_ writes: [UndoPlan.Step], ttl: Int64?) async throws -> [UndoPlan.Miss] {
         var lease: V3.LeaseID?
         if let ttl, writes.contains(where: { $0.action == .revive }) {
             lease = try await client.grantLease(ttl: .seconds(ttl)).id
         }
-        var (rest, missed) = (writes[...], [[UInt8]]())
+        var (rest, missed) = (writes[...], [UndoPlan.Miss]())
         while !rest.isEmpty {
             var bytes = 0
             let fitting = rest.prefix(Self.batchMax.count).prefix { step in
@@ -83,31 +85,21 @@ struct V3UndoTarget: UndoTarget {
         return missed
     }
 
+    /// One write can make the server refuse a whole batch, which is then tried in halves.
     private func write(
         _ batch: ArraySlice<UndoPlan.Step>, newLease: V3.LeaseID?
-    ) async throws -> [[UInt8]] {
-        let operations = batch.map { step -> V3.Operation in
-            let (key, old) = (ByteString(step.key), step.old?.lease ?? 0)
-            let lease =
-                step.action == .revive ? newLease : old == 0 ? nil : V3.LeaseID(rawValue: old)
-            let seen = Int64(clamping: step.present?.modified ?? 0)
-            let change = step.old?.value.map { V3.Operation.put(key, ByteString($0), lease: lease) }
-            return .transaction(
-                if: [.modRevision(of: .key(key), .equal, seen)],
-                then: [change ?? .delete(.key(key))])
-        }
+    ) async throws -> [UndoPlan.Miss] {
+        let writes = batch.map { GuardedWrite($0, newLease: newLease) }
         do throws(V3ClientError) {
-            let results = try await client.transaction(then: operations).results
-            return zip(batch, results).compactMap { step, result -> [UInt8]? in
-                if case .transaction(let own) = result, own.succeeded { nil } else { step.key }
-            }
+            let done = try await GuardedWrite.make(writes, client)
+            return zip(batch, done).filter { !$1 }.map { step, _ in UndoPlan.Miss(key: step.key) }
         } catch {
-            guard error.status == .leaseNotFound else { throw error }
-            // A lease has ended since the plan was made, which refuses its whole transaction.
-            guard batch.count > 1 else { return batch.map(\.key) }
-            var missed: [[UInt8]] = []
-            for step in batch { missed += try await write([step][...], newLease: newLease) }
-            return missed
+            guard let status = error.status, status != .noSpace else { throw error }
+            guard batch.count > 1 else {
+                return batch.map { UndoPlan.Miss(key: $0.key, refusal: status.message) }
+            }
+            let first = try await write(batch.prefix(batch.count / 2), newLease: newLease)
+            return try await first + write(batch.dropFirst(batch.count / 2), newLease: newLease)
         }
     }
 }
