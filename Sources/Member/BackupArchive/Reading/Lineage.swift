@@ -32,8 +32,9 @@ extension ClusterHistory {
     /// Whether both can be one history. A history runs without its name at first.
     func mayBe(_ other: ClusterHistory) -> Bool {
         if let name, let otherName = other.name { return name == otherName }
-        let hashes = Set([startHash, other.startHash]).subtracting([0])
-        guard fork == other.fork, hashes.count < 2 else { return false }
+        // A member's status has no hash.
+        if startHash != 0, other.startHash != 0 { return beginsLike(other) }
+        guard fork == other.fork else { return false }
         // An etcd or an earlier kvd among the founders does not record that the cluster is new.
         return origin == other.origin || [self, other].contains(ClusterHistory(origin: .new))
     }
