@@ -88,6 +88,39 @@ import Testing
         try kvctl.expect("\(dump) store \(archive) --path /a --values | grep -o '\"3\"'", "\"3\"\n")
     }
 
+    @Test func undoAndRecoverTakeOnlyTheirOwnClustersHistory() throws {
+        let place = try TemporaryDirectory()
+        let (archive, backup) = (place.path("archive"), place.path("backup"))
+        let flags = MemberSetup.fastTiming + ["--wal-archive", archive]
+        let (own, kvctl) = try KvctlSession.started(size: 2, extra: flags)
+        let (other, otherKvctl) = try KvctlSession.started(extra: flags)
+        for cluster in [own, other] { try cluster.members[0]?.waitForLog("archived a snapshot") }
+        try kvctl.expect("kvctl set --api 3 /a own; kvctl set --api 3 /a bad", "")
+        try otherKvctl.expect("for i in $(seq 9); do kvctl set --api 3 /a other; done", "")
+        #expect(try otherKvctl.run("kvctl backup \(backup)").status == 0)
+        other.members[0]?.stop(SIGTERM)
+
+        let (undo, get) = ("kvctl undo /a --api 3 -y >/dev/null --from", "kvctl get --api 3 /a")
+        try waitUntil("the archived write") {
+            try kvctl.run("\(undo) \(archive) --to 2").status == 0
+        }
+        try kvctl.expect(get, "own\n")
+        for source in [backup, other.folder.path("m1.etcd")] {
+            try kvctl.expect("\(undo) \(source)", "", status: 1, errors: "add --other-history")
+        }
+        let refusal = try kvctl.run("\(undo) \(archive) --to 2 --other-history").errors
+        let values = try refusal.matches(of: /kvctl undo .*/).map {
+            try kvctl.run("\($0.0) -y >/dev/null && \(get)").output
+        }
+        #expect(values.sorted() == ["other\n", "own\n"], "\(refusal)")
+
+        for member in 0..<2 { own.killNine(member) }
+        let recover = "kvctl recover \(own.folder.path("m1.etcd")) \(archive) --bump-revision 1"
+        let plan = try kvctl.run("\(recover) --dry-run")
+        let raise = try #require(plan.output.firstMatch(of: /from (\d+) by (\d+)/), "\(plan)")
+        #expect((Int(raise.1) ?? 0) + (Int(raise.2) ?? 0) == 11)
+    }
+
     /// Returns a member with the key /a, once its status has the problem.
     private func member(
         in archive: String, command: String, problem: String

@@ -44,6 +44,8 @@ extension KVClient {
             package let name: String?
             package let origin: String
             package let forkIndex: UInt64?
+            package var parent: String?
+            package var forkRevision: UInt64?
 
             package init(name: String?, origin: String, forkIndex: UInt64?) {
                 (self.name, self.origin, self.forkIndex) = (name, origin, forkIndex)

@@ -36,9 +36,10 @@ package struct PastKeys: Sendable {
         (self.keys, self.number) = (keys, number)
     }
 
+    /// - Parameter lineage: the point must be in this past. With nil it can be of any cluster.
     package init(
-        from path: String, wal: String?, at point: RestorePoint, isV3: Bool,
-        storage: some FileStorage, where isWanted: ([UInt8]) -> Bool
+        from path: String, wal: String?, at point: RestorePoint, of lineage: Lineage? = nil,
+        isV3: Bool, storage: some FileStorage, where isWanted: ([UInt8]) -> Bool
     ) throws(DumpError) {
         if try storage.lookUp(path) == .file, point != .end {
             guard case .revision = point else {
@@ -49,6 +50,7 @@ package struct PastKeys: Sendable {
         (restoration.source, restoration.walDirectory, restoration.restorePoint) = (
             path, wal, point
         )
+        restoration.lineage = lineage
         let (state, notes) = try restoration.load(storage, Progress(nil))
         (keys, self.notes) = ([:], notes)
         let view = state.v3.view.keys

@@ -34,6 +34,8 @@ package struct Survivor {
     package let isWhole: Bool
     /// The writes at the end of the log that are not known to be committed, without values.
     package let doubtfulWrites: [String]
+    /// The greatest revision of any history in an archive; 0 for a data dir.
+    package private(set) var revisionSeen: Int64 = 0
     /// After the last entry of the log.
     private let state: MemberState
 
@@ -44,9 +46,12 @@ package struct Survivor {
     /// The last time in the log, in Unix nanoseconds.
     package var time: Int64? { state.clock.synced.map { $0 &+ state.clock.wallOffset } }
 
-    package init(_ path: String, wal: String? = nil) throws(DumpError) {
+    /// - Parameter lineage: chooses among the histories of an archive.
+    package init(_ path: String, wal: String? = nil, of lineage: Lineage? = nil) throws(DumpError) {
         let storage = PosixStorage()
-        let source = try StateSource.load(path, wal: wal, .init(), storage, Progress(nil))
+        let isArchive = Archive.exists(at: path, storage)
+        let options = StateSource.Options(lineage: isArchive ? lineage : nil)
+        let source = try StateSource.load(path, wal: wal, options, storage, Progress(nil))
         (self.path, state, membership) = (path, source.state, source.state.membership)
         (member, cluster) = (source.metadata.memberID, source.metadata.clusterID)
         var replayed = ReplayedLog(reading: source.state)
@@ -56,8 +61,10 @@ package struct Survivor {
             }
         }
         doubtfulWrites = source.tail.compactMap(Self.describe)
-        guard !Archive.exists(at: path, storage) else {
+        guard !isArchive else {
             isWhole = false
+            revisionSeen = try ArchiveSource.whole(path, storage).histories.revisionMax { _ in true
+            }
             return
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)

@@ -28,7 +28,7 @@ struct CurlLine: Sendable {
         } else if let body = request.body, !body.isEmpty {
             words += ["--data-raw", String(decoding: body, as: UTF8.self)]
         }
-        return (words + destination(request.url)).map(Self.quoted).joined(separator: " ")
+        return (words + destination(request.url)).map(ByteText.shellWord).joined(separator: " ")
     }
 
     private func destination(_ url: String) -> [String] {
@@ -39,5 +39,4 @@ struct CurlLine: Sendable {
         return [url]
     }
 
-    static func quoted(_ word: String) -> String { ByteText.shellWord(word) }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import DataDirTools
 
 /// Completes keys by asking the cluster that the command line names.
 enum KeyCompletion {
@@ -9,7 +10,7 @@ enum KeyCompletion {
         let found = Blocking.wait { await candidates(prefix, after: before) ?? [] } ?? []
         // The parser's script for bash expands these words as if they were typed.
         return CompletionShell.requesting == .bash
-            ? found.filter { CurlLine.quoted($0) == $0 } : found
+            ? found.filter { ByteText.shellWord($0) == $0 } : found
     }
 
     /// Returns the keys and directories that begin with `typed`; nil if no key stands after

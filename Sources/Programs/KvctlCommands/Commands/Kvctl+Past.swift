@@ -98,6 +98,8 @@ extension Kvctl {
         var from: String?
         @Option(help: "For --from: where the log is, if --wal-dir put it elsewhere.")
         var walDir: String?
+        @Flag(help: "For --from: accept another cluster, or writes that a restore has left behind.")
+        var otherHistory = false
         @Flag(help: "In v3: all keys that begin with this text, and not only a directory.")
         var prefix = false
         @Flag(help: "Remove the keys that were made since.")
@@ -125,7 +127,8 @@ extension Kvctl {
             let clock = WriteClock(client: try connection.client(), isV3: connection.isV3)
             let point = try point()
             let target = try target(clock.client)
-            let stored = try from.map { try read(from: $0, at: point, target) }
+            let lineage = from == nil || otherHistory ? nil : try await Lineage.ask(clock.client)
+            let stored = try from.map { try read(from: $0, at: point, of: lineage, target) }
             // The present is read last, so that it is not older than the point.
             let number = stored == nil ? try await number(of: point, clock) : 0
             let present = try await target.present(knowing: stored)
@@ -182,14 +185,29 @@ extension Kvctl {
         }
 
         private func command(backTo number: UInt64) -> String {
-            var options = ["--api", connection.isV3 ? "3" : "2", "--to", "\(number)", "--prune"]
+            command(["--to", "\(number)", "--prune"]).map(ByteText.shellWord).joined(separator: " ")
+        }
+
+        /// This command without `--yes`.
+        private func command(readingFrom path: String) -> [String] {
+            var options = ["--from", path]
+            if let to { options += ["--to", to] }
+            if let revive { options += ["--revive", "\(revive)"] }
+            if prune { options.append("--prune") }
+            if otherHistory { options.append("--other-history") }
+            return command(options)
+        }
+
+        /// Returns the words of an undo of the same keys. They have no password.
+        private func command(_ own: [String]) -> [String] {
+            var options = ["--api", connection.isV3 ? "3" : "2"] + own
             if prefix { options.append("--prefix") }
             if connection.givenEndpoints != nil {
                 options += ["-e", connection.anonymous.endpoints.joined(separator: ",")]
             }
             options += connection.accessWords
             let words = key.hasPrefix("-") ? options + ["--", key] : [key] + options
-            return "kvctl undo " + words.map(CurlLine.quoted).joined(separator: " ")
+            return ["kvctl", "undo"] + words
         }
 
         private func point() throws -> RestorePoint {
@@ -221,16 +239,21 @@ extension Kvctl {
         }
 
         private func read(
-            from path: String, at point: RestorePoint, _ target: any UndoTarget
+            from path: String, at point: RestorePoint, of lineage: Lineage?,
+            _ target: any UndoTarget
         ) throws -> PastKeys {
             do throws(DumpError) {
                 let past = try PastKeys(
-                    from: path, wal: walDir, at: point, isV3: connection.isV3,
+                    from: path, wal: walDir, at: point, of: lineage, isV3: connection.isV3,
                     storage: PosixStorage(), where: target.covers)
                 for note in past.notes { Console.note("kvctl: \(note)") }
                 return past
             } catch {
-                throw CommandError(error)
+                var failure = CommandError(error, of: command(readingFrom: path))
+                if error.cause?.kind == .otherHistory {
+                    failure.description += "\nTo take its keys all the same, add --other-history."
+                }
+                throw failure
             }
         }
 
@@ -270,8 +293,8 @@ extension Kvctl {
 }
 
 extension CommandError {
-    init(_ error: DumpError) {
-        self.init(error.description)
+    init(_ error: DumpError, of command: [String]) {
+        self.init(error.description(for: command))
         isUsage = error.isUsage
     }
 }

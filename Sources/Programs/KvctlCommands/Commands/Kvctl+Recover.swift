@@ -41,7 +41,17 @@ extension Kvctl {
         }
 
         func run() async throws {
-            do { try await recover() } catch let error as DumpError { throw CommandError(error) }
+            do { try await recover() } catch let error as DumpError {
+                throw CommandError(error, of: command)
+            }
+        }
+
+        /// This command without a password, and without `--yes`.
+        private var command: [String] {
+            var words = ["kvctl", "recover", dataDir] + others
+            if let walDir { words += ["--wal-dir", walDir] }
+            if !lost.isEmpty { words += ["--lost", lost.joined(separator: ",")] }
+            return words + ["--bump-revision", "\(bumpRevision)"] + connection.accessWords
         }
 
         private func recover() async throws {
@@ -50,8 +60,11 @@ extension Kvctl {
             let own = try Survivor(dataDir, wal: walDir)
             var best = own
             var rows = [SurvivorRow(own)]
+            var revisionSeen: Int64 = 0
             for path in others {
-                let other = try Survivor(path)
+                let other = try Survivor(
+                    path, of: Lineage(cluster: own.cluster, history: own.history))
+                revisionSeen = max(revisionSeen, other.revisionSeen)
                 guard other.cluster == own.cluster else {
                     throw CommandError(
                         "\(path) is of cluster \(other.cluster), not \(own.cluster).")
@@ -81,13 +94,15 @@ extension Kvctl {
                 Console.print(
                     lines: doubtful.prefix(Self.shownWritesMax).map { Array("  \($0)".utf8) })
             }
-            if let revision = best.revision, bumpRevision > 0 {
-                Console.print("The revision rises from \(revision) by \(bumpRevision).")
+            let raise = RevisionRaise.amount(
+                bumpRevision, from: best.revision ?? 0, above: revisionSeen)
+            if let revision = best.revision, raise > 0 {
+                Console.print("The revision rises from \(revision) by \(raise).")
             }
             let question = "Make \(member.name) the only member of a new cluster?"
             guard try confirmation.ask(question) else { return }
             let kept = try best.replace(
-                dataDir, wal: walDir, as: member, revisionBump: bumpRevision,
+                dataDir, wal: walDir, as: member, revisionBump: raise,
                 now: Console.unixNanoseconds)
             let steps = report.nextSteps(from: member, access: connection.accessWords)
             Console.print("The old files are in \(kept).\n\n\(steps)")

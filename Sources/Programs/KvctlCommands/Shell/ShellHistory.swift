@@ -1,3 +1,4 @@
+import DataDirTools
 import Foundation
 
 /// The lines that were typed in the shell, without passwords.
@@ -51,6 +52,6 @@ struct ShellHistory {
             return isUser
                 ? String(word.prefix { $0 != ":" }) : word.replacing(/:\/\/[^\/,]*@/, with: "://")
         }
-        return kept == words ? line : kept.map(CurlLine.quoted).joined(separator: " ")
+        return kept == words ? line : kept.map(ByteText.shellWord).joined(separator: " ")
     }
 }

@@ -101,7 +101,7 @@ struct SurvivorReport {
             "members that may be running can have a quorum or later writes, so nothing is changed. "
                 + "Give the --cacert, --cert, --key, --user or --endpoints by which they answer, "
                 + "or stop them. If you have made sure that they do not run, add --lost "
-                + CurlLine.quoted(names))
+                + ByteText.shellWord(names))
     }
 
     /// A warning if a network partition would look the same.
@@ -139,7 +139,7 @@ struct SurvivorReport {
                 add + urls + access,
                 ["kvd", "--name", name, "--initial-cluster-state", "existing", "--initial-cluster"]
                     + [cluster.joined(separator: ",")],
-            ].map { $0.map(CurlLine.quoted).joined(separator: " ") }
+            ].map { $0.map(ByteText.shellWord).joined(separator: " ") }
             lines += ["", "  \(commands[0])", "  \(commands[1])   # and its usual flags"]
         }
         return lines.joined(separator: "\n")
