@@ -27,6 +27,22 @@ import Testing
         }
     }
 
+    @Test(arguments: [2, 3]) func aCopyThatRunsBesideItsOriginalIsNoticed(_ api: Int) throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        try kvctl.expect("kvctl set --api \(api) /a 0", "")
+        cluster.members[0]?.stop(SIGTERM)
+        try kvctl.expect("cd \(cluster.folder.path); cp -a m1.etcd m2.etcd", "")
+        try cluster.prepareMember()
+        cluster.setups[1].peerURL = cluster.setups[0].peerURL
+        for member in 0..<2 { try cluster.start(member, .alone) }
+        try cluster.waitReady()
+        try kvctl.expect("for n in 1 2 3 4; do kvctl set --api \(api) /a $n; done", "")
+        let result = try KvctlSession(cluster).run("kvctl status")
+        #expect(
+            result.status == 1 && result.output.hasPrefix("The members have different data"),
+            "\(result)")
+    }
+
     private func witness(
         at index: Int = 10, logEnd: Int = 10, revision: Int = 5, storeIndex: Int = 7,
         problem: String = "lag"

@@ -5,7 +5,7 @@ const reportSecondsMax = 15;
 
 /** The kinds of problems, the gravest first, as in `kvctl status`. */
 const kindsByWeight = [
-  'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full', 'alarm-nospace',
+  'history', 'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full', 'alarm-nospace',
   'disk-stalled', 'memory-too-small', 'no-leader', 'memory', 'snapshot', 'unreachable',
   'little-space', 'little-memory', 'other', 'catching-up', 'not-started', 'slow-disk', 'lag',
   'connections', 'clock', 'learner',
@@ -13,7 +13,7 @@ const kindsByWeight = [
 
 /** The members' own texts of these kinds begin with figures, which differ between them. */
 const titles = new Map(Object.entries({
-  archive: 'the archive is behind',
+  archive: 'the archive is failing or behind',
   clock: 'a clock is wrong',
   connections: 'few client connections are left',
   damage: 'files are damaged',

@@ -8,7 +8,7 @@ struct ClusterReport {
 
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
     private static let kindsByWeight: [Substring?] = [
-        Disagreement.splitKind[...], Disagreement.divergenceKind[...],
+        Disagreement.splitKind[...], Disagreement.divergenceKind[...], "history",
         "alarm-corrupt", "state-void", "damage", "disk-full", "memory-full", "alarm-nospace",
         "disk-stalled", "down", "memory-too-small",
         "no-leader", "memory", "snapshot", "unreachable", "little-space", "little-memory", nil,

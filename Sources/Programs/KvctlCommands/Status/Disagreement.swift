@@ -1,4 +1,5 @@
 import KVClient
+import V3Model
 
 /// Finds endpoints and members that cannot be parts of one cluster with one state.
 enum Disagreement {
@@ -7,11 +8,15 @@ enum Disagreement {
 
     /// A member with one of these problems does not have the state of its applied index.
     private static let unsettled = ["state-void", "catching-up", "memory-too-small"]
+    private static let advice =
+        "Back both up and compare their keys. Stop the wrong member, and replace it by one with an "
+        + "empty data dir"
 
     static func find(among urls: [String], _ client: KVClient) async -> MemberReport.Problem? {
         let first = await Witness.ask(urls, client).filter { $0.cluster ?? $0.member != nil }
         if let problem = split(first, by: { $0.cluster.map { "cluster \($0)" } }) { return problem }
         if let problem = historySplit(first) { return problem }
+        if let problem = await missingWrites(among: first, client) { return problem }
         guard leaderSplit(first) != nil || divergence(first) != nil else { return nil }
         // An election or a write between two responses looks the same, but does not last.
         try? await Task.sleep(for: .milliseconds(500))
@@ -58,21 +63,57 @@ enum Disagreement {
         witness.status != nil && witness.status?.sharedLog == nil
     }
 
+    private static func isSettled(_ witness: Witness) -> Bool {
+        witness.appliedIndex > 0
+            && witness.status?.problems.contains { unsettled.contains($0.name) } != true
+    }
+
+    /// A copy of a cluster has its ids and its history, and can look like a member that lags. But
+    /// a quorum read must see all that any member has applied before.
+    private static func missingWrites(among all: [Witness], _ client: KVClient) async
+        -> MemberReport.Problem?
+    {
+        let settled = all.filter(isSettled)
+        guard let newest = settled.max(by: { $0.appliedIndex < $1.appliedIndex }) else {
+            return nil
+        }
+        for witness in settled
+        where witness.leader != nil && witness.appliedIndex < newest.appliedIndex {
+            guard await lacksWrites(witness, of: newest, client) else { continue }
+            return MemberReport.Problem(
+                name: divergenceKind,
+                text: "A quorum read at \(witness.name) lacks writes of \(newest.name). \(advice)")
+        }
+        return nil
+    }
+
+    private static func lacksWrites(_ witness: Witness, of newest: Witness, _ client: KVClient)
+        async -> Bool
+    {
+        if let known = newest.revision, witness.revision ?? known < known {
+            let request = RangeRequest(key: Array("_kvctl".utf8))
+            let read: RangeResponse? = try? await client.v3.read(
+                "kv/range", request, at: witness.url)
+            if let read, read.header.revision < known { return true }
+        }
+        guard hasOwnLog(witness), hasOwnLog(newest), let known = newest.status?.storeIndex,
+            witness.status?.storeIndex ?? known < known,
+            let read = try? await client.ask(witness.url, "/v2/keys/_kvctl?quorum=true"),
+            read.status == 404, let index = read.headers["X-Etcd-Index"].flatMap({ UInt64($0) })
+        else { return false }
+        return index < known
+    }
+
     /// Revision and store index never fall along the log, so members need not be at one index.
     static func divergence(_ all: [Witness]) -> MemberReport.Problem? {
-        let settled = all.filter { witness in
-            witness.appliedIndex > 0
-                && witness.status?.problems.contains { unsettled.contains($0.name) } != true
-        }
+        let settled = all.filter(isSettled)
         for early in settled {
             for late in settled where early.appliedIndex <= late.appliedIndex {
                 guard let (high, low) = fall(from: early, to: late) else { continue }
                 return MemberReport.Problem(
                     name: divergenceKind,
                     text: "\(early.name) has \(high) at raft index \(early.appliedIndex), but "
-                        + "\(late.name) has \(low) at \(late.appliedIndex). Back both up and "
-                        + "compare their keys. Remove the wrong member, and add it again with an "
-                        + "empty data dir")
+                        + "\(late.name) has \(low) at \(late.appliedIndex). \(advice)")
             }
         }
         return nil
