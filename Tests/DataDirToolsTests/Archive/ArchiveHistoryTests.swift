@@ -43,13 +43,31 @@ import V3Store
         #expect(site.refusal(.end).contains(several))
     }
 
-    @Test func aHistoryThatGetsItsNameStaysOne() throws {
+    /// Rewrites a folder as kvd 0.4.0 wrote it.
+    private func removeLabels(in folder: ArchiveFolder<SimulatedStorage>) throws {
+        for file in try folder.files() where file.kind == .log {
+            let reader = try SnapshotReader(folder.path(of: file), storage: site.storage)
+            var (plain, packed) = ([UInt8](), [UInt8]())
+            while let piece = try reader.next() { plain += piece }
+            plain.replaceSubrange(..<(12 + 8 * Int(plain[8])), with: "kvdlog01".utf8)
+            let encoder = SnapshotEncoder(reader.header)
+            encoder.start { packed += $0 }
+            plain.withUnsafeBytes { bytes in encoder.append(bytes) { packed += $0 } }
+            encoder.finish { packed += $0 }
+            site.storage.replaceContents(of: reader.path, with: packed)
+            if !file.hasEntries { try site.storage.remove(reader.path) }
+        }
+    }
+
+    @Test func anUpgradedMembersArchiveGoesOnAsOneHistory() throws {
         let member = try ArchivingMember(site).run(1...3)
-        try ArchivingMember(site).run(1...1, archives: false).run(2...3)
-        member.state.history.name = .init(7)
-        try member.run(4...5)
+        let other = try ArchivingMember(site).run(1...1, archives: false).run(2...3)
+        for folder in try [member.folder, other.folder] { try removeLabels(in: folder) }
+        other.stop()
+        try other.run(4...4).state.history.name = .init(7)
+        try other.run(5...5)
         #expect(try site.storage.list(site.path).count == 2)
-        #expect(try site.state(.end).contentHash == member.state.contentHash)
+        #expect(try site.state(.end).contentHash == other.state.contentHash)
         #expect(try site.restore(.index(6)).image.history.fork.parent == .init(7))
     }
 
