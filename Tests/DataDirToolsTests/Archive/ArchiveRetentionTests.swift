@@ -57,6 +57,12 @@ import V3Store
         #expect(try site.storage.list(site.path).count == (token == "test" ? 2 : 1))
     }
 
+    @Test func aRunningMembersFolderStays() throws {
+        let idle = try ArchivingMember(site, name: 1).run(1...4)
+        try pruning(ArchivingMember(site, name: 1)).run(1...1, archives: false).run(2...20)
+        #expect(try site.state(.end, in: idle.folder.path).contentHash == idle.state.contentHash)
+    }
+
     @Test func aDamagedSnapshotReplacesNothing() throws {
         let member = try pruning(ArchivingMember(site, name: 1)).run(1...6)
         let newest = try #require(try member.folder.files().last { $0.kind == .snapshot })

@@ -33,6 +33,7 @@ struct ArchiveRetention<IO: FileStorage> {
             let old = Array(own.files.prefix { $0.end != base.end })
             let others = replaced(by: own, in: line, tree).filter {
                 $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
+                    && !$0.folder.isLocked
             }
             guard !old.isEmpty || !others.isEmpty else { return 0 }
             try own.folder.check(base)
