@@ -52,7 +52,9 @@ final class ReleasedDataDirs {
             let peer = try #require((member["peerURLs"] as? [String])?.first)
             var setup = try MemberSetup(name, in: folder, dataDirectory: folder.path(name))
             (setup.listenPeerURL, setup.peerURL) = (peer, peer)
-            return try setup.start(.otherFlags, adding: ["--snapshot-count", "20"])
+            // A shared log takes v2 writes only with this flag.
+            let flags = fixture.path.hasSuffix("-shared") ? ["--enable-v2"] : []
+            return try setup.start(.otherFlags, adding: flags + ["--snapshot-count", "20"])
         }
         for member in members { try member.waitReady() }
     }
@@ -115,7 +117,8 @@ final class ReleasedDataDirs {
     func takeSnapshots() throws {
         let folders = members.map { "\(folder.path($0.arguments[1]))/member/snap" }
         func newest() throws -> [String?] {
-            try folders.map { try FileManager.default.contentsOfDirectory(atPath: $0).max() }
+            try folders.map { try FileManager.default.contentsOfDirectory(atPath: $0) }
+                .map { names in names.filter { $0.hasSuffix("snap") }.max() }
         }
         let (old, client) = (try newest(), try client())
         try waitUntil("new snapshots") {
