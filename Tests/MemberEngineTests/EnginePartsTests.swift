@@ -79,7 +79,8 @@ private func ticket(_ n: UInt32) -> Ticket { Ticket(connection: 1, request: n) }
     @Test func syncsAreFrequentOnlyWhileTheyAreNeeded() {
         var (leader, clock) = (LeaderClock(timeouts, now: 0), ClusterClock())
         #expect(leader.isSyncDue(term: 2, isNeeded: false, now: 0))
-        _ = leader.sync(&clock, term: 2, voters: [MemberID(1)], now: 0, wall: 1)
+        _ = leader.sync(
+            &clock, term: 2, voters: [MemberID(1)], areVotersChanging: false, now: 0, wall: 1)
         #expect(!leader.isSyncDue(term: 2, isNeeded: false, now: Timeouts.sync))
         #expect(leader.isSyncDue(term: 2, isNeeded: true, now: Timeouts.sync))
         #expect(leader.isSyncDue(term: 2, isNeeded: false, now: Timeouts.idleSync))

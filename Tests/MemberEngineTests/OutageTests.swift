@@ -112,14 +112,41 @@ import Testing
     }
 
     /// The last SYNC's stamp does not cover the quorums of the new members.
-    @Test func aChangeOfMembersVoidsTheLastStamp() throws {
-        let (cluster, leader) = try startedWithLock(size: 3, ttlSeconds: 30)
+    @Test(arguments: [2, 3]) func aChangeOfMembersVoidsTheLastStamp(size: Int) throws {
+        let (cluster, leader) = try startedWithLock(size: size, ttlSeconds: 30)
         #expect(cluster[leader].state.clock.syncedAtWall != nil)
-        let removal = ConfChange(kind: .remove, member: cluster.ids[(leader + 1) % 3])
-        cluster[leader].propose(removal, ticket: cluster.nextTicket())
-        cluster.settle()
+        remove((leader + 1) % size, on: leader, cluster)
         #expect(cluster[leader].state.clock.syncedAtWall == nil)
         #expect(cluster.tick(until: { cluster[leader].state.clock.syncedAtWall != nil }, limit: 6))
+    }
+
+    /// All clocks but the leader's and one follower's are an hour ahead. That follower is removed,
+    /// so the others make a quorum without the leader.
+    @Test func aSyncBehindAChangeOfMembersEndsNoLock() throws {
+        let (cluster, leader) = try startedWithLock(size: 4, ttlSeconds: 30)
+        let (removed, ahead) = ((leader + 1) % 4, [(leader + 2) % 4, (leader + 3) % 4])
+        for i in ahead { cluster.wallErrors[i] = 3600 * Self.second }
+        for _ in 0..<10 { cluster.tick() }
+        cluster.isDelayed = { $0.kind == .appendResponse }
+        remove(removed, on: leader, cluster)
+        let index = cluster[leader].lastLogIndex
+        try #require(cluster.tick(until: { cluster[leader].lastLogIndex > index }, limit: 6))
+        cluster.releaseDelayed()
+        try expectLockAfterRestart(of: ahead, cluster)
+    }
+
+    private func remove(_ i: Int, on leader: Int, _ cluster: EngineCluster) {
+        let removal = ConfChange(kind: .remove, member: cluster.ids[i])
+        cluster[leader].propose(removal, ticket: cluster.nextTicket())
+        cluster.settle()
+    }
+
+    private func expectLockAfterRestart(of members: [Int], _ cluster: EngineCluster) throws {
+        for i in cluster.members.indices { cluster.crash(i) }
+        for i in members { cluster.restart(i) }
+        try #require(cluster.tick(until: { cluster.leader != nil }))
+        for _ in 0..<10 { cluster.tick() }
+        #expect(cluster.value(of: "/lock", on: members[0]) == "v")
     }
 
     @Test func aNewLeaderTakesNoJumpForAnOutage() throws {

@@ -102,7 +102,7 @@ public struct Raft: Sendable {
 
     var uncommittedBytes = 0
     /// The leader refuses conf changes until this entry is applied.
-    var pendingConfIndex: UInt64 = 0
+    package internal(set) var pendingConfIndex: UInt64 = 0
     var transferTarget = MemberID.none
     /// The index of the first entry of the leader's term. Until that entry is committed, the leader
     /// does not know every committed entry.

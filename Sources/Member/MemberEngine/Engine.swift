@@ -300,7 +300,8 @@ extension Engine {
                 || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now)
         else { return }
         var sync = leaderClock.sync(
-            &state.clock, term: term, voters: membership.ids, now: now, wall: wallNow)
+            &state.clock, term: term, voters: membership.ids,
+            areVotersChanging: appliedIndex < raft.pendingConfIndex, now: now, wall: wallNow)
         guard state.etcdRelease == nil else {
             state.clock.heardLeader(wallNow, since: now)
             return proposeAtOnce(.sync(time: wallNow, WallStamp(offset: 0, bound: nil)))

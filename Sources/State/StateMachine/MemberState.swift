@@ -379,8 +379,8 @@ package final class MemberState {
                 clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : flags.learnersMax
             let effect = try membership.apply(change, etcdLearnersMax: sharesLog ? limit : nil)
             writeDown(effect, now: now)
-            // A forced cluster of one has only its own clock to go by.
-            if membership.members.count > 1 { clock.membersChanged() }
+            // A forced cluster of one has only its own clock to go by. Its changes have no id.
+            if membership.members.count > 1 || change.id != 0 { clock.membersChanged() }
             return .confChange(change, .success(effect))
         } catch {
             return .confChange(nil, .failure(error))

@@ -46,14 +46,20 @@ struct LeaderClock {
     }
 
     /// Returns the SYNC to propose, and sets `clock` to lead.
+    ///
+    /// - Parameter areVotersChanging: whether the SYNC follows a conf change that is not applied.
+    ///   It then gets no bound, because the quorums of the new voters have other clocks.
     mutating func sync(
-        _ clock: inout ClusterClock, term: UInt64, voters: [MemberID], now: Int64, wall: Int64
+        _ clock: inout ClusterClock, term: UInt64, voters: [MemberID], areVotersChanging: Bool,
+        now: Int64, wall: Int64
     ) -> ClusterCommand {
         assert(term >= lastSyncTerm, "terms never go back")
         (lastSyncAt, lastSyncTerm) = (now, term)
         let poll = wallClocks.poll(of: voters, ownWall: wall, now: now)
         let time = clock.lead(term: term, monotonic: now, wall: wall, quorumWall: poll.reached)
-        return .sync(time: time, poll.stamp(time: time, offset: clock.wallOffset))
+        var stamp = poll.stamp(time: time, offset: clock.wallOffset)
+        if areVotersChanging { stamp.bound = nil }
+        return .sync(time: time, stamp)
     }
 
     /// Adds the cluster's time to answers to read indices, and this machine's wall time to votes
