@@ -128,7 +128,7 @@ let swiftTargets: [Target] = [
         "Sources/Network/ClientPort",
         [
             "Cluster", "HTTPServer", "MemberEngine", "Platform", "RaftModel", "StateMachine", log,
-            nioCore,
+            nioCore, nioPosix,
         ]),
     module(
         "Sources/Network/GRPCServer",
@@ -375,10 +375,10 @@ let swiftTargets: [Target] = [
     tests(
         "V2APITests",
         [
-            "ClientPort", "Cluster", "HTTPServer", "LogOutput", "MemberEngine", "Metrics", "Models",
-            "Monitoring", "Platform", "ProcessSupport", "Raft", "RaftModel", "RouteServer",
-            "StateMachine", "TestSupport", "TextFormats", "V2API", "V2Store", "WebPage", log,
-            nioCore, nioEmbedded, nioHTTP, nioPosix,
+            "ClientPort", "Cluster", "GRPCServer", "HTTPServer", "LogOutput", "MemberEngine",
+            "Metrics", "Models", "Monitoring", "Platform", "ProcessSupport", "Raft", "RaftModel",
+            "RouteServer", "StateMachine", "TestSupport", "TextFormats", "V2API", "V2Store",
+            "V3API", "V3Model", "WebPage", log, nioCore, nioEmbedded, nioHTTP, nioPosix,
         ]),
     tests(
         "V3APITests",

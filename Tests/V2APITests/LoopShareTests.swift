@@ -21,7 +21,7 @@ import Testing
         }
 
         /// Runs one more turn if work is pending.
-        func turn() { loop.advanceTime(by: DeferredConnections.pause) }
+        func turn() { loop.advanceTime(by: YieldedTasks.pause) }
 
         /// - Parameter sendTime: the virtual time that each send to this client takes.
         func client(sendTime: TimeAmount = .zero) throws -> Client {

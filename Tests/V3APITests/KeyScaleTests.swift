@@ -22,7 +22,7 @@ import V3Model
                 (request.countOnly, request.keysOnly) = (isCount, true)
                 #expect(try keys.range(request).count == (prefix == "small" ? 100 : keysCount))
             }
-            try compare("a page of \(limit) at revision \(revision)") {
+            try compare("a page of \(limit) at revision \(revision)", on: (keys, keys)) {
                 try read("large")
             } with: {
                 try read("small")
@@ -62,7 +62,7 @@ import V3Model
             try watches.client.fill("k", count: 50)
             _ = try watches.events(50)
         }
-        try compare("50 events beside 10,000 watchers") {
+        try compare("50 events beside 10,000 watchers", on: (busy, quiet)) {
             try deliver(streams[1])
         } with: {
             try deliver(streams[0])
@@ -71,47 +71,34 @@ import V3Model
         #expect(try others.next().watchID == 4000)
     }
 
-    @Test func watchersFarBehindAndACompactionSlowNoWrite() throws {
-        let (quiet, server) = (try KeysCluster().keys, try KeysCluster())
+    /// `YieldTests` has the writes beside watchers that are behind.
+    @Test func aCompactionSlowsNoWrite() throws {
+        let (quiet, keys) = (try KeysCluster().keys, try KeysCluster().keys)
         let count = keysCount / 2
-        for _ in 0..<count / 1000 { try server.keys.fill("k", count: 1000) }
-        let client = try server.connect()
-        try server.keys.put("w")
-        // An attempt fails if this process is slower than the watchers.
-        try waitUntil("writes while watchers catch up") {
-            // Each stream reads the whole history by itself, and finds only its last event.
-            let streams = try (0..<(Self.scale == nil ? 30 : 4)).map { _ in try client.watches() }
-            for watches in streams {
-                try watches.stream.send(
-                    WatchRequest.create(WatchCreateRequest(prefix: "w", from: 1)))
-            }
-            let start = try streams.map { try $0.next().header.revision }.max() ?? 0
-            try compare("a write beside watchers \(count) events behind") {
-                try server.keys.put("a")
-            } with: {
-                try quiet.put("a")
-            }
-            return try streams.map { try $0.next().header.revision }.contains { $0 >= start + 3 }
-        }
-        try server.keys.compact(server.keys.put("a"))
-        try compare("a write after a compaction of \(count) events") {
-            try server.keys.put("a")
+        for _ in 0..<count / 1000 { try keys.fill("k", count: 1000) }
+        try keys.compact(keys.put("a"))
+        try compare("a write after a compaction of \(count) events", on: (keys, quiet)) {
+            try keys.put("a")
         } with: {
             try quiet.put("a")
         }
     }
 
-    /// Runs the two in turns, so that both meet the same load of the machine. A cost that grows
-    /// with these sizes is many times above the bound.
-    private func compare(_ what: String, _ work: () throws -> Void, with base: () throws -> Void)
-        throws
-    {
-        let (clock, count) = (ContinuousClock(), Self.scale == nil ? 31 : 301)
-        let pairs = try (0..<count).map { _ in (try clock.measure(work), try clock.measure(base)) }
-        let (times, bases) = (pairs.map(\.0).sorted(), pairs.map(\.1).sorted())
-        #expect(times[count / 2] < bases[count / 2] * 8, "\(what)")
-        guard Self.scale != nil else { return }
-        print("\(what): median \(times[count / 2]), slowest \(times[count - 1])")
-        print("  the base: median \(bases[count / 2]), slowest \(bases[count - 1])")
+    /// Compares the processor time of the servers, which excludes waits for a processor or a disk.
+    /// A cost that grows with these sizes is many times above the bound.
+    private func compare(
+        _ what: String, on servers: (work: KeysClient, base: KeysClient),
+        _ work: () throws -> Void, with base: () throws -> Void
+    ) throws {
+        // The kernel adds a running thread's time late, so each figure covers several calls.
+        let (count, callsCount) = (Self.scale == nil ? 5 : 31, 10)
+        var (times, bases) = ([Duration](), [Duration]())
+        for _ in 0..<count {
+            times.append(try servers.work.cost(times: callsCount, of: work))
+            bases.append(try servers.base.cost(times: callsCount, of: base))
+        }
+        let (time, usual) = (times.sorted()[count / 2], bases.reduce(.zero, +) / count)
+        #expect(time < usual * 8, "\(what)")
+        if Self.scale != nil { print("\(what): \(time) of processor time; the base: \(usual)") }
     }
 }

@@ -1,3 +1,4 @@
+import Glibc
 import ProcessSupport
 import Testing
 import V3Model
@@ -80,6 +81,17 @@ struct KeysClient {
 
     /// The names are in the order of their numbers.
     static func name(_ prefix: String, _ number: Int) -> String { "\(prefix)\(1_000_000 + number)" }
+
+    /// Returns the first member's mean processor time for a call of `work`.
+    func cost(times count: Int, of work: () throws -> Void) throws -> Duration {
+        var (clock, start, end) = (clockid_t(), timespec(), timespec())
+        let status = clock_getcpuclockid(try #require(cluster.members[0]).processID, &clock)
+        try #require(status == 0)
+        clock_gettime(clock, &start)
+        for _ in 0..<count { try work() }
+        clock_gettime(clock, &end)
+        return (Duration(end) - Duration(start)) / count
+    }
 
     func watches() throws -> WatchCall {
         WatchCall(stream: try grpc.open("/etcdserverpb.Watch/Watch"), client: self)

@@ -78,6 +78,7 @@ package final class ClientPort {
             threads = ClientThreads(engine, eventLoop, clientLoops, limits, connections, wake: wake)
             loops = threads?.loops ?? []
         }
+        onEachLoop { $0.begin() }
     }
 
     package var hasClientThreads: Bool { threads != nil }

@@ -72,7 +72,9 @@ extension ServerConfiguration {
         if clientTLS.isCertificateDemandedByFlag {
             port.http.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
-        let kept = DescriptorLimit.kept + uncountedConnectionsMax
+        // Each client thread has a pair of sockets for its long work.
+        let pairs = 2 * clientThreadCount(processorCount: Processors.usableCount)
+        let kept = DescriptorLimit.kept + pairs + uncountedConnectionsMax
         let room = (DescriptorLimit.raise() - kept) / descriptorsEach
         port.connections.connectionsMax = min(connectionsMax ?? .max, max(1, room))
         if let wanted = connectionsMax, wanted > room {

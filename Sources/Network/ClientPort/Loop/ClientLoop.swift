@@ -22,6 +22,7 @@ package final class ClientLoop {
     private var watchIDs: WatchIDs
     private var unflushed: [any PortConnection] = []
     private var deferred = DeferredConnections()
+    private let yielded: YieldedTasks
     private var busyPolling = BusyPolling()
     private var idleCheckedAt: Int64 = 0
 
@@ -32,7 +33,11 @@ package final class ClientLoop {
         (self.engine, self.eventLoop) = (engine, eventLoop)
         (self.limits, self.counts, now) = (limits, counts, engine.clock.monotonic)
         (slots, watchIDs) = (ConnectionSlots(thread: thread), WatchIDs(thread: thread))
+        yielded = YieldedTasks(on: eventLoop)
     }
+
+    /// The first call on the event loop.
+    func begin() { yielded.open() }
 
     package var clock: PortClock { engine.clock }
 
@@ -179,9 +184,7 @@ package final class ClientLoop {
     }
 
     /// Runs `task` after the event loop has read its sockets.
-    package func afterReadingSockets(_ task: @escaping () -> Void) {
-        _ = eventLoop.assumeIsolated().scheduleTask(in: DeferredConnections.pause, task)
-    }
+    package func afterReadingSockets(_ task: @escaping () -> Void) { yielded.add(task) }
 
     // MARK: - From the engine
 
@@ -249,6 +252,7 @@ package final class ClientLoop {
         let allClosed = EventLoopFuture.andAllComplete(closed, on: eventLoop).assumeIsolated()
         return allClosed.map { [self] in
             deadline.cancel()
+            yielded.close()
             // The services refer to this loop.
             (services, prefaces) = ([], [])
         }.nonisolated()

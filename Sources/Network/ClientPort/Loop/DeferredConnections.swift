@@ -6,9 +6,6 @@ internal import NIOCore
 struct DeferredConnections {
     /// The most bytes in one portion, up to 1 ms of work. Smaller portions lower the throughput.
     static let portionBytes = 32 * FairnessQuota.bytesMax
-    /// The event loop runs due tasks before it reads its sockets. With this pause the sockets come
-    /// first.
-    static let pause = TimeAmount.microseconds(10)
 
     private var queue = CircularBuffer<any PortConnection>()
     private var isScheduled = false
@@ -23,7 +20,7 @@ struct DeferredConnections {
 
     mutating func next() -> (any PortConnection)? { queue.popFirst() }
 
-    /// Returns whether the caller has to schedule another portion after the pause.
+    /// Returns whether the caller has to schedule another portion.
     mutating func endPortion() -> Bool {
         isScheduled = !queue.isEmpty
         return isScheduled
