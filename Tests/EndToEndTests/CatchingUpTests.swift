@@ -165,10 +165,8 @@ import Testing
             }
             let client = try HTTPConnection(port: setups[0].clientPort, timeout: .seconds(3))
             let until = ContinuousClock.now + .seconds(3)
-            // Short enough that the sender does not end the transfer.
-            let countMin = 300 / Patience.factor
             var count = 0
-            while ContinuousClock.now < until || count < countMin {
+            while ContinuousClock.now < until || count < 10 {
                 let put = try client.request("PUT", "/v2/keys/more/\(count)", form: "value=1")
                 try #require(put.status == 201, "\(put.text)")
                 count += 1

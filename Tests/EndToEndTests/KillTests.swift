@@ -14,7 +14,7 @@ import Testing
     /// `Scripts/chaos --single-kills` does so for longer.
     @Test func oneMemberEightyTimes() throws {
         let report = try SingleKills.run(count: 80, seed: 20_261_123)
-        #expect(report.acknowledged > 400 / Patience.factor, "the load was real")
+        #expect(report.acknowledged >= 400, "the load was real")
     }
 
     @Test mutating func randomMembersOfThreeTwentyTimes() throws {
@@ -31,7 +31,6 @@ import Testing
             try check(writes, round: round, cluster: cluster, on: round % 3)
         }
         for round in 0..<20 { try check(writes, round: round, cluster: cluster, on: 0) }
-        #expect(writes.count > 400 / Patience.factor, "the load was real")
     }
 
     @Test mutating func allThreeAtOnceTenTimes() throws {
@@ -47,21 +46,13 @@ import Testing
             try cluster.started()
             for n in 0..<3 { try check(writes, round: round, cluster: cluster, on: n) }
         }
-        #expect(writes.count > 500 / Patience.factor, "the load was real")
     }
 
-    /// Returns when the round has writes to lose, however slow the disk is.
     private func startLoad(
         _ writes: AcknowledgedWrites, round: Int, cluster: KvdCluster
     ) throws -> DispatchGroup {
-        let count = writes.count
         let ports = (0..<6).map { cluster.clientPorts[$0 % 3] }
-        let writers = writes.start(round: round, ports: ports)
-        try waitUntil("writes in round \(round)") {
-            // An election can end all writers.
-            writes.count > count + 50 || writers.wait(timeout: .now()) == .success
-        }
-        return writers
+        return try writes.start(round: round, ports: ports, awaiting: 50)
     }
 
     private func check(

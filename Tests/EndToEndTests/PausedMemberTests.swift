@@ -86,17 +86,16 @@ import Testing
         ).started()
         let leader = try leader(of: cluster, among: [0, 1, 2])
         let process = try #require(cluster.members[leader])
-        // A pause before the leader's first heartbeat delays none, so it may take a second one.
-        try waitUntil("the warning") {
-            process.kill(SIGSTOP)
-            // Longer than some heartbeats, shorter than an election timeout.
-            let until = ContinuousClock.now + .milliseconds(200)
-            while ContinuousClock.now < until { _ = try status((leader + 1) % 3, cluster) }
-            process.kill(SIGCONT)
-            _ = try status(leader, cluster)
-            return process.log.contains(
-                "W | etcdserver: failed to send out heartbeat on time (deadline exceeded for ")
-        }
+        // A pause before the first heartbeat delays none. An expiry shows that the leader ticks.
+        let client = try cluster.client(leader)
+        try #require(try client.request("PUT", "/v2/keys/k", form: "value=1&ttl=1").status == 201)
+        try waitUntil("the expiry") { try client.request("GET", "/v2/keys/k").status == 404 }
+        process.kill(SIGSTOP)
+        // Longer than some heartbeats, shorter than an election timeout.
+        Thread.sleep(forTimeInterval: 0.5)
+        process.kill(SIGCONT)
+        try process.waitForLog(
+            "W | etcdserver: failed to send out heartbeat on time (deadline exceeded for ")
         try process.waitForLog("W | etcdserver: server is likely overloaded")
     }
 }

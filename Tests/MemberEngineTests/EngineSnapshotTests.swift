@@ -220,10 +220,12 @@ import Testing
         try path.withUnsafeBytes { path in
             _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
         }
-        fill(cluster, on: leader, 0..<30)
-        #expect(cluster.members[victim].wasVoid)
+        for _ in 0..<100 where !cluster.members[victim].wasVoid {
+            _ = cluster.put("/k", "v", on: leader)
+            cluster.step()
+        }
         cluster.cutOff = [victim]
-        guard !cluster[victim].isReadable else { return }  // already repaired
+        try #require(cluster.members[victim].wasVoid && !cluster[victim].isReadable)
         let read = cluster.readLinearizably(on: victim)
         let write = cluster.put("/x", "y", on: victim)
         cluster.settle()

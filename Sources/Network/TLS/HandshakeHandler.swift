@@ -119,7 +119,7 @@ final class HandshakeHandler: ChannelInboundHandler {
     private func refusalOfCaller(_ context: ChannelHandlerContext) -> HandshakeError? {
         guard host == nil, credentials.files.requiresClientCertificate,
             let leaf = try? context.pipeline.syncOperations.nioSSL_peerCertificate(),
-            Int64(leaf.notValidAfter) < PortSecurity.unixSeconds()
+            Int64(leaf.notValidAfter) < security.sessionClock()
         else { return nil }
         let who = (try? CertificateFacts(leaf))?.description ?? "not legible"
         let problem = HandshakeError.expiry(at: Int64(leaf.notValidAfter))

@@ -26,19 +26,23 @@ package final class PortSecurity: Sendable {
 
     private let state: Mutex<State>
     let logger: Logger
+    /// Returns the Unix seconds by which the certificate of a resumed session expires.
+    let sessionClock: @Sendable () -> Int64
 
     /// The time limit for an accepted connection's handshake.
     private let handshakeTimeout: TimeAmount
 
     /// Reads the files, which blocks. Throws all their errors.
     package init(
-        _ files: TLSFiles, logger: Logger, handshakeTimeout: TimeAmount = .seconds(10)
+        _ files: TLSFiles, logger: Logger, handshakeTimeout: TimeAmount = .seconds(10),
+        sessionClock: (@Sendable () -> Int64)? = nil
     ) throws(TLSErrors) {
         let stamps = files.all.map(FileStamp.init)
         let credentials = try Credentials(files)
         state = Mutex(
             State(credentials: credentials, stamps: stamps, checkedAt: Self.unixSeconds()))
         self.logger = logger
+        self.sessionClock = sessionClock ?? { Self.unixSeconds() }
         self.handshakeTimeout = handshakeTimeout
     }
 

@@ -1,4 +1,5 @@
 import Cluster
+import Glibc
 import V2Store
 import Platform
 import RaftModel
@@ -28,11 +29,13 @@ import Testing
         try storage.createDirectory("/snap")
     }
 
-    private func save() throws -> SnapshotSave<SimulatedStorage> {
+    private func save(
+        _ urgency: SnapshotUrgency = SnapshotUrgency()
+    ) throws -> SnapshotSave<SimulatedStorage> {
         try SnapshotSave(
             image,
             SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0),
-            in: SnapshotDirectory("/snap", storage: storage), pace: .unlimited)
+            in: SnapshotDirectory("/snap", storage: storage), pace: .unlimited, urgency: urgency)
     }
 
     @Test func bothThreadsWriteTheSameFile() throws {
@@ -40,25 +43,28 @@ import Testing
         #expect(alone.idlePieceCount == 0 && alone.pieceCount > 10)
         let expected = storage.contents(of: alone.file.path)
 
-        let idle = SerialWorker(named: "idle", .idle)
+        // A thread of the idle class would get no time on a busy machine.
+        let idle = SerialWorker(named: "idle", .usual)
         defer { idle.stop() }
         let helped = try save().run(firstOn: idle, upTo: .seconds(600))
         #expect(helped.idlePieceCount == helped.pieceCount)
         #expect(helped.pieceCount == alone.pieceCount)
         #expect(storage.contents(of: helped.file.path) == expected)
 
-        // The limit ends while the idle thread is writing.
-        var limit = Duration.microseconds(50)
-        var both: SnapshotSave<SimulatedStorage>.Outcome?
-        for _ in 0..<100 where both == nil {
-            let outcome = try save().run(firstOn: idle, upTo: limit)
-            #expect(outcome.pieceCount == alone.pieceCount)
-            #expect(storage.contents(of: outcome.file.path) == expected)
-            let isBoth = outcome.idlePieceCount > 0 && outcome.idlePieceCount < outcome.pieceCount
-            both = isBoth ? outcome : nil
-            limit = outcome.idlePieceCount == 0 ? limit * 1.3 : limit / 1.2
+        // The snapshot becomes urgent before the fourth piece of the idle thread.
+        let (caller, urgency, asked) = (pthread_self(), SnapshotUrgency(), Atomic(0))
+        let both = try save(urgency).run(firstOn: idle, upTo: .seconds(600)) {
+            if pthread_self() != caller, asked.add(1, ordering: .relaxed).newValue == 4 {
+                urgency.report(debt: 1)
+            }
+            return true
         }
-        #expect(both != nil)
+        #expect(both.idlePieceCount == 3 && both.pieceCount == alone.pieceCount)
+        #expect(storage.contents(of: both.file.path) == expected)
+
+        // The file is the same wherever the limit ends.
+        let limited = try save().run(firstOn: idle, upTo: .milliseconds(5))
+        #expect(storage.contents(of: limited.file.path) == expected)
     }
 
     @Test(

@@ -1,7 +1,9 @@
+import Addresses
 import Cluster
 import NIOCore
 import RaftModel
 import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import PeerTransport
@@ -164,13 +166,15 @@ import Testing
         try await withServer(change: { $0.timing.silenceMax = .milliseconds(200) }) { node in
             let sink = CheckingSink()
             node.recorder.change { $0.sinks = { _, _ in .accept(sink) } }
-            // On a busy machine the connection may end before any byte is written.
-            try await eventually("suspended") {
-                let connection = try await RawConnection.open(node.url)
-                try? await connection.write(Self.head(1 << 20) + Self.front())
-                try await eventually("closed") { connection.isClosed }
-                return sink.seen.suspendedCount > 0
+            // The server's own thread sends, so the bytes are there before its time limit begins.
+            let connection = try await node.run {
+                [port = Int(node.url.portText) ?? 0, loop = node.loop] _ in
+                let connection = try HTTPConnection(port: port)
+                try connection.send(Self.head(1 << 20) + Self.front())
+                return NIOLoopBound(connection, eventLoop: loop)
             }
+            try await eventually("suspended") { sink.seen.suspendedCount == 1 }
+            #expect(try await node.run { _ in connection.value.endsWithin(milliseconds: 10_000) })
             #expect(sink.seen.finishedCount == 0)
         }
     }

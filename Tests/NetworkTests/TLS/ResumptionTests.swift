@@ -1,6 +1,7 @@
 import Addresses
 import Foundation
 import ProcessSupport
+import Synchronization
 import TestSupport
 import Testing
 
@@ -16,12 +17,13 @@ import Testing
         authority = try TestAuthority("one", in: "\(directory.path)/one")
     }
 
-    private func start() async throws -> SecureServer {
+    private func start(clock: (@Sendable () -> Int64)? = nil) async throws -> SecureServer {
         let own = try authority.issue("m1")
         return try await SecureServer(
             TLSFiles(
                 port: .client, certificate: own.certificate, key: own.key,
-                trustedCAs: [authority.certificate], requiresClientCertificate: true))
+                trustedCAs: [authority.certificate], requiresClientCertificate: true),
+            sessionClock: clock)
     }
 
     /// Sends a request with `openssl s_client`, and returns what that prints.
@@ -43,12 +45,15 @@ import Testing
 
     @Test(arguments: ["-tls1_2", "-tls1_3"])
     func aSessionEndsWithItsCertificate(_ version: String) async throws {
-        let server = try await start()
-        let end = Date(timeIntervalSinceNow: 2 * Double(Patience.factor))
+        let passed = Atomic<Int64>(0)
+        let server = try await start {
+            PortSecurity.unixSeconds() + passed.load(ordering: .relaxed)
+        }
+        let end = Date(timeIntervalSinceNow: 3600)
         let until = end.ISO8601Format().filter { $0.isNumber || $0 == "Z" }
         let caller = try authority.issue("brief", until: until)
         #expect(try await ask(server, as: caller, version, resumes: false).contains("200 OK"))
-        while Date() < end + 1 { try await Task.sleep(for: .milliseconds(100)) }
+        passed.store(3602, ordering: .relaxed)
         let late = try await ask(server, as: caller, version, resumes: true)
         #expect(late.contains("Reused") && !late.contains("200 OK"), "\(late)")
         try await server.stop()

@@ -41,10 +41,14 @@ final class SecureServer {
     let url: EndpointURL
     private let listener: Listener
 
-    init(_ files: TLSFiles, handshakeTimeout: TimeAmount = .seconds(60)) async throws {
+    init(
+        _ files: TLSFiles, handshakeTimeout: TimeAmount = .seconds(60),
+        sessionClock: (@Sendable () -> Int64)? = nil
+    ) async throws {
         log = try LogFile()
         let security = try PortSecurity(
-            files, logger: log.logger, handshakeTimeout: handshakeTimeout)
+            files, logger: log.logger, handshakeTimeout: handshakeTimeout,
+            sessionClock: sessionClock)
         self.security = security
         listener = try await Listener.bind(
             EndpointURL("https://127.0.0.1:0"), on: MultiThreadedEventLoopGroup.singleton,

@@ -30,9 +30,9 @@ package final class AcknowledgedWrites: Sendable {
     }
 
     /// Starts a writer for each of `ports`. The group is left when all of them have failed.
-    package func start(round: Int, ports: [Int]) -> DispatchGroup {
+    package func start(round: Int, ports: [Int], firstWriter: Int = 0) -> DispatchGroup {
         let group = DispatchGroup()
-        for (writer, port) in ports.enumerated() {
+        for (writer, port) in zip(firstWriter..., ports) {
             group.enter()
             Thread.detachNewThread {
                 self.write(round: round, writer: writer, port: port)
@@ -40,6 +40,21 @@ package final class AcknowledgedWrites: Sendable {
             }
         }
         return group
+    }
+
+    /// As `start`, but returns when the round has `count` writes to lose, however slow the disk is.
+    package func start(round: Int, ports: [Int], awaiting count: Int) throws -> DispatchGroup {
+        let goal = self.count + count
+        var (writers, next) = (DispatchGroup(), 0)
+        try waitUntil("writes in round \(round)") {
+            // An election can end all writers.
+            if writers.wait(timeout: .now()) == .success {
+                writers = start(round: round, ports: ports, firstWriter: next)
+                next += ports.count
+            }
+            return self.count >= goal
+        }
+        return writers
     }
 
     /// Makes running writers end after their next answer.

@@ -30,7 +30,8 @@ package enum SingleKills {
         for round in 0..<count {
             try cluster.waitReady()
             if round > 0 { try check(writes, round: round - 1, port: port) }
-            let writers = writes.start(round: round, ports: Array(repeating: port, count: 4))
+            let writers = try writes.start(
+                round: round, ports: Array(repeating: port, count: 4), awaiting: 5)
             // A random time until the kill, not a wait for a condition.
             MachineClock.sleep(nanoseconds: random.between(5, 120) * Chaos.millisecond)
             if random.coin() {
