@@ -144,6 +144,9 @@ debug_settings=(
 # swift_debug ARGUMENTS...: `swift build` with these settings.
 swift_debug() { swift build --package-path "$root" "${debug_settings[@]}" "$@"; }
 
+# An optimized build that keeps its assertions.
+asserting_settings=(-c release -Xswiftc -assert-config -Xswiftc Debug)
+
 # build_products BUILD PRODUCT...: builds the products. BUILD is release or debug.
 build_products() {
     local build=(swift_release) product what=$1
