@@ -7,7 +7,9 @@ log=$(mktemp)
 failures=$(mktemp)
 # The tests that have skipped themselves, with their reasons.
 skipped=$(mktemp)
-trap 'rm -f "$log" "$failures" "$skipped"' EXIT
+# What Swift Testing has recorded of the last group, as lines of JSON.
+events=$(mktemp)
+trap 'rm -f "$log" "$failures" "$skipped" "$events"' EXIT
 
 # Set by `under`: the words before the command of the tests, and their description.
 conditions=()
@@ -132,15 +134,52 @@ run_groups_with_release() {
     (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
     build=$!
     conditions=("${usual[@]}" nice -n 10)
-    run_groups "${all_groups[@]:0:2}"
+    run_quick_then_long "${all_groups[@]:0:2}"
     conditions=("${usual[@]}")
-    run_groups "${all_groups[@]:2:2}"
+    run_quick_then_long "${all_groups[@]:2:2}"
     wait "$build"
     rm -rf "$folder"
     mkdir -p "$folder"
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
-    run_groups "${all_groups[@]:4}"
+    run_quick_then_long "${all_groups[@]:4}"
+}
+
+# patiently COMMAND...: runs a function of this file with the deadlines of the tests that are not quick.
+patiently() {
+    local conditions=("${conditions[@]}" env "KVD_PATIENCE=$((${KVD_PATIENCE:-1} * ${KVD_LONG_PATIENCE:-1}))")
+    "$@"
+}
+
+# run_quick_then_long GROUP...: runs each test once: a group's quick tests, and then those that it has skipped.
+run_quick_then_long() {
+    local group
+    for group in "$@"; do
+        if [[ " ${quick_groups[*]} " == *" $group "* ]]; then
+            skipped=/dev/null run_quick_tests "$group"
+            patiently run_skipped_tests "$group"
+        else
+            patiently run_groups "$group"
+        fi
+    done
+}
+
+# run_skipped_tests GROUP: runs the tests that the last run has skipped, and fails if it has missed one.
+run_skipped_tests() {
+    local names wanted
+    wanted=$(grep -acE ' Test ([^ ]+|".*") skipped' "$log") || return 0
+    names=$(sed -nE '/"kind":"testSkipped"/s/.*"testID":"([^"]*\)).*/\1/p' "$events" |
+        sed 's/\\//g; s/[().]/\\&/g' | paste -sd '|')
+    [ -n "$names" ] || fail "Swift Testing has not recorded which tests of the group $1 it has skipped"
+    [ "$1" != v3 ] || offer_etcd3
+    run_tests "running the long tests of ${group_text[$1]}" --filter "^($names)"
+    require_test_count "$1" "$wanted"
+}
+
+# require_test_count GROUP COUNT: notes a failure unless the last run had so many tests.
+require_test_count() {
+    grep -aqE "Test run with $2 tests? " "$log" ||
+        echo "the group $1 has $2 tests to run, and has not run as many" >>"$failures"
 }
 
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
@@ -181,19 +220,17 @@ tests_of() { grep -E "${group_filter[$1]}" | grep -vE "${group_skip[$1]:-^$}" ||
 
 # run_groups GROUP...: runs them, and fails a group that has not run all of its tests.
 run_groups() {
-    local group all words wanted
+    local group all words
     all=$("${runner[@]}" --list-tests)
     for group in "$@"; do
-        words=(--filter "${group_filter[$group]}")
+        words=(--filter "${group_filter[$group]}" --event-stream-output-path "$events" --event-stream-version 0)
         [ -z "${group_skip[$group]:-}" ] || words+=(--skip "${group_skip[$group]}")
         [ "$group" != faults ] || words+=(--no-parallel)
         [ "$group" != ui ] || apt_install chromium || say "skipped: chromium could not be installed"
         [[ $group != v3 || " ${conditions[*]} " = *" KVD_QUICK=1 "* ]] || offer_etcd3
         run_tests "running the tests of ${group_text[$group]}" "${words[@]}"
         grep -a '^differential:' "$log" >&2 || true
-        wanted=$(tests_of "$group" <<<"$all" | wc -l)
-        grep -aqE "Test run with $wanted tests? " "$log" ||
-            echo "the group $group has $wanted tests, and has not run as many" >>"$failures"
+        require_test_count "$group" "$(tests_of "$group" <<<"$all" | wc -l)"
     done
 }
 
@@ -207,10 +244,11 @@ $odd"
     say "$(wc -l <<<"$all") tests are in ${#all_groups[@]} groups"
 }
 
-# The tests of Scripts/test: the quick groups, without the tests that have the trait `.long`.
+# run_quick_tests [GROUP...]: the tests of Scripts/test: the quick groups, without those that have the trait `.long`.
 run_quick_tests() {
     local conditions=("${conditions[@]}" env KVD_QUICK=1)
-    run_groups "${quick_groups[@]}"
+    [ $# -gt 0 ] || set -- "${quick_groups[@]}"
+    run_groups "$@"
 }
 
 # Says what the quick tests have left out.

@@ -1,6 +1,7 @@
 // Stalls the syncs and polls of kvd, as a busy disk and a busy machine do. Load it with LD_PRELOAD.
 //
 //   SHIM_STALL_MS=N      some syncs and polls, chosen at random, take up to N ms longer
+//   SHIM_SYNC_MS=N       each sync takes N ms longer, also in the tools and the tests
 //   SHIM_SYNC_FILE=PATH  syncs wait while this file exists and is empty; if it holds a number,
 //                        each sync takes so many ms longer
 //
@@ -23,13 +24,15 @@ static int (*next_fsync)(int);
 static int (*next_fdatasync)(int);
 static int (*next_epoll_wait)(int, struct epoll_event *, int, int);
 static const char *sync_file;
-static unsigned stall_ms;
+static unsigned stall_ms, sync_ms;
 static atomic_ulong poll_count;
 
 __attribute__((constructor)) static void set_up(void) {
     next_fsync = dlsym(RTLD_NEXT, "fsync");
     next_fdatasync = dlsym(RTLD_NEXT, "fdatasync");
     next_epoll_wait = dlsym(RTLD_NEXT, "epoll_wait");
+    const char *delay = getenv("SHIM_SYNC_MS");
+    if (delay && strncmp(program_invocation_short_name, "kv", 2) == 0) sync_ms = (unsigned)atoi(delay);
     if (strcmp(program_invocation_short_name, "kvd") != 0) return;
     sync_file = getenv("SHIM_SYNC_FILE");
     const char *longest = getenv("SHIM_STALL_MS");
@@ -55,6 +58,7 @@ static void obey_sync_file(void) {
 
 static void stall_sync(void) {
     obey_sync_file();
+    if (sync_ms) usleep(sync_ms * 1000);
     stall_at_random(SYNC_ODDS);
 }
 
