@@ -64,7 +64,28 @@ struct StartingPoint<IO: FileStorage> {
             try LogVerification(of: directory, after: .none, snapshotBytes: 0, options.logger)
                 .finish()
         }
+        if verified.log.lastIndex == 0, mark?.values.commit ?? 0 == 0, let name = passedOver.first {
+            try checkIsNoRestore(name, directory)
+        }
         return StartingPoint(nil, verified, passedOver, options)
+    }
+
+    /// An empty log founds a cluster. An interrupted restore can leave one beside its snapshot, and
+    /// that cluster would have none of the keys.
+    private static func checkIsNoRestore(
+        _ name: SnapshotName, _ directory: DataDirectory<IO>
+    ) throws(RecoveryError) {
+        let isLeaders = try RecoveryError.disk { () throws(StorageError) in
+            try directory.has(.joining) ? true : directory.has(.rejoining)
+        }
+        guard name.format == .kvd, !isLeaders else { return }
+        throw RecoveryError(
+            "etcdserver",
+            """
+            \(directory.snapPath)/\(name) has data, but the log in \(directory.walPath) is empty, \
+            as after an interrupted restore. Move \(directory.memberPath) out of the data dir, and \
+            restore again
+            """)
     }
 
     private init(

@@ -48,6 +48,21 @@ import Testing
         #expect(found.snapshot.index == 0 && found.log.lastIndex == 10)
     }
 
+    /// A restore was interrupted, or a new member was killed while it took its leader's snapshot.
+    @Test func anEmptyLogBesideASnapshotFoundsNoCluster() throws {
+        let directory = try DataDirectory.open("/data", storage: storage)
+        try writeSnapshot(20, term: 2, in: directory)
+        try WAL.create(
+            in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal
+        ).close()
+        let error = #expect(throws: RecoveryError.self) {
+            _ = try Recovery.start(directory, options)
+        }
+        #expect(error.map { "\($0)".contains("interrupted restore") } == true)
+        try directory.leave(.joining)
+        #expect(try !Recovery.start(directory, options).isFounding)
+    }
+
     /// It may be too large for the member, which would then be killed at each start.
     @Test func doesNotReadASnapshotThatIsNotInTheLog() throws {
         let directory = try makeMember()
