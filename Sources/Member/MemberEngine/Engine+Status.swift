@@ -145,6 +145,14 @@ extension Engine {
     /// is stalled until the disk is back.
     package var isReadable: Bool { !isDiskStalled && standing != .behind }
 
+    /// Whether the state is the cluster's present one, so that an archive can begin with it. That
+    /// waits for the SYNC with the history's name, or two restores of one point would look alike.
+    package var isCurrent: Bool {
+        let awaitsName = mayNameHistory && !state.awaitsAdoption && state.clock.term != term
+        return standing == .caughtUp && isHealthy && commitIndex < appliedIndex + 10_000
+            && !awaitsName
+    }
+
     package var standing: Standing {
         guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember,
             !isOutnumbered

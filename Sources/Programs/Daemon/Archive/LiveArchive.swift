@@ -66,7 +66,7 @@ final class LiveArchive {
         let hasChanged =
             progress.archived?.header.contentHash != engine.state.contentHash
             || progress.archived?.history != engine.state.history
-        changedAt = hasChanged && (isCurrent || progress.index > 0) ? changedAt ?? now : nil
+        changedAt = hasChanged && (engine.isCurrent || progress.index > 0) ? changedAt ?? now : nil
         archiver.dropStalledSnapshots(now: now)
         if waiting == nil, !progress.isBusy, isDue(now - startedAt, hasChanged, progress) {
             waiting = makeRound(progress)
@@ -82,7 +82,7 @@ final class LiveArchive {
     }
 
     private func observeTime(now: Int64) {
-        guard engine.state.awaitsAdoption, isCurrent else { return }
+        guard engine.state.awaitsAdoption, engine.isCurrent else { return }
         times.observe(
             commitIndex: engine.commitIndex, monotonic: now, wall: WallClock.unixNanoseconds)
     }
@@ -104,16 +104,10 @@ final class LiveArchive {
         return age >= (archiver.isSendingLog ? max(interval, Self.idleInterval / 2) : interval)
     }
 
-    /// Whether the state is the cluster's present one. A snapshot is named by the present time.
-    private var isCurrent: Bool {
-        engine.standing == .caughtUp && engine.isHealthy
-            && engine.commitIndex < engine.appliedIndex + 10_000
-    }
-
     private func makeRound(_ progress: Archiver.Progress) -> Archiver.Round? {
         let state = engine.state
         guard !state.isWithinEntry, !state.lacksKeys, !engine.needsStateTransfer,
-            state.appliedIndex > 0, isCurrent || progress.index > 0
+            state.appliedIndex > 0, engine.isCurrent || progress.index > 0
         else { return nil }
         var mark = ArchiveMark(state, of: identity, now: WallClock.unixNanoseconds, times: times)
         // A restore follows the rules of its snapshot, so it cannot pass a change of them.
@@ -124,7 +118,7 @@ final class LiveArchive {
             rules = (shared, rules.changeCount + 1)
         }
         mark.historyNumber += rules.changeCount
-        let hasSnapshot = progress.wantsSnapshot && isCurrent
+        let hasSnapshot = progress.wantsSnapshot && engine.isCurrent
         return Archiver.Round(
             mark: mark, snapshot: hasSnapshot ? ArchivedState(state.image(), mark.header) : nil)
     }
