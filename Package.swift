@@ -261,8 +261,9 @@ let swiftTargets: [Target] = [
     module(
         "Tests/Proof/Simulation",
         [
-            "ClientPort", "Cluster", "EtcdFiles", "GRPCServer", "HTTPServer", "MemberDriver",
-            "MemberEngine", "Models", "Monitoring", "Platform", "Raft", "RaftModel", "RouteServer",
+            "BackupArchive", "ClientPort", "Cluster", "DataDirTools", "EtcdFiles", "GRPCServer",
+            "HTTPServer", "MemberDriver", "MemberEngine", "Models", "Monitoring", "Platform",
+            "Raft", "RaftModel", "RouteServer",
             "StateMachine", "StateRecovery", "Storage", "StorageIO", "V2API", "V2Store", "V3API",
             "V3Model", "V3Store", log, nioCore, nioEmbedded,
         ]),

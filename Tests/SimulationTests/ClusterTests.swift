@@ -25,6 +25,18 @@ import Testing
         #expect(coverage.missing(of: Array(profile.requiredEvents.prefix(1))) == [])
     }
 
+    /// Runs fixed seeds until each step of the operator and each refusal has occurred.
+    @Test func everyKindOfRestoreHappens() throws {
+        let profile = try #require(Profile.named("restores"))
+        var campaign = Campaign(profile, stepsPerRun: 6000)
+        var missing: [Coverage.Counter] { campaign.coverage.missing(of: profile.requiredEvents) }
+        for seed in 3...80 as ClosedRange<UInt64> where seed <= 12 || !missing.isEmpty {
+            let violation = campaign.run(seed: seed)?.violation
+            #expect(violation == nil, "kvd-sim --seed \(seed) --profile restores --steps 6000")
+        }
+        #expect(missing == [])
+    }
+
     @Test func aSeedGivesTheSameRun() {
         for seed in [7, 8] as [UInt64] {
             let scenario = Scenario(seed: seed, profile: Profile.all[0], steps: 10_000)
@@ -37,7 +49,7 @@ import Testing
     }
 
     /// Swift seeds its hashes anew in every process.
-    @Test(arguments: [("everything", 10_000), ("watches", 4000)])
+    @Test(arguments: [("everything", 10_000), ("watches", 4000), ("restores", 4000)])
     func aSeedGivesTheSameRunInAnotherProcess(_ profile: String, steps: Int) throws {
         let arguments = [
             "--seed", "7", "--profile", profile, "--steps", "\(steps)", "--trace", "--coverage",

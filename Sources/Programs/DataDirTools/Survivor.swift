@@ -4,8 +4,8 @@ import ProtoWire
 package import RaftModel
 import StateMachine
 import StateRecovery
-import Storage
-import StorageIO
+package import Storage
+package import StorageIO
 import V3Store
 
 /// The files of a member whose cluster has lost its quorum, or an archive of that cluster.
@@ -47,8 +47,10 @@ package struct Survivor {
     package var time: Int64? { state.clock.synced.map { $0 &+ state.clock.wallOffset } }
 
     /// - Parameter lineage: chooses among the histories of an archive.
-    package init(_ path: String, wal: String? = nil, of lineage: Lineage? = nil) throws(DumpError) {
-        let storage = PosixStorage()
+    package init(
+        _ path: String, wal: String? = nil, of lineage: Lineage? = nil,
+        storage: some FileStorage = PosixStorage()
+    ) throws(DumpError) {
         let isArchive = Archive.exists(at: path, storage)
         let options = StateSource.Options(lineage: isArchive ? lineage : nil)
         let source = try StateSource.load(path, wal: wal, options, storage, Progress(nil))
@@ -92,9 +94,9 @@ package struct Survivor {
     ///
     /// - Parameter now: Unix nanoseconds, which make the new ids differ from all earlier ones.
     package func replace(
-        _ dataDirectory: String, wal: String?, as own: Member, revisionBump: Int64, now: Int64
+        _ dataDirectory: String, wal: String?, as own: Member, revisionBump: Int64, now: Int64,
+        logOptions: WALOptions = WALOptions(), storage: some FileStorage = PosixStorage()
     ) throws(DumpError) -> String {
-        let storage = PosixStorage()
         let stamp = RestorePoint.seconds(now).filter { $0 != "-" && $0 != ":" }
         let (new, old) = ("\(dataDirectory)/.recovered-\(stamp)", "before-recovery-\(stamp)")
         var restoration = Restoration()
@@ -102,17 +104,20 @@ package struct Survivor {
         (restoration.target, restoration.name) = (new, own.name)
         restoration.initialCluster = own.peerURLs.map { "\(own.name)=\($0)" }.joined(separator: ",")
         (restoration.token, restoration.origin) = ("recovered-\(now)", .recovered)
+        restoration.logOptions = logOptions
         let start = try restoration.start(from: state).raised(by: state.v3.isOn ? revisionBump : 0)
         _ = try restoration.write(start, storage, Progress(nil))
         try DumpError.catching { () throws(StorageError) in
             let (member, kept) = ("\(dataDirectory)/member", "\(dataDirectory)/\(old)")
             var owner = stat()
-            let hasOwner = stat(member, &owner) == 0
+            let hasOwner = storage is PosixStorage && stat(member, &owner) == 0
             try storage.createDirectories(kept)
             try storage.rename(member, to: "\(kept)/member")
             try storage.syncDirectory(kept)
             try storage.syncDirectory(dataDirectory)
-            if let wal { try Self.replaceLog(in: wal, from: "\(new)/member/wal", ".\(old)") }
+            if let wal {
+                try Self.replaceLog(in: wal, from: "\(new)/member/wal", ".\(old)", storage)
+            }
             try storage.rename("\(new)/member", to: member)
             try storage.remove(new)
             try storage.syncDirectory(dataDirectory)
@@ -125,9 +130,8 @@ package struct Survivor {
 
     /// The log may be on another file system, so the old one stays there under a hidden name.
     private static func replaceLog(
-        in wal: String, from new: String, _ hiddenName: String
+        in wal: String, from new: String, _ hiddenName: String, _ storage: some FileStorage
     ) throws(StorageError) {
-        let storage = PosixStorage()
         try storage.createDirectories("\(wal)/\(hiddenName)")
         for name in try storage.list(wal) where !FileSystemNames.contains(name) {
             try storage.rename("\(wal)/\(name)", to: "\(wal)/\(hiddenName)/\(name)")

@@ -20,6 +20,8 @@
 ///        ├─ V3Checker            applies v3 entries to plain models of keys, rights and leases
 ///        └─ KeyHistory           the operations on one key, which must be linearizable
 ///
+/// A `Site` takes the `Simulator`'s place where an operator begins further histories.
+///
 /// The same scenario gives the same run, to the last bit; `Run.fingerprint` shows it. Network,
 /// disks, clients and faults draw from random streams of their own, so a fault that is removed
 /// from the plan does not change the other draws.

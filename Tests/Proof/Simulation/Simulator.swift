@@ -11,7 +11,7 @@ import StorageIO
 ///
 /// `run` takes one event after the other from the queue, and checks what each one leads to before
 /// it takes the next.
-package final class Simulator {
+package final class Simulator: World {
     package let scenario: Scenario
     var conditions: RunConditions
     private var queue = EventQueue<SimulatorEvent>()

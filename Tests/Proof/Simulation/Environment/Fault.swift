@@ -33,6 +33,10 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case clockJump, clockDrift
         // An operator changes the cluster.
         case addMember, removeMember, updateMember, transfer, snapshot
+        // An operator of a `Site` begins another history, or returns to an earlier one.
+        case backup, restore, recover, force, wipe, oldDirectory
+        /// A restore whose result is checked, and never started.
+        case restoreDrill
     }
 
     package var kind: Kind

@@ -116,7 +116,7 @@ extension Simulator {
 
 extension Message {
     /// One line for a trace.
-    fileprivate var summary: String {
+    var summary: String {
         var text = "\(kind) term \(term)"
         if index > 0 || logTerm > 0 { text += " at \(index)/\(logTerm)" }
         if !entries.isEmpty { text += ", \(entries.count) entries" }

@@ -12,7 +12,7 @@ import StorageIO
 
 extension Host {
     static let dataDirectory = "/data"
-    private static let silent = Logger(label: "kvd-sim") { _ in SwiftLogNoOpLogHandler() }
+    static let silent = Logger(label: "kvd-sim") { _ in SwiftLogNoOpLogHandler() }
     static let clusterID = ClusterID(0xc1)
 
     func start() throws(Violation) {
@@ -119,13 +119,7 @@ extension Host {
         startJobs()
     }
 
-    var walOptions: WALOptions {
-        var options = WALOptions()
-        options.segmentBytes = simulator.conditions.segmentBytes
-        options.writesZerosAhead = false
-        options.segmentFilesMax = simulator.conditions.snapshotFilesMax
-        return options
-    }
+    var walOptions: WALOptions { simulator.conditions.walOptions }
 
     private var engineConfiguration: EngineConfiguration {
         var options = EngineConfiguration(

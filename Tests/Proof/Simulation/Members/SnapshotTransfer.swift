@@ -128,7 +128,7 @@ extension Simulator {
 }
 
 extension OpenSnapshot {
-    fileprivate func bytes(_ count: Int, at offset: Int) throws -> [UInt8] {
+    func bytes(_ count: Int, at offset: Int) throws -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         let got = try bytes.withUnsafeMutableBytes { try read(into: $0, at: offset) }
         return Array(bytes[..<got])

@@ -51,6 +51,13 @@ package struct Coverage: Sendable {
         case tokenAccepted, tokenRefused, closedKeysRefused, closedV2Refused
         // The import from etcd 3.
         case importInterrupted, etcdDataAdopted, stoppedBesideEtcd
+        // The archive, and histories.
+        case archiveWritten, archiveGap, archivePruned, archiveInterrupted
+        case restoredBackup, restoredEnd, restoredIndex, restoredRevision, restoredTime
+        case restoredAll, restoredMajority, restoredTwice, revisionRaised
+        case pointRefused, choiceDemanded, toolInterrupted, incompleteDirRefused
+        case clusterRecovered, clusterForced, dirWiped, oldDirReturned
+        case otherHistoryRefused, twinRefused, twinKeptApart, historyRevived
         // Checks.
         case historyChecked, storesCompared, endedInAgreement
     }

@@ -3,6 +3,7 @@ package struct Profile: Sendable {
     /// A workload or a condition that only some profiles have.
     package enum Feature: Sendable {
         case feeds, auth, cancellations, locks, compares, space, ceiling, etcdImport, divergence
+        case histories
     }
 
     package var name: String
@@ -31,7 +32,7 @@ package struct Profile: Sendable {
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
         memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
-        etcdImport, repair,
+        etcdImport, repair, restores,
     ]
 
     static let everything = Profile(
@@ -257,6 +258,24 @@ package struct Profile: Sendable {
         name: "repair", purpose: "a follower's v3 keys change behind its back", members: [3],
         faults: [], network: false, snapshots: false, v3Clients: 2, features: [.divergence],
         requiredEvents: [.storeDiverged, .storeReplaced, .v3WatchEndedByRepair])
+
+    static let restores = Profile(
+        name: "restores", purpose: "an operator restores, recovers, wipes and brings old dirs back",
+        members: [1, 3, 3, 3, 3, 5],
+        faults: [
+            (.backup, 2000), (.restoreDrill, 700), (.restore, 3000), (.recover, 10_000),
+            (.force, 10_000), (.wipe, 12_000), (.oldDirectory, 4000), (.addMember, 3000),
+            (.kill, 4000), (.powerLoss, 4000), (.powerLossAtCall, 2000), (.split, 4000),
+        ],
+        network: true, snapshots: true, features: [.histories],
+        requiredEvents: [
+            .archiveWritten, .archiveGap, .archivePruned, .archiveInterrupted, .restoredBackup,
+            .restoredEnd, .restoredIndex, .restoredRevision, .restoredTime, .restoredAll,
+            .restoredMajority, .restoredTwice, .revisionRaised, .pointRefused, .choiceDemanded,
+            .toolInterrupted, .incompleteDirRefused, .clusterRecovered, .clusterForced, .dirWiped,
+            .oldDirReturned, .otherHistoryRefused, .twinRefused, .historyRevived, .memberInvited,
+            .powerLostInCall, .snapshotInstalled, .writeAcknowledged,
+        ])
 
     static let rot = Profile(
         name: "rot", purpose: "files of one member are damaged while it is down",

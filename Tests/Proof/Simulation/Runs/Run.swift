@@ -1,5 +1,17 @@
 package import Models
 
+/// Carries out a scenario.
+protocol World: AnyObject {
+    var scenario: Scenario { get }
+    var step: UInt64 { get }
+    var now: Int64 { get }
+    var fingerprint: UInt64 { get }
+    var coverage: Coverage { get }
+    var trace: Trace { get }
+
+    func run() throws(Violation)
+}
+
 /// The result of running a scenario once.
 package struct Run: Sendable {
     package var scenario: Scenario
@@ -13,13 +25,16 @@ package struct Run: Sendable {
 
     /// - Parameters notes, messages: how many the trace keeps.
     package init(_ scenario: Scenario, notes: Int = 0, messages: Int = 0) {
-        let simulator = Simulator(scenario, trace: Trace(notes: notes, messages: messages))
+        let trace = Trace(notes: notes, messages: messages)
+        let simulator: any World =
+            scenario.profile.has(.histories)
+            ? Site(scenario, trace: trace) : Simulator(scenario, trace: trace)
         var violation: Violation?
         do throws(Violation) { try simulator.run() } catch { violation = error }
         self.init(simulator, violation)
     }
 
-    private init(_ simulator: Simulator, _ violation: Violation?) {
+    private init(_ simulator: any World, _ violation: Violation?) {
         scenario = simulator.scenario
         self.violation = violation
         (steps, virtualNanoseconds) = (simulator.step, simulator.now)

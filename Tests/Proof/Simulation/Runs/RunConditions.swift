@@ -1,5 +1,6 @@
 package import MemberEngine
 import Platform
+import Storage
 
 /// The properties of network, disks, members and clients during a whole run.
 ///
@@ -67,6 +68,9 @@ package struct RunConditions: Equatable, Sendable {
     /// Until then all members but the first run etcd.
     package var swapMilliseconds = 0
 
+    /// `--wal-archive-retention`; nil keeps all files.
+    package var archiveSeconds: Int?
+
     // Clients.
     /// If not, the keys of v2 stay unused.
     package var hasV2Clients = true
@@ -80,6 +84,13 @@ package struct RunConditions: Equatable, Sendable {
 
     /// The committed entries that a start leaves to the engine.
     var keptTailEntries: UInt64 { electionTicks == 5 ? 20 : 0 }
+
+    var walOptions: WALOptions {
+        var options = WALOptions()
+        (options.segmentBytes, options.segmentFilesMax) = (segmentBytes, snapshotFilesMax)
+        options.writesZerosAhead = false
+        return options
+    }
 
     var v3Duties: V3DutySettings {
         var duties = V3DutySettings()
@@ -160,6 +171,9 @@ package struct RunConditions: Equatable, Sendable {
         case .etcdImport:
             isRestored = random.chance(percent: 25)
             swapMilliseconds = members > 1 ? random.pick([0, 0, 4000]) : 0
+        case .histories:
+            archiveSeconds = random.pick([nil, 4, 15])
+            (segmentBytes, delayMax) = (16 << 10, min(delayMax, 30_000))
         case .divergence: verifyEntries = random.pick([100, 1 << 30])
         }
     }
