@@ -1,0 +1,17 @@
+import Cluster
+import MemberEngine
+import StateMachine
+import Testing
+
+@Suite struct ArchiveStartTests {
+    /// A member serves before the first SYNC is applied.
+    @Test func anArchiveWaitsForTheNameOfItsHistory() {
+        let cluster = EngineCluster(size: 1)
+        var hasServedUnnamed = false
+        for _ in 0..<100 where !cluster[0].isCurrent {
+            if cluster[0].standing == .caughtUp, cluster[0].isHealthy { hasServedUnnamed = true }
+            if !cluster.step() { cluster.members[0].tick() }
+        }
+        #expect(hasServedUnnamed && cluster[0].isCurrent && cluster[0].state.history.name != nil)
+    }
+}
