@@ -52,7 +52,8 @@ import Testing
         #expect(storage.contents(of: helped.file.path) == expected)
 
         // The snapshot becomes urgent before the fourth piece of the idle thread.
-        let (caller, urgency, asked) = (pthread_self(), SnapshotUrgency(), Atomic(0))
+        let (caller, urgency) = (pthread_self(), SnapshotUrgency())
+        let asked = Atomic(0)
         let both = try save(urgency).run(firstOn: idle, upTo: .seconds(600)) {
             if pthread_self() != caller, asked.add(1, ordering: .relaxed).newValue == 4 {
                 urgency.report(debt: 1)
