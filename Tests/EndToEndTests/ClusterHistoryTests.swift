@@ -108,6 +108,11 @@ import Testing
         for n in 0..<2 { try restore(n) }
         try cluster.startAll()
         try expectThirdIsKeptOut("different states", keys: ["/abandoned", "/early", "/new"])
+
+        cluster.killNine(2)
+        try wipe(2)
+        try cluster.start(2, .existing(cluster.setups))
+        #expect(try keys(of: 2) == ["/abandoned", "/early", "/new"])
     }
 
     @Test(.long) func aClusterThatBeginsAgainLeavesTheLastOldDirWhole() throws {

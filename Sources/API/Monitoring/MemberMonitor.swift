@@ -135,8 +135,13 @@ package final class MemberMonitor {
     }
 
     private func checkForProblems() {
-        let found = ProblemFinder(engine: engine, connections: connections).problems()
+        var found = ProblemFinder(engine: engine, connections: connections).problems()
         var reported = reporter?.problems() ?? []
+        // A member of another history runs, although this one's log says that it has not started.
+        for id in engine.membership.ids
+        where reported.contains(where: { $0.name == "history \(id)" }) {
+            found.removeAll { $0.name == "not-started \(id)" }
+        }
         let quota = growth.problem(
             engine.state.v3.view, quota: engine.configuration.v3.quotaBytes,
             now: MachineClock.monotonicNanoseconds)

@@ -59,6 +59,8 @@ extension Recovery {
         // The v2 store of etcd's tool has only the members, with indices that can differ.
         let isEtcds = restored.snapshot.format == .etcd
         history.startHash = isEtcds ? state.v3.view.contentHash : state.contentHash
+        // That tool begins a log of its own, and drops the source's index.
+        if isEtcds { history.fork.index = 0 }
         (history.founders, history.isByOtherTool) = (state.membership.ids, true)
         return history
     }

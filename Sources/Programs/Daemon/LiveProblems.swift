@@ -126,7 +126,8 @@ struct LiveProblems {
         }
         for (id, name, statistics) in others {
             if let conflict = conflicts.first(where: { $0.peer == id }) {
-                found.append(Problem("history \(id)", "\(conflict)", help: conflict.help))
+                let text = conflict.text(of: "this member", peer: name)
+                found.append(Problem("history \(id)", text, help: conflict.help))
             } else if statistics.isMissing(for: .seconds(1)) {
                 found.append(
                     Problem(

@@ -65,6 +65,8 @@ import Testing
             #expect(!agree(old, settled(1, named(later, 2), tags: [1: 11, 2: 12])))
             #expect(!agree(old, settled(1, named(later, 2), tags: [1: 11, 3: 13])))
         }
+        // An earlier release has restored the other two, which were upgraded since.
+        #expect(!agree(old, settled(1, named(.inherited, 2), tags: [2: 0])))
     }
 
     @Test func anUpgradedMemberStaysInItsHistory() {

@@ -141,8 +141,10 @@ extension ClusterHistory: CustomStringConvertible {
         case .new: return "a new cluster"
         case .restored, .recovered, .forced:
             let source = fork.parent.map { " from \($0)" } ?? ""
-            let revision = fork.revision > 1 ? ", revision \(fork.revision)" : ""
-            return "\(origin)\(source) at index \(fork.index)\(revision)"
+            var point = fork.index > 0 ? ["index \(fork.index)"] : []
+            if fork.revision > 1 { point.append("revision \(fork.revision)") }
+            return "\(origin)\(source)\(point.isEmpty ? "" : " at ")"
+                + point.joined(separator: ", ")
         }
     }
 }

@@ -48,6 +48,7 @@ package struct HistoryClaim: Equatable, Sendable {
             stage = .settled
             record(started.id)
         }
+        for learner in membership.learners { record(learner.id) }
         for id in tags.keys where id != member && membership.removed.contains(id) { tags[id] = nil }
     }
 }
@@ -60,7 +61,17 @@ extension HistoryClaim {
         if stage == .joining || other.stage == .joining { return true }
         if let name = history.name, let otherName = other.history.name { return name == otherName }
         if knowsAnotherDir(than: other) || other.knowsAnotherDir(than: self) { return false }
-        return history.beginsLike(other.history) || continues(other) || other.continues(self)
+        guard history.beginsLike(other.history) else {
+            return continues(other) || other.continues(self)
+        }
+        return !hasNeverSeen(other) && !other.hasNeverSeen(self)
+    }
+
+    /// All inherited histories begin alike, also one that an earlier kvd has restored from another.
+    /// A member that has run with others, but never in this history, is of that other one.
+    private func hasNeverSeen(_ other: HistoryClaim) -> Bool {
+        history.origin == .inherited && history.name != nil && other.tags.count > 1
+            && tags[other.member] == nil
     }
 
     private func knowsAnotherDir(than other: HistoryClaim) -> Bool {

@@ -13,9 +13,11 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// It names both members, because the log of each shows it.
-    package var description: String {
+    package var description: String { text(of: "member \(member)", peer: "\(peer)") }
+
+    package func text(of subject: String, peer name: String) -> String {
         let theirs = other.map { "has \($0)" } ?? "runs etcd or an earlier kvd, and tells none"
-        return "history mismatch: member \(member) has \(own), but member \(peer) \(theirs)\(cause)"
+        return "history mismatch: \(subject) has \(own), but member \(name) \(theirs)\(cause)"
     }
 
     private var cause: String {
@@ -32,11 +34,11 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
     }
 
     package var help: String {
-        let upgrade = other == nil ? ", and give it this version of kvd" : ""
+        let upgrade = other == nil ? " It also needs this version of kvd." : ""
         return """
-            stop the member whose data you do not want, move its data dir aside\(upgrade). If it \
-            has never run in the wanted history, restore it as the others were. Otherwise remove \
-            it and add it again, or restore all members
+            stop the member whose data you do not want, and move its data dir aside.\(upgrade) If \
+            it has never run in the wanted history, start it with --initial-cluster-state \
+            existing. Otherwise remove it and add it again, or restore all members from one backup
             """
     }
 }
