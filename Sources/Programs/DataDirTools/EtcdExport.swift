@@ -1,8 +1,10 @@
+import Cluster
 import EtcdFiles
 import V2Store
 import V3Model
 import RaftModel
 import StateMachine
+import StateRecovery
 package import Storage
 package import StorageIO
 
@@ -10,6 +12,7 @@ package import StorageIO
 ///
 ///     member/snap/<term>-<index>.snap     the store at the end of the committed log
 ///     member/wal/0…0-0…0.wal              ids, that snapshot, the entries after it, term and vote
+///     member/history                      for a kvd that takes the dir over again
 ///
 /// The export includes entries that are not known to be committed, because they may have been
 /// acknowledged. It includes term and vote, so that the member does not vote twice.
@@ -39,6 +42,7 @@ package struct EtcdExport {
         let snapshot = EtcdSnapshot.encode(image, wallOffset: source.state.clock.wallOffset)
         let name = SnapshotName(term: image.term, index: image.index, format: .etcd)
         try makeDirectories(storage)
+        if metadata == nil { try copyHistory(of: source, storage) }
         // The log comes last, because etcd takes a dir without a log for empty.
         try write(snapshot, to: "\(target)/member/snap", "\(name)", storage)
         try write(
@@ -50,6 +54,21 @@ package struct EtcdExport {
                 + "\(image.term)), \(source.tail.count) entries behind it, \(image.nodeCount) nodes"
         )
         return true
+    }
+
+    /// etcd's snapshot has no history, and the member's peers would refuse it without one.
+    private func copyHistory(of source: StateSource, _ storage: some FileStorage) throws(DumpError)
+    {
+        let member = try? MemberFiles.find(directory, wal: walDirectory, storage: storage)
+            .memberPath
+        var claim =
+            member.flatMap { try? HistoryFile(in: $0, storage: storage).read() }
+            ?? HistoryClaim(of: source.metadata.memberID, .settled, in: .inherited)
+        claim.history.learn(source.state.history)
+        guard claim.history != .inherited else { return }
+        try DumpError.catching { [claim] () throws(StorageError) in
+            try HistoryFile(in: "\(target)/member", storage: storage).save(claim)
+        }
     }
 
     private func checkNoV3(in source: StateSource) throws(DumpError) {

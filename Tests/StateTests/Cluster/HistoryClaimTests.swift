@@ -88,6 +88,11 @@ import Testing
         #expect(admitted(to: restored(), isKvd: false) == [4])
         #expect(admitted(to: restored(isByOtherTool: true), isKvd: true) == [4])
         #expect(admitted(to: restored(isByOtherTool: true), isKvd: false) == [3, 4, 5])
+
+        var knowing = settled(1, restored(), tags: [1: 11, 3: 13])
+        #expect(knowing.admits(nameless: MemberID(3), isKvd: false, in: membership))
+        knowing.history.fork.parent = nil
+        #expect(!knowing.admits(nameless: MemberID(3), isKvd: false, in: membership))
     }
 
     @Test func theFirstNameStaysUntilAClusterIsForced() {

@@ -99,6 +99,8 @@ extension HistoryClaim {
     package func admits(nameless peer: MemberID, isKvd: Bool, in membership: Membership) -> Bool {
         // An etcd can run a dir that etcd's tool has restored.
         guard history.founders.count > 1, isKvd || !history.isByOtherTool else { return true }
+        // All members of a named source told their history, so this one has gone back since.
+        if history.fork.parent != nil, tags[peer] != nil { return true }
         let isAdded = membership.enrolled(peer) != nil || membership.enrolled(member) == nil
         return isAdded && !history.founders.contains(peer)
     }
