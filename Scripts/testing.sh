@@ -127,14 +127,15 @@ prepare_tests() {
 #     build    its dependencies: all processors busy │ kvd's modules, one after the other │
 #     groups   parts, simulation                           │ servers, sockets               │ those of kvd itself
 #
-# The build and the first two groups share the processors at a low priority. The next two mostly wait, and
-# have time limits, so they go before the build.
+# The build and the simulation share the processors at a low priority. The other groups have a user's time
+# limits, so they go before the build.
 run_groups_with_release() {
     local folder=$root/.build/tested build usual=("${conditions[@]}")
     (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
     build=$!
+    run_quick_then_long parts
     conditions=("${usual[@]}" nice -n 10)
-    run_quick_then_long "${all_groups[@]:0:2}"
+    run_quick_then_long simulation
     conditions=("${usual[@]}")
     run_quick_then_long "${all_groups[@]:2:2}"
     wait "$build"
