@@ -8,7 +8,7 @@ internal import NIOPosix
 package struct PortProbe: Sendable {
     package enum Finding: Equatable, Sendable {
         case listening
-        /// The host says that no process has the port.
+        /// The host says that no process has the port, or hangs up unasked.
         case closed
         /// The host does not respond: it is down, or cut off.
         case silent
@@ -27,10 +27,17 @@ package struct PortProbe: Sendable {
         let dialer = Dialer(
             eventLoop: eventLoop ?? MultiThreadedEventLoopGroup.singleton.next(),
             security: TransportSecurity(), silenceMax: limit)
-        result = dialer.open(url, timeout: limit).map { channel in
-            channel.close(promise: nil)
-            return Finding.listening
-        }.recover { Self.finding(after: $0, at: url) }
+        result = dialer.open(url, timeout: limit).flatMap(Self.watch)
+            .recover { Self.finding(after: $0, at: url) }
+    }
+
+    /// A server waits for a request. A forwarder with no process behind it, such as Docker's, hangs
+    /// up by itself.
+    @Sendable private static func watch(_ channel: any Channel) -> EventLoopFuture<Finding> {
+        channel.eventLoop.scheduleTask(in: .seconds(1)) {
+            defer { channel.close(promise: nil) }
+            return channel.isActive ? Finding.listening : .closed
+        }.futureResult
     }
 
     private static func finding(after error: any Error, at url: EndpointURL) -> Finding {
