@@ -107,7 +107,7 @@ import Testing
         killAll()
         for n in 0..<2 { try restore(n) }
         try cluster.startAll()
-        try expectThirdIsKeptOut("different states", keys: ["/abandoned", "/early", "/new"])
+        try expectThirdIsKeptOut("different points", keys: ["/abandoned", "/early", "/new"])
 
         cluster.killNine(2)
         try wipe(2)

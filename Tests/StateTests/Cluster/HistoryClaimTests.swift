@@ -45,6 +45,10 @@ import Testing
         #expect(agree(late, settled(1, named(restored(), 2), tags: [1: 11, 2: 12])))
         #expect(agree(late, settled(1, named(restored(), 2), tags: [1: 11, 3: 13])))
         #expect(!agree(late, fresh(1, restored(hash: 8), tag: 11)))
+        // A later backup of an idle cluster has the same keys.
+        var later = restored()
+        later.fork.index += 20
+        #expect(!agree(late, fresh(1, later, tag: 11)))
     }
 
     @Test(arguments: [0, 2] as [UInt64])

@@ -79,10 +79,11 @@ package struct ClusterHistory: Equatable, Sendable {
         return child
     }
 
-    /// Whether members of the two can be about to get the same name.
+    /// Whether members of the two can be about to get the same name. Equal keys are not enough:
+    /// a log that begins later would win an election without the others' writes.
     package func beginsLike(_ other: ClusterHistory) -> Bool {
-        origin == other.origin && startHash == other.startHash
-            && (origin != .forced || fork == other.fork)
+        origin == other.origin && startHash == other.startHash && fork.index == other.fork.index
+            && (fork.parent ?? other.fork.parent) == (other.fork.parent ?? fork.parent)
     }
 
     /// Takes what the log, a snapshot or a peer says about this member's history. The first name

@@ -25,8 +25,10 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
             return ""
         }
         switch own.origin {
-        case .restored where own.startHash != other.startHash:
-            return ". They were restored to different states"
+        case .restored where own.isByOtherTool != other.isByOtherTool:
+            return ". They were restored by different tools"
+        case .restored where !own.beginsLike(other):
+            return ". They were restored to different points"
         case .restored: return ". They are of two restores of that point"
         case .new: return ". The cluster was started twice with empty data dirs"
         default: return ""
@@ -38,7 +40,8 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
         return """
             stop the member whose data you do not want, and move its data dir aside.\(upgrade) If \
             it has never run in the wanted history, start it with --initial-cluster-state \
-            existing. Otherwise remove it and add it again, or restore all members from one backup
+            existing. Otherwise remove it and add it again, or restore all members from one backup \
+            with one tool
             """
     }
 }
