@@ -57,6 +57,16 @@ import V3Store
         #expect(try site.storage.list(site.path).count == (token == "test" ? 2 : 1))
     }
 
+    @Test func theOriginalOfACopyThatRanBesideItStays() throws {
+        let original = try ArchivingMember(site, name: 1).run(1...1)
+        let copy = try pruning(ArchivingMember(site, name: 1)).run(1...1, archives: false)
+        try copy.run(2...2, value: "b")
+        let folder = try original.run(2...4).folder.path
+        original.stop()
+        try copy.run(3...35, value: "b")
+        #expect(try site.state(.end, in: folder).contentHash == original.state.contentHash)
+    }
+
     @Test func aRunningMembersFolderStays() throws {
         let idle = try ArchivingMember(site, name: 1).run(1...4)
         try pruning(ArchivingMember(site, name: 1)).run(1...1, archives: false).run(2...20)

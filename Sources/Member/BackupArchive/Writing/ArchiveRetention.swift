@@ -64,9 +64,10 @@ struct ArchiveRetention<IO: FileStorage> {
     private func replaced(
         by own: FolderContents<IO>, in line: ArchivedHistory<IO>, _ tree: HistoryTree<IO>
     ) -> [FolderContents<IO>] {
+        // A name is no proof, because a copy of a data dir has it, too.
         var found = line.folders.filter {
             $0.folder.name != own.folder.name && $0.end.index <= own.end.index
-                && ($0.history.name != nil || $0.kinship(with: own) == .proven)
+                && $0.kinship(with: own) == .proven
         }
         var child = line
         for parent in tree.ancestors(of: line) {
