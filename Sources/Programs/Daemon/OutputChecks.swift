@@ -77,6 +77,11 @@ struct OutputChecks {
                 advice: "Start one, and pass the names as arguments: "
                     + #"sh -c 'install -D -m 600 "$1" "/mnt/kvd/$2"' sh %p %f"#)
         }
+        if text.contains("%p"), !text.contains("%f") {
+            findings.warn(
+                "\(flag) has no %f. If the copy drops the folders, it mixes the files of members "
+                    + "and histories, and a restore may refuse it")
+        }
         guard !command.isInstalled else { return }
         object(
             "\(flag) names \(command.words[0].quotedAsGo), which is no program here",

@@ -151,7 +151,7 @@ package struct LogSearch {
     }
 
     /// Returns the absolute path without links, or `path` if it does not exist.
-    private static func resolved(_ path: String) -> String {
+    static func resolved(_ path: String) -> String {
         guard let real = realpath(path, nil) else { return path }
         defer { free(real) }
         return String(cString: real)

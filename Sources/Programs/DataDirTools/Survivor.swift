@@ -36,6 +36,8 @@ package struct Survivor {
     package let doubtfulWrites: [String]
     /// The greatest revision of any history in an archive; 0 for a data dir.
     package private(set) var revisionSeen: Int64 = 0
+    /// An archive's histories that have left this one, for an operator.
+    package private(set) var successors: [String] = []
     /// After the last entry of the log.
     private let state: MemberState
 
@@ -65,8 +67,12 @@ package struct Survivor {
         doubtfulWrites = source.tail.compactMap(Self.describe)
         guard !isArchive else {
             isWhole = false
-            revisionSeen = try ArchiveSource.whole(path, storage).histories.revisionMax { _ in true
-            }
+            let whole = try ArchiveSource.whole(path, storage)
+            revisionSeen = whole.histories.revisionMax { _ in true }
+            // An operator who names one folder has chosen its history.
+            guard whole.path == path else { return }
+            let own = Lineage(cluster: cluster, history: history)
+            successors = whole.histories.successors(of: own).map(\.summary)
             return
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)

@@ -81,6 +81,42 @@ import V3Store
         #expect(site.refusal(.index(15)).contains(several))
     }
 
+    @Test(arguments: [0, 1000] as [Int64])
+    func aPointInAGapOfTheChildIsNotTheParents(bump: Int64) throws {
+        let parent = try ArchivingMember(site, name: 1)
+        try parent.switchV3On()
+        try parent.run(1...6)
+        let restored = try site.restore(.index(7)) { $0.revisionBump = bump }
+        try ArchivingMember(site, name: 2, from: restored)
+            .run(11...14, value: "b", archives: false).run(15...15)
+        #expect(site.refusal(.index(12)).contains(several))
+        #expect(site.refusal(.revision(8)).contains(bump == 0 ? several : "restored 11"))
+    }
+
+    @Test func aCopyWithoutFoldersIsRefusedOnceItMixesHistories() throws {
+        try site.storage.createDirectories("/flat")
+        func copy(_ folder: ArchiveFolder<SimulatedStorage>) throws {
+            for file in try folder.files() {
+                let bytes = try site.storage.open(folder.path(of: file), for: .reading).readAll()
+                try site.storage.open("/flat/\(file)", for: .creating).write(bytes, at: 0)
+            }
+        }
+        let parent = try ArchivingMember(site, name: 1).run(1...6)
+        try copy(parent.folder)
+        #expect(try site.state(.end, in: "/flat").contentHash == parent.state.contentHash)
+        try copy(child(2, at: .index(9)).run(11...12, value: "b").folder)
+        #expect(site.refusal(.end, in: "/flat").contains(several))
+    }
+
+    @Test func aRecoveryLearnsOfALaterHistory() throws {
+        let parent = try ArchivingMember(site, name: 1).run(1...3)
+        try child(2, at: .end).run(11...12, value: "b")
+        let counts = try [site.path, parent.folder.path].map {
+            try Survivor($0, of: parent.lineage, storage: site.storage).successors.count
+        }
+        #expect(counts == [1, 0])
+    }
+
     @Test(arguments: [false, true])
     func aSiblingOrAParentThatGoesOnNeedsAChoice(isSibling: Bool) throws {
         let parent = try ArchivingMember(site, name: 1).run(1...3)

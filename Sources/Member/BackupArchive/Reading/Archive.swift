@@ -56,6 +56,8 @@ package struct Archive<IO: FileStorage> {
         for folder in try ArchiveFolder.all(in: path, storage) + [itself] {
             if let found = try FolderContents(folder, loadsSnapshot: true) { folders.append(found) }
         }
+        // The files of a member's own folder are of one history.
+        if Self.root(of: path) == path { try itself.checkHasOneHistory() }
         (self.path, histories) = (path, HistoryTree(folders))
     }
 

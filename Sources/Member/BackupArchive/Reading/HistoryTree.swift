@@ -66,6 +66,14 @@ package struct HistoryTree<IO: FileStorage> {
         all.filter { parent(of: $0) === history }
     }
 
+    /// Returns the histories that have left this cluster's.
+    package func successors(of lineage: Lineage) -> [ArchivedHistory<IO>] {
+        all.filter { child in
+            if let name = lineage.history.name, child.history.fork.parent == name { return true }
+            return parent(of: child)?.lineage.mayBe(lineage) ?? false
+        }
+    }
+
     func isSuperseded(_ history: ArchivedHistory<IO>) -> Bool {
         children(of: history).contains { history.end.time <= $0.beganAt }
     }
@@ -90,7 +98,10 @@ package struct HistoryTree<IO: FileStorage> {
         guard found.count == 1, let only = found.first else { return found }
         let reachedAt = if case .time(let time) = target { time } else { only.end.time }
         // The operator may mean a history whose archive lacks the point.
-        return found
+        let descendants = all.filter { later in
+            later.hasPassed(target) && ancestors(of: later).contains { $0 === only }
+        }
+        return found + descendants
             + heads.filter { head in
                 let isLater = head.cluster == only.cluster && head.beganAt > reachedAt
                 return head !== only && !isLater && !ancestors(of: head).contains { $0 === only }
@@ -99,6 +110,21 @@ package struct HistoryTree<IO: FileStorage> {
 }
 
 extension ArchivedHistory {
+    /// Whether this history had a state of its own at the target, archived or not.
+    fileprivate func hasPassed(_ target: RestorePoint) -> Bool {
+        let (fork, first) = (history.fork, folders[0].files[0].end)
+        guard !end.precedes(target) else { return false }
+        switch target {
+        case .index(let index): return index > fork.index
+        case .revision(let revision):
+            // An entry makes at most one revision, so a raise has skipped the lower ones.
+            let made = min(first.revision, first.index - min(first.index, fork.index))
+            return revision > max(fork.revision, first.revision - made)
+        case .time(let time): return time >= beganAt
+        case .storeIndex, .end: return false
+        }
+    }
+
     /// Whether this history can have had the fork's revision at the fork's index.
     fileprivate func passes(_ fork: ClusterHistory.Fork) -> Bool {
         let points = folders.flatMap(\.files).map(\.end)

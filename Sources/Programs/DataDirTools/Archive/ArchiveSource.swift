@@ -16,7 +16,10 @@ struct ArchiveSource<IO: FileStorage> {
 
     /// Returns the archive at `path`, or the one that `path` is a folder of.
     static func whole(_ path: String, _ storage: IO) throws(DumpError) -> Archive<IO> {
-        if let root = try? Archive(Archive<IO>.root(of: path), storage) { return root }
+        // A path such as `.`, or a link, does not show that it is a folder.
+        let real = LogSearch.resolved(path)
+        let parent = Archive<IO>.root(of: real)
+        if parent != real, let root = try? Archive(parent, storage) { return root }
         return try Self(path, storage).archive
     }
 

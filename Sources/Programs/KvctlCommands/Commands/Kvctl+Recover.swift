@@ -65,13 +65,7 @@ extension Kvctl {
                 let other = try Survivor(
                     path, of: Lineage(cluster: own.cluster, history: own.history))
                 revisionSeen = max(revisionSeen, other.revisionSeen)
-                guard other.cluster == own.cluster else {
-                    throw CommandError(
-                        "\(path) is of cluster \(other.cluster), not \(own.cluster).")
-                }
-                if KVClient.Status.History(other.history).differs(from: .init(own.history)) {
-                    throw CommandError("\(path) is of \(other.history), not \(own.history).")
-                }
+                try checkHistory(of: other, is: own)
                 rows.append(SurvivorRow(other))
                 if other.end > best.end { best = other }
             }
@@ -106,6 +100,21 @@ extension Kvctl {
                 now: Console.unixNanoseconds)
             let steps = report.nextSteps(from: member, access: connection.accessWords)
             Console.print("The old files are in \(kept).\n\n\(steps)")
+        }
+
+        private func checkHistory(of other: Survivor, is own: Survivor) throws {
+            let path = other.path
+            guard other.cluster == own.cluster else {
+                throw CommandError("\(path) is of cluster \(other.cluster), not \(own.cluster).")
+            }
+            if KVClient.Status.History(other.history).differs(from: .init(own.history)) {
+                throw CommandError("\(path) is of \(other.history), not \(own.history).")
+            }
+            guard let later = other.successors.last else { return }
+            throw CommandError(
+                "the cluster of \(dataDir) was restored or recovered since, and \(path) has the "
+                    + "later \(later). To keep its writes, use kvd-dump restore --archive. To drop "
+                    + "them, name a folder of \(own.history) in place of the archive.")
         }
 
         private func lock() throws -> DataDirectoryReservation<PosixStorage> {
