@@ -202,6 +202,30 @@ import Testing
             "3\n4\n")
     }
 
+    @Test func v2IsExactOrRefused() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        try kvctl.expect(
+            """
+            kvctl mkdir /t --ttl 900; kvctl set /t/lock 1; kvctl set /r 1 --ttl 900
+            kvctl set /o/k 1
+            """, "")
+        let undo = "kvctl undo --api 2 --to \(try number("/o/k", kvctl, 2)) --prune -y >said"
+        try kvctl.expect("kvctl set /o/k 2; \(undo) ./o/. && kvctl get /o/k", "1\n")
+
+        _ = try cluster.client(0).request("PUT", "/v2/keys/r?refresh=true&ttl=500&prevExist=true")
+        try kvctl.expect("\(undo) /r", "", status: 1, errors: "it was refreshed")
+
+        try kvctl.expect("kvctl rm -r /t", "")
+        for source in ["", "--from \(cluster.setups[0].dataDirectory)"] {
+            try kvctl.expect("\(undo) /t/lock \(source)", "", status: 1, errors: "had a TTL")
+        }
+        try kvctl.expect(
+            """
+            kvctl set --api 3 k 1; ETCDCTL_API=3 etcdctl snapshot save s.db >said 2>&1
+            kvctl undo --api 2 /o --from s.db --prune -y
+            """, "", status: 1, errors: "has no v2 keys")
+    }
+
     @Test func aTimeWithoutAZoneIsLocalAndNeverAmbiguous() throws {
         let kvctl = try KvctlSession(KvdCluster(size: 1))
         let undo = "TZ=CET-1CEST,M3.5.0,M10.5.0/3 kvctl undo /a --api 3 --from none --to"

@@ -1,3 +1,4 @@
+import EtcdFiles
 import StateMachine
 package import StorageIO
 import V2Store
@@ -29,6 +30,10 @@ package struct PastKeys: Sendable {
     package var keys: [[UInt8]: KeyVersion]
     /// The revision of v3, or the index of v2.
     package var number: UInt64
+    /// The directories of v2 that had a TTL, and are not among `keys`.
+    package var expiringDirectories: Set<[UInt8]> = []
+    /// The keys of v2 whose TTL at that point is unknown, because a refresh has replaced it.
+    package var refreshed: Set<[UInt8]> = []
     /// Sentences for the operator.
     package var notes: [String] = []
 
@@ -45,6 +50,11 @@ package struct PastKeys: Sendable {
             guard case .revision = point else {
                 throw .usage("\(path) is a backup of one moment. Leave --to out.")
             }
+        }
+        guard isV3 || !DatabaseContents.recognizes(path, storage: storage) else {
+            throw DumpError(
+                "\(path) is in the format of etcd 3, which has no v2 keys. Give a data dir, the "
+                    + "archive or a file of kvctl backup.")
         }
         var restoration = Restoration()
         (restoration.source, restoration.walDirectory, restoration.restorePoint) = (
@@ -72,7 +82,11 @@ package struct PastKeys: Sendable {
         var paths = NodePaths(state.v2Store.image)
         while let (path, node) = paths.next() {
             let key = Array(path.dropFirst(2))
-            guard path.starts(with: "/1/".utf8), isWanted(key) else { continue }
+            guard path.starts(with: "/1/".utf8) else { continue }
+            guard isWanted(key) else {
+                if node.isDirectory, node.expiration != 0 { expiringDirectories.insert(key) }
+                continue
+            }
             let end = TimeToLive.shifted(node.expiration, by: state.clock.wallOffset)
             keys[key] = KeyVersion(
                 value: node.isDirectory ? nil : node.withValue { Array($0) },

@@ -147,6 +147,10 @@ extension Kvctl {
                 past: past, present: present, ended: try await target.ended(among: past),
                 prunes: prune, revives: revive != nil)
             try show(plan, "\(clock.unit) \(past.number)")
+            for miss in plan.unknown.prefix(Self.shownStepsMax) {
+                Console.note("kvctl: \(miss.text)")
+            }
+            if plan.writes.isEmpty, !plan.unknown.isEmpty { throw Exit(1) }
             if plan.writes.isEmpty { return Console.note("kvctl: \(scope)") }
             for text in plan.obstacles.prefix(Self.shownStepsMax) { Console.note("kvctl: \(text)") }
             guard plan.obstacles.isEmpty else { throw CommandError("nothing is changed.") }
@@ -156,7 +160,7 @@ extension Kvctl {
             let missed = try await target.write(plan.writes, ttl: revive)
             say("Changed \(plan.writes.count - missed.count) of \(plan.writes.count).")
             for miss in missed { Console.note("kvctl: \(miss.text)") }
-            if !missed.isEmpty { throw Exit(1) }
+            if !missed.isEmpty || !plan.unknown.isEmpty { throw Exit(1) }
         }
 
         private func target(_ client: KVClient) throws -> any UndoTarget {
@@ -287,7 +291,8 @@ extension Kvctl {
             ]
             let counts = meanings.filter { plan.count($0.0) > 0 }
                 .map { "\(plan.count($0.0)) \($0.1)" }.joined(separator: ", ")
-            say("Back to \(point): \(counts.isEmpty ? "nothing differs" : counts).")
+            let none = plan.unknown.isEmpty ? "nothing differs" : "only TTLs differ"
+            say("Back to \(point): \(counts.isEmpty ? none : counts).")
         }
     }
 }

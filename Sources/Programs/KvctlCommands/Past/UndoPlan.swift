@@ -61,6 +61,8 @@ struct UndoPlan {
     let steps: [Step]
     /// The reasons why the writes would not give the earlier state, each with its fix.
     let obstacles: [String]
+    /// The keys that differ only by a TTL that is unknown.
+    let unknown: [Miss]
 
     init(past: PastKeys, present: PastKeys, ended: Set<[UInt8]>, prunes: Bool, revives: Bool) {
         var steps: [Step] = []
@@ -82,6 +84,9 @@ struct UndoPlan {
             steps.append(Step(action: prunes ? .remove : .keep, key: key, old: nil, present: now))
         }
         self.steps = steps.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        unknown = past.refreshed.subtracting(steps.map(\.key))
+            .sorted { $0.lexicographicallyPrecedes($1) }
+            .map { Miss(key: $0, refusal: "it was refreshed, and only --from has its old TTL.") }
         obstacles = self.steps.filter(\.action.writes).compactMap { step in
             let key = ByteString(step.key)
             if occupied.contains(step.key) {

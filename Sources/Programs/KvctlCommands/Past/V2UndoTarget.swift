@@ -12,7 +12,9 @@ struct V2UndoTarget: UndoTarget {
 
     init(_ client: KVClient, directory: String) {
         self.client = client
-        path = directory.utf8.split(separator: ByteString.slash).flatMap { [ByteString.slash] + $0 }
+        // The server names the keys without `.` and `..`.
+        path = PercentEncoding.canonicalPath(Array("/\(directory)".utf8))
+            .split(separator: ByteString.slash).flatMap { [ByteString.slash] + $0 }
     }
 
     private var directory: String { path.isEmpty ? "/" : ByteString(path).description }
@@ -84,7 +86,11 @@ struct V2UndoTarget: UndoTarget {
         where keys[parent] == nil && present.keys[parent]?.value != nil {
             keys[parent] = KeyVersion(value: nil, modified: 0)
         }
-        return PastKeys(keys: keys.filter { covers($0.key) }, number: number)
+        var past = PastKeys(keys: keys.filter { covers($0.key) }, number: number)
+        past.expiringDirectories = Set(keys.filter { !covers($0) && $1.expiration != nil }.keys)
+        // A refresh raises a key's index, and watches get no change for it.
+        past.refreshed = Set(past.keys.filter { $0.value.modified > number }.keys)
+        return past
     }
 
     private func history(from first: UInt64, through last: UInt64) async throws -> [KeysResponse] {
@@ -99,11 +105,26 @@ struct V2UndoTarget: UndoTarget {
 
     /// A key also ends with a directory that it is in.
     func ended(among keys: PastKeys) async throws -> Set<[UInt8]> {
+        try await checkOuterDirectories(of: keys)
         let now = Console.unixNanoseconds
         func hasEnded(_ key: ByteString) -> Bool {
             keys.keys[key.bytes]?.expiration ?? .max <= now || key.parent.map(hasEnded) == true
         }
         return Set(keys.keys.keys.filter { hasEnded(ByteString($0)) })
+    }
+
+    /// A write would make such a directory again without its TTL, and its keys would stay for good.
+    private func checkOuterDirectories(of past: PastKeys) async throws {
+        for parent in ByteString(path).parents.reversed()
+        where past.expiringDirectories.contains(parent) {
+            let name = String(decoding: parent, as: UTF8.self)
+            guard try await client.treeOrNothing(name, isRecursive: false).0 == nil else {
+                continue
+            }
+            throw CommandError(
+                "\(directory) was in \(ByteString(parent)), which had a TTL and is gone. Undo that "
+                    + "directory instead.")
+        }
     }
 
     func write(_ writes: [UndoPlan.Step], ttl: Int64?) async throws -> [UndoPlan.Miss] {
