@@ -136,8 +136,16 @@ import Testing
         #expect(try name != parent && cluster.history(of: 0)["parent"] as? String == parent)
         try cluster.restart(0)
         #expect(try cluster.historyName(of: 0) == name)
+        try cluster.restart(0, adding: ["--force-new-cluster"])
         try cluster.start(1)
         try cluster.members[1]?.waitForLog("removed from the cluster")
+
+        // Restored members have the removed ids, but are of no ancestor.
+        killAll()
+        for n in 1..<3 { try restore(n) }
+        try cluster.startAll()
+        for n in 1..<3 { try cluster.members[n]?.waitForLog("history mismatch") }
+        #expect(try keys(of: 1) == ["/early"])
     }
 
     @Test(.long) func aDamagedNoteCostsNoMember() throws {

@@ -41,7 +41,7 @@ extension Recovery {
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? base.term
-        forkHistory(after: commit, directory, options)
+        forkHistory(after: commit, removesMembers: !added.isEmpty, directory, options)
         try stopWaitingForPeers(in: directory, logger)
     }
 

@@ -67,11 +67,13 @@ extension Recovery {
 
     /// Begins the history of a forced cluster, which keeps the entries up to `index`.
     mutating func forkHistory(
-        after index: UInt64, _ directory: DataDirectory<IO>, _ options: Options
+        after index: UInt64, removesMembers: Bool, _ directory: DataDirectory<IO>,
+        _ options: Options
     ) {
         state.learnHistory(from: log.entries[...])
+        let dissolved = removesMembers ? state.history.name : state.history.dissolved
         state.history = state.forkHistory(.forced)
-        state.history.fork.index = index
+        (state.history.fork.index, state.history.dissolved) = (index, dissolved)
         claim = HistoryClaim(
             of: claim.member, .settled, in: state.history, tag: options.directoryTag)
         // A full disk must not stop the start. The member's first SYNC has the history, too.

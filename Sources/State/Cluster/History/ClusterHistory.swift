@@ -66,6 +66,9 @@ package struct ClusterHistory: Equatable, Sendable {
     package var founders: [MemberID] = []
     /// Whether etcd's tool, or that of an earlier kvd, made the restore.
     package var isByOtherTool = false
+    /// The ancestor whose other members a forced cluster has removed. A flag that is forgotten
+    /// forces again at each start, so this need not be the parent.
+    package var dissolved: Name?
 
     package static let inherited = ClusterHistory(origin: .inherited)
 
@@ -105,12 +108,13 @@ extension ClusterHistory {
     /// numbers.
     ///
     ///     name origin parent index revision generation startHash isByOtherTool n founder…
+    ///     [dissolved]
     package var numbers: [UInt64] {
         let listed = founders.prefix(Self.foundersMax).map(\.rawValue)
         return [
             name?.rawValue ?? 0, origin.rawValue, fork.parent?.rawValue ?? 0, fork.index,
             fork.revision, generation, startHash, isByOtherTool ? 1 : 0, UInt64(listed.count),
-        ] + listed
+        ] + listed + (dissolved.map { [$0.rawValue] } ?? [])
     }
 
     package init?(numbers: [UInt64]) {
@@ -122,6 +126,7 @@ extension ClusterHistory {
         fork = Fork(parent: Name(numbers[2]), index: numbers[3], revision: numbers[4])
         isByOtherTool = numbers[7] != 0
         founders = numbers[9...].prefix(Int(numbers[8])).map { MemberID($0) }
+        dissolved = numbers.dropFirst(9 + founders.count).first.flatMap { Name($0) }
     }
 
     /// The `numbers` in hex, separated by dots.

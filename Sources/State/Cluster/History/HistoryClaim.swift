@@ -107,7 +107,9 @@ extension HistoryClaim {
 
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
     package func isSucceeded(by other: HistoryClaim) -> Bool {
-        other.history.origin == .forced && other.history.generation > history.generation
+        guard other.history.origin == .forced, stage == .settled else { return false }
+        guard history.name == nil else { return other.history.dissolved == history.name }
+        return history == .inherited || (other.history.dissolved == nil && history.origin == .new)
     }
 }
 
