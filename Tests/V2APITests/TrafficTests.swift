@@ -41,6 +41,16 @@ import Testing
         #expect(!text().contains("/big/"))
     }
 
+    @Test func theWritesOfAPauseGetItsWholeSpan() {
+        var times = WriteTimes()
+        let looks: [Int64] = [1000, 9000, 9500, 10_000, 10_500, 11_000]
+        for now in looks where times.hasCaughtUp(now: now, pauseMax: 1000) {
+            times.note(storeIndex: 1, revision: now > 9000 ? 5 : 1, now: now)
+        }
+        let text = String(decoding: times.document(query: "api=3&of=3").body, as: UTF8.self)
+        #expect(text.contains(#""from":1000,"to":11000"#), "\(text)")
+    }
+
     @Test func timesStayExactEnoughInBoundedMemory() throws {
         var times = WriteTimes()
         let count: Int64 = 20_000

@@ -129,9 +129,13 @@ package final class MemberMonitor {
         guard engine.standing == .caughtUp, engine.isHealthy, !engine.needsStateTransfer else {
             return
         }
+        let now = WallClock.unixNanoseconds / 1_000_000
+        let pauseMax = max(
+            1000, 3 * engine.configuration.heartbeatInterval.inNanoseconds / 1_000_000)
+        guard engine.isAlone || times.hasCaughtUp(now: now, pauseMax: pauseMax) else { return }
         times.note(
             storeIndex: engine.state.storeIndex, revision: engine.state.v3.view.keys.revision,
-            now: WallClock.unixNanoseconds / 1_000_000)
+            now: now)
     }
 
     private func checkForProblems() {

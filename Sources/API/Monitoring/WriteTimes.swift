@@ -53,11 +53,22 @@ package struct WriteTimes: Sendable {
     /// Those of v2 and of v3.
     private var lines = [Line(), Line()]
     private var newRecords: [UInt8] = []
+    private var lastLookAt: Int64?
+    private var resumedAt: Int64?
 
+    /// After a pause a member can take so many milliseconds to learn what it has missed.
+    private static let catchUp: Int64 = 2000
     private static let recordBytes = 25
     private static let askedMax = 200
 
     package init() {}
+
+    /// Call before each `note`. Returns false for a while after the calls have paused, because the
+    /// writes of that pause would get the times at which they arrive.
+    mutating func hasCaughtUp(now: Int64, pauseMax: Int64) -> Bool {
+        if now - (exchange(&lastLookAt, with: now) ?? now) > pauseMax { resumedAt = now }
+        return resumedAt.map { !(0..<Self.catchUp).contains(now - $0) } ?? true
+    }
 
     /// Records the present numbers of a member that is not behind its cluster.
     mutating func note(storeIndex: UInt64, revision: Int64, now: Int64) {

@@ -130,14 +130,14 @@ extension Kvctl {
             let lineage = from == nil || otherHistory ? nil : try await Lineage.ask(clock.client)
             let stored = try from.map { try read(from: $0, at: point, of: lineage, target) }
             // The present is read last, so that it is not older than the point.
-            let number = stored == nil ? try await number(of: point, clock) : 0
+            let numbers = stored == nil ? try await numbers(of: point, clock) : 0...0
             let present = try await target.present(knowing: stored)
-            guard number <= present.number else {
+            guard numbers.lowerBound <= present.number else {
                 throw CommandError("the store is only at \(clock.unit) \(present.number).")
             }
             let past =
                 if let stored { stored } else {
-                    try await target.past(at: number, present: present)
+                    try await read(numbers, of: target, present)
                 }
             guard !past.keys.isEmpty || !present.keys.isEmpty else {
                 throw CommandError(
@@ -233,13 +233,28 @@ extension Kvctl {
             return .time(time)
         }
 
-        private func number(of point: RestorePoint, _ clock: WriteClock) async throws -> UInt64 {
+        private func numbers(
+            of point: RestorePoint, _ clock: WriteClock
+        ) async throws -> ClosedRange<UInt64> {
             switch point {
-            case .revision(let revision): UInt64(revision)
-            case .index(let index), .storeIndex(let index): index
-            case .time(let time): try await clock.number(at: time)
-            case .end: .max
+            case .revision(let revision): UInt64(revision)...UInt64(revision)
+            case .index(let index), .storeIndex(let index): index...index
+            case .time(let time): try await clock.numbers(at: time)
+            case .end: UInt64.max...UInt64.max
             }
+        }
+
+        /// Reads the cluster's history. The keys must be the same at both ends of the range.
+        private func read(
+            _ numbers: ClosedRange<UInt64>, of target: any UndoTarget, _ present: PastKeys
+        ) async throws -> PastKeys {
+            let (first, last) = (numbers.lowerBound, min(numbers.upperBound, present.number))
+            let past = try await target.past(at: first, present: present)
+            guard last > first, try await target.past(at: last, present: present).keys != past.keys
+            else { return past }
+            throw CommandError(
+                "the member was down or paused at that time, and these keys changed meanwhile. "
+                    + "Ask another member, add --from, or give --to \(first) to \(last).")
         }
 
         private func read(

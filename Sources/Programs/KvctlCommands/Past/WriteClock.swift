@@ -22,8 +22,9 @@ struct WriteClock {
         return found
     }
 
-    /// Returns the last number that is known to be older than the time.
-    func number(at nanoseconds: Int64) async throws -> UInt64 {
+    /// Returns the last number that is known to be older than the time, and the last that may be
+    /// if the member has missed that time.
+    func numbers(at nanoseconds: Int64) async throws -> ClosedRange<UInt64> {
         let time = nanoseconds / 1_000_000
         let spans = try await client.writeSpans("api=\(isV3 ? 3 : 2)&at=\(time)") ?? []
         guard let before = spans.first, before.to <= time else {
@@ -37,8 +38,11 @@ struct WriteClock {
             Console.note(
                 "kvctl: \(unit) \(next.first) to \(next.last) was written between "
                     + "\(Self.text(next.from)) and \(Self.text(next.to)), and counts as later.")
+            // Old times are merged up to 1/500 of their age.
+            let age = Console.unixNanoseconds / 1_000_000 - time
+            if next.from < time - age / 500 { return before.last...max(before.last, next.last) }
         }
-        return before.last
+        return before.last...before.last
     }
 
     static func text(_ milliseconds: Int64) -> String {
