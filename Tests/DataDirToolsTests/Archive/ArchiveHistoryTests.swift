@@ -108,6 +108,23 @@ import V3Store
         #expect(site.refusal(.end, in: "/flat").contains(several))
     }
 
+    @Test func aDrillDoesNotReplaceAClusterThatRuns() throws {
+        let idle = try ArchivingMember(site, name: 1).run(1...3)
+        try ArchivingMember(site, name: 2, from: site.restore { $0.token = "drill" }).run(11...12)
+        #expect(site.refusal(.end).contains(several))
+        idle.stop()
+        #expect(try site.state(.end).history.name == .init(2))
+    }
+
+    @Test func verifyFailsIfTheNewestFolderHasNoFiles() throws {
+        try ArchivingMember(site, name: 1).run(1...3)
+        let newest = try child(2, at: .end).run(11...12)
+        let folder = try newest.folder
+        newest.stop()
+        for file in try folder.files() { try site.storage.remove(folder.path(of: file)) }
+        #expect(try !site.verify().isWell)
+    }
+
     @Test func aRecoveryLearnsOfALaterHistory() throws {
         let parent = try ArchivingMember(site, name: 1).run(1...3)
         try child(2, at: .end).run(11...12, value: "b")

@@ -21,8 +21,13 @@ package protocol ReadProgress {
 package struct Archive<IO: FileStorage> {
     package let path: String
     package let histories: HistoryTree<IO>
+    /// The newest folder if it has no files, as in a copy that was interrupted.
+    private let emptyFolder: String?
 
     private static var choicesMax: Int { 20 }
+    private static var lackOfFiles: String {
+        "it is later than all else, but has no files. Fetch them, or remove it if there are none"
+    }
 
     /// Whether the path is an archive, or one of its folders.
     package static func exists(at path: String, _ storage: IO) -> Bool {
@@ -53,12 +58,20 @@ package struct Archive<IO: FileStorage> {
         }
         let itself = ArchiveFolder(name: "", path: path, storage: storage)
         var folders: [FolderContents<IO>] = []
-        for folder in try ArchiveFolder.all(in: path, storage) + [itself] {
+        let listed = try ArchiveFolder.all(in: path, storage)
+        for folder in listed + [itself] {
             if let found = try FolderContents(folder, loadsSnapshot: true) { folders.append(found) }
         }
         // The files of a member's own folder are of one history.
         if Self.root(of: path) == path { try itself.checkHasOneHistory() }
         (self.path, histories) = (path, HistoryTree(folders))
+        emptyFolder =
+            listed.last { last in
+                folders.allSatisfy {
+                    $0.folder.name != last.name && $0.end.time < last.createdAt ?? 0
+                }
+                    && !last.isLocked
+            }?.path
     }
 
     /// Returns the state at the target.
@@ -72,7 +85,11 @@ package struct Archive<IO: FileStorage> {
         let meanings = histories.meanings(of: target)
         guard let only = meanings.first else { throw .absence(of: target, in: path, histories.all) }
         guard meanings.count == 1 else { throw ambiguity(meanings, target) }
-        return try only.load(target, progress)
+        var restored = try only.load(target, progress)
+        if target == .end, let emptyFolder {
+            restored.notes.append("\(emptyFolder): \(Self.lackOfFiles)")
+        }
+        return restored
     }
 
     private func load(
@@ -124,6 +141,7 @@ package struct Archive<IO: FileStorage> {
         _ progress: (any ReadProgress)? = nil,
         _ report: (String, Result<String, BackupError>) -> Void
     ) {
+        if let emptyFolder { report(emptyFolder, .failure(BackupError(Self.lackOfFiles))) }
         for history in histories.all {
             for stretch in history.stretches {
                 do throws(BackupError) {

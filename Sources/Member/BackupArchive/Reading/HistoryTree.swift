@@ -75,7 +75,11 @@ package struct HistoryTree<IO: FileStorage> {
     }
 
     func isSuperseded(_ history: ArchivedHistory<IO>) -> Bool {
-        children(of: history).contains { history.end.time <= $0.beganAt }
+        children(of: history).contains { child in
+            // A restore with other ids can be a drill beside an idle cluster.
+            let mayBeDrill = child.cluster != history.cluster && child.history.origin == .restored
+            return history.end.time <= child.beganAt && !(mayBeDrill && history.isBeingWritten)
+        }
     }
 
     /// Returns the greatest v3 revision in any file of these histories.
