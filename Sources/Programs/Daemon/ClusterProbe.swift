@@ -191,10 +191,15 @@ struct ClusterProbe {
             }.joined(separator: ", and ")
             guard !running.isEmpty else { return nil }
             guard ContinuousClock.now < deadline else {
+                let known = (versions ?? [:]).values.compactMap(\.self)
+                let reason =
+                    known.allSatisfy { EtcdRelease($0.server) != nil }
+                    ? "Their cluster's version is too low for kvd, and rises when all members have "
+                        + "run: start etcd here once"
+                    : ClusterVersion.etcd3Refusal
                 throw StartError(
                     "etcdmain",
-                    "\(running). \(ClusterVersion.etcd3Refusal). The data dir is unchanged, so "
-                        + "etcd can go on with it")
+                    "\(running). \(reason). The data dir is unchanged, so etcd can go on with it")
             }
             if !hasSaid {
                 let seconds = StartupReservation.patience.components.seconds
