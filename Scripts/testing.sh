@@ -124,26 +124,25 @@ prepare_tests() {
 # Runs all groups, and builds the server that ships meanwhile. kvctl stays a debug build, because its release
 # takes as long as half of the server's.
 #
-#     build    its dependencies: all processors busy │ kvd's modules, one after the other │
-#     groups   parts, simulation                           │ servers, sockets               │ those of kvd itself
+#     build                                   │ the release                     │
+#     tests    quick: parts, servers, sockets │ their long ones, the simulation │ those of kvd itself
 #
-# The build and the simulation share the processors at a low priority. The other groups have a user's time
-# limits, so they go before the build.
+# The quick tests have a user's time limits, so no build runs beside them.
 run_groups_with_release() {
-    local folder=$root/.build/tested build usual=("${conditions[@]}")
+    local folder=$root/.build/tested build group
+    for group in parts servers sockets; do run_quick_part "$group"; done
     (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
     build=$!
-    run_quick_then_long parts
-    conditions=("${usual[@]}" nice -n 10)
-    run_quick_then_long simulation
-    conditions=("${usual[@]}")
-    run_quick_then_long "${all_groups[@]:2:2}"
+    for group in "${all_groups[@]:0:4}"; do patiently run_rest "$group"; done
     wait "$build"
     rm -rf "$folder"
     mkdir -p "$folder"
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
-    run_quick_then_long "${all_groups[@]:4}"
+    for group in "${all_groups[@]:4}"; do
+        [[ " ${quick_groups[*]} " != *" $group "* ]] || run_quick_part "$group"
+        patiently run_rest "$group"
+    done
 }
 
 # patiently COMMAND...: runs a function of this file with the deadlines of the tests that are not quick.
@@ -152,29 +151,27 @@ patiently() {
     "$@"
 }
 
-# run_quick_then_long GROUP...: runs each test once: a group's quick tests, and then those that it has skipped.
-run_quick_then_long() {
-    local group
-    for group in "$@"; do
-        if [[ " ${quick_groups[*]} " == *" $group "* ]]; then
-            skipped=/dev/null run_quick_tests "$group"
-            patiently run_skipped_tests "$group"
-        else
-            patiently run_groups "$group"
-        fi
-    done
+# The tests that the quick run of a group has skipped, as a filter, and their number.
+declare -A rest_filter=() rest_count=()
+
+# run_quick_part GROUP: runs its quick tests, and notes the others for run_rest.
+run_quick_part() {
+    skipped=/dev/null run_quick_tests "$1"
+    rest_count[$1]=$(grep -acE ' Test ([^ ]+|".*") skipped' "$log") || true
+    rest_filter[$1]=$(sed -nE '/"kind":"testSkipped"/s/.*"testID":"([^"]*\)).*/\1/p' "$events" |
+        sed 's/\\//g; s/[().]/\\&/g' | paste -sd '|')
 }
 
-# run_skipped_tests GROUP: runs the tests that the last run has skipped, and fails if it has missed one.
-run_skipped_tests() {
-    local names wanted
-    wanted=$(grep -acE ' Test ([^ ]+|".*") skipped' "$log") || return 0
-    names=$(sed -nE '/"kind":"testSkipped"/s/.*"testID":"([^"]*\)).*/\1/p' "$events" |
-        sed 's/\\//g; s/[().]/\\&/g' | paste -sd '|')
-    [ -n "$names" ] || fail "Swift Testing has not recorded which tests of the group $1 it has skipped"
+# run_rest GROUP: runs its tests that have not run yet, and fails if it has missed one.
+run_rest() {
+    case ${rest_count[$1]:-} in
+        '') run_groups "$1"; return ;;
+        0) return ;;
+    esac
+    [ -n "${rest_filter[$1]}" ] || fail "Swift Testing has not recorded which tests of the group $1 it has skipped"
     [ "$1" != v3 ] || offer_etcd3
-    run_tests "running the long tests of ${group_text[$1]}" --filter "^($names)"
-    require_test_count "$1" "$wanted"
+    run_tests "running the long tests of ${group_text[$1]}" --filter "^(${rest_filter[$1]})"
+    require_test_count "$1" "${rest_count[$1]}"
 }
 
 # require_test_count GROUP COUNT: notes a failure unless the last run had so many tests.
