@@ -161,7 +161,7 @@ import Testing
         copy.files[member.end.path]?.replaceSubrange(gap, with: gap.map { _ in 0 })
         let storage = try copy.disk()
         #expect(throws: RecoveryError.self) { try Self.start(storage) }
-        #expect(try Self.start(storage, forced: true).log.entries.count == 14)
+        #expect(try Self.start(storage, forced: true).log.lastIndex == 14)
         let old = member.end.path.replacing("/wal/", with: "/wal.copied-1/")
         #expect(storage.contents(of: old) == copy.files[member.end.path])
         #expect(try copy.restore().notes.first?.hasPrefix("the data end at index 13;") == true)

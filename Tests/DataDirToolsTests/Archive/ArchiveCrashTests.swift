@@ -61,7 +61,12 @@ import V3Store
         _ member: ArchivingMember, from first: UInt64?, through last: UInt64?, _ fault: StorageFault
     ) throws {
         let report = try member.site.verify()
-        #expect(report.isWell && !report.text.contains("more than"), "\(fault): \(report.text)")
+        // A history that has archived nothing yet cannot be restored, and `verify` says so.
+        let damage = report.text.split(separator: "\n").filter { $0.contains("DAMAGED") }
+        let isUnstarted = first == nil && damage.count == 1 && damage[0].contains("has no files")
+        #expect(
+            (report.isWell || isUnstarted) && !report.text.contains("more than"),
+            "\(fault): \(report.text)")
         guard let first, let last else { return }
         for index in [max(first, last - 7), last] {
             #expect(try member.site.state(.index(index)).contentHash == member.hashes[index])

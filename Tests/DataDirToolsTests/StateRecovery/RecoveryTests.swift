@@ -89,8 +89,11 @@ import Testing
     @Test func aForcedClusterKeepsWritesAfterTheCommitIndex() throws {
         var options = options
         options.forcesNewCluster = true
-        let log = try Recovery.start(try makeMember(), options).log
-        #expect(log.entries.filter { $0.kind == .normal } == Self.entries(1...10, 1))
+        let found = try Recovery.start(try makeMember(), options)
+        let (log, applied) = (found.log, found.state.appliedIndex)
+        try #require(applied < 10, "some entries are not known to be committed")
+        #expect(log.entries.filter { $0.kind == .normal } == Self.entries(applied + 1...10, 1))
+        #expect(found.state.history.fork.index == 10)
         #expect(log.hardState.commit == log.lastIndex)
     }
 
