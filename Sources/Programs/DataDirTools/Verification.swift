@@ -81,7 +81,18 @@ package struct Verification<IO: FileStorage> {
                 "the member had applied entries up to \(applied), the log ends at "
                     + "\(check.lastIndex). Start it with --rejoin, or restore a backup.")
         }
+        if check.isWhole, check.lastIndex == 0 { try checkIsNoRestore(files) }
         return check.replay.metadata?.memberID
+    }
+
+    /// A start refuses an empty log beside a snapshot, unless a leader has sent that.
+    private mutating func checkIsNoRestore(_ files: MemberFiles) throws(DumpError) {
+        guard try files.snapshots(storage).names.first?.format == .kvd,
+            try files.notes(storage).isDisjoint(with: [.joining, .rejoining])
+        else { return }
+        bad(
+            files.walPath,
+            "it is empty beside a snapshot, as after an interrupted restore. Restore again.")
     }
 
     /// Returns nil unless the dir looks like a usable copy of a running member's dir.
