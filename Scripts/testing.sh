@@ -124,15 +124,16 @@ prepare_tests() {
 # Runs all groups, and builds the server that ships meanwhile. kvctl stays a debug build, because its release
 # takes as long as half of the server's.
 #
-#     build                                   │ the release                     │
-#     tests    quick: parts, servers, sockets │ their long ones, the simulation │ those of kvd itself
+#     build                     │ the release                     │
+#     tests    servers, sockets │ parts, simulation, long tests   │ those of kvd itself
 #
-# The quick tests have a user's time limits, so no build runs beside them.
+# The quick tests of servers and sockets have a user's time limits, so no build runs beside them.
 run_groups_with_release() {
     local folder=$root/.build/tested build group
-    for group in parts servers sockets; do run_quick_part "$group"; done
+    for group in servers sockets; do run_quick_part "$group"; done
     (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
     build=$!
+    run_quick_part parts
     for group in "${all_groups[@]:0:4}"; do patiently run_rest "$group"; done
     wait "$build"
     rm -rf "$folder"
