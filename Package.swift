@@ -62,6 +62,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CGzip", linking: ["z"]),
     cModule("Sources/Base/CKvd"),
     cModule("Sources/Base/CCrypto", linking: ["crypto", "crypt"]),
+    .target(name: "CPriorityGuard", dependencies: ["CKvd"], path: "Sources/Base/CPriorityGuard"),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
@@ -229,12 +230,13 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/ServerSettings",
         [
-            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "V2Store",
-            "WebPage", log,
+            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "StorageIO", "TextFormats",
+            "V2Store", "WebPage", log,
         ]),
-    program("Sources/Programs/kvctl", ["KvctlCommands"]),
-    program("Sources/Programs/kvd", ["Daemon"]),
-    program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
+    program("Sources/Programs/kvctl", ["CPriorityGuard", "KvctlCommands"]),
+    program("Sources/Programs/kvd", ["CPriorityGuard", "Daemon"]),
+    program(
+        "Sources/Programs/kvd-dump", ["CPriorityGuard", "DataDirTools", "StorageIO", arguments]),
 
     module(
         "Tests/Harness/ProcessSupport",

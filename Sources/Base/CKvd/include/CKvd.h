@@ -47,6 +47,13 @@ int64_t kvd_monotonic_nanoseconds(void);
 // Names the calling thread, as top and gdb show it: 15 bytes at most.
 void kvd_name_thread(const char *name);
 
+// Whether a call that sets a priority is safe. A seccomp filter may kill the process for it, as
+// systemd's SystemCallFilter=~@resources does. So under a filter it is safe only after the probe.
+int kvd_may_set_priorities(void);
+
+// Under a seccomp filter, tries these calls in a child. Call this before other threads exist.
+void kvd_probe_priorities(void);
+
 // Lets every other thread go first, on the processor and at the disk. Best effort: where the
 // system does not let it, nothing changes.
 void kvd_lower_thread_priority(void);
