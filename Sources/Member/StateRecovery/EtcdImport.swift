@@ -135,6 +135,7 @@ package struct EtcdImport {
         }
         // The imported one is needed again if kvd's first snapshot is damaged.
         let sources = [EtcdDatabaseName.current, .imported].map(\.rawValue)
+            .filter { !DatabasePlaceholder.exists(at: "\(snapPath)/\($0)", storage) }
         guard let own = sources.first(where: names.contains).map(read) else { return nil }
         let ownIndex = (try? own.1.get().consistentIndex) ?? 0
         let received = names.last { name in

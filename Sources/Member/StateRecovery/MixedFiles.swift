@@ -63,6 +63,13 @@ package struct MixedFiles<IO: FileStorage> {
                 "the log is a restored one, but \(snapshots.path(of: log.snapshot)) is missing. "
                     + advice)
         }
+        let database = EtcdDatabaseName.etcdsPath(in: directory.path)
+        if isEtcds, DatabasePlaceholder.exists(at: database, storage),
+            try appliedIndex() > log.snapshot.index
+        {
+            throw RecoveryError(
+                "etcdserver", "the log is a restored one, but \(database) is not. \(advice)")
+        }
         guard (try? storage.kind(of: directory.markPath)) != nil,
             isEtcds || isUnstarted(log.snapshot)
         else { return }

@@ -32,7 +32,7 @@ struct DataDirectoryChecks {
     var findings: ConfigurationProblems {
         var findings = isProxy ? ConfigurationProblems() : misplacedFiles
         if findings.faults.isEmpty { findings.add(layout) }
-        if findings.faults.isEmpty, !isProxy, !hasLog { findings.add(lostLog) }
+        if findings.faults.isEmpty, !isProxy { findings.add(hasLog ? lostDatabase : lostLog) }
         guard findings.faults.isEmpty, configuration.isCheckOnly else { return findings }
         findings.add(permissions)
         if !isProxy, hasLog { findings.add(damage) }
@@ -114,6 +114,17 @@ struct DataDirectoryChecks {
             try MemberStart.checkNoMemberLived(
                 in: path, walPath: configuration.walPath, storage: storage,
                 otherSigns: hasMembers == true ? [database] : [])
+        } catch {
+            findings.refuse("\(error)")
+        }
+        return findings
+    }
+
+    private var lostDatabase: ConfigurationProblems {
+        var findings = ConfigurationProblems()
+        do throws(RecoveryError) {
+            try CopiedPlaceholder.check(
+                memberPath: "\(path)/member", walPath: configuration.walPath, storage)
         } catch {
             findings.refuse("\(error)")
         }

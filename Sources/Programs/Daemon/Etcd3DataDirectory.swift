@@ -21,7 +21,7 @@ struct Etcd3DataDirectory {
     init?(_ configuration: ServerConfiguration) {
         databasePath = EtcdDatabaseName.etcdsPath(in: configuration.dataDirectory)
         self.configuration = configuration
-        guard (try? storage.kind(of: databasePath)) == .file else { return nil }
+        guard EtcdDatabaseName.current.exists(in: snapPath, storage) else { return nil }
     }
 
     /// Returns the file that shows that an etcd 3 has used the data dir, or nil.
