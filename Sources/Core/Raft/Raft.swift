@@ -88,6 +88,8 @@ public struct Raft: Sendable {
 
     /// The owner found that a sync takes too long. See `Raft+StalledDisk`.
     package var isDiskStalled = false
+    /// While it is set and a batch waits for space, this member does not campaign.
+    package var isDiskFull = false
     /// The owner has no memory for further entries. They are ignored, as at the backlog's limit.
     package var declinesEntries = false
     /// The number of the last message with ordered proposals that this member sent.

@@ -29,6 +29,16 @@ int kvd_crc32c_is_accelerated(void);
 // A file system that cannot allocate ahead only gets the size. After an error the file is as it was.
 int kvd_preallocate(int fd, int64_t size);
 
+// Gives an empty file on btrfs the attribute of `chattr +C`. Has no effect elsewhere.
+void kvd_disable_copy_on_write(int fd);
+
+// Whether a write over the file's blocks needs new ones: always on ZFS and bcachefs, on btrfs
+// without that attribute, and on btrfs and XFS while a copy or a snapshot shares a block.
+bool kvd_copies_on_write(int fd);
+
+// O_DIRECT, which Swift does not import.
+extern const int kvd_open_direct;
+
 // Locks the whole file in both ways that servers lock a log: with flock, as etcd 2.x does, and with an
 // open-file-description lock (F_OFD_SETLK), as etcd 3.x does. The two do not see each other. Does not wait.
 // EWOULDBLOCK: another open file holds one of them; then this one holds neither. A file that is open for

@@ -92,7 +92,11 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
     /// Detects a read-only file system at the start, as etcd does.
     private func probe(_ directory: String) throws(StorageError) {
         let path = "\(directory)/.touch"
-        _ = try storage.open(path, for: .replacing)
-        try storage.remove(path)
+        do throws(StorageError) {
+            _ = try storage.open(path, for: .replacing)
+            try storage.remove(path)
+        } catch  where error.isOutOfSpace {
+            // A full XFS creates no file, not even an empty one. The member can still serve reads.
+        }
     }
 }
