@@ -446,6 +446,10 @@ extension Engine {
     /// Answers `.readable` when the store has everything that any member acknowledged before this
     /// call. Costs one round of heartbeats for all reads of a turn, and no log entry.
     package func readLinearizably(ticket: Ticket) {
+        // No leader is elected while this member's vote waits for space.
+        if isDiskFull, raft.isWaitingForDisk, standing == .alone {
+            return refuse(ticket, .diskFull)
+        }
         if let refusal = refusalOfReads ?? reads.addLinearizable(ticket) { refuse(ticket, refusal) }
     }
 
