@@ -102,8 +102,9 @@ import Testing
         defer { disk.unmount() }
         let storage = PosixStorage()
         let other = try storage.open("\(disk.path)/other", for: .creating)
+        // btrfs counts an allocation only after its next commit.
+        let free = try #require(storage.freeBytes(in: disk.path)) - (16 << 20)
         try other.preallocate(sizeBytes: 16 << 20)
-        let free = try #require(storage.freeBytes(in: disk.path))
         var options = WALOptions()
         options.retryAfter = .milliseconds(5)
         try storage.createDirectory("\(disk.path)/wal")
