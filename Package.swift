@@ -93,7 +93,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/State/EtcdFiles",
         [
-            "CCrypto", "Cluster", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
+            "CCrypto", "Cluster", "Platform", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
             "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
     module("Sources/State/Passwords", ["CCrypto"]),

@@ -24,6 +24,7 @@
 ///     StopSignals                SIGTERM, SIGINT and SIGHUP
 ///     ServiceManager,            report to systemd
 ///     ServiceReport
+///     StartMemory                refuses a data dir that does not fit into the memory limit
 ///     MemoryWatcher              measures the memory against its limit
 ///     MemoryTrimmer              returns freed memory to the system
 ///

@@ -160,15 +160,18 @@ struct DataDirectoryChecks {
     private var damage: ConfigurationProblems {
         var findings = ConfigurationProblems()
         let note = "\(path)/member/\(DataDirectoryNote.rejoining.rawValue)"
-        guard !configuration.rejoins, access(note, F_OK) != 0 else { return findings }
-        if MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+        let memory = StartMemory(configuration)
+        let rejoins = configuration.rejoins || access(note, F_OK) == 0
+        if rejoins || MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+            if memory.isExceeded { findings.refuse(memory.refusal) }
+            if rejoins { return findings }
             findings.warn(
                 "\(path) has a restored log, or an earlier copy over its files. A start sorts "
                     + "them out or refuses them, so they are not checked")
             return findings
         }
         do throws(RecoveryError) {
-            let preview = try StartPreview(path, walPath: configuration.walPath, storage: storage)
+            let preview = try memory.preview()
             if let index = preview.lostIndex, !configuration.forcesNewCluster {
                 findings.refuse(
                     "the log in \(configuration.walPath) ends before index \(index), which this "
@@ -176,7 +179,7 @@ struct DataDirectoryChecks {
                     advice: "Start it with --rejoin, or restore the data dir from a backup.")
             }
         } catch {
-            findings.refuse("\(error)")
+            findings.refuse(error.isMemoryShortage ? memory.refusal : "\(error)")
         }
         return findings
     }

@@ -270,6 +270,9 @@ final class Server: Sendable {
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
         transport.mode = configuration.mode.record
+        transport.memoryRoomBytes = { [flag = configuration.memoryBytesMax] in
+            MemoryCeiling.ofProcess(limitBytes: flag ?? ControlGroup().memoryLimit()).roomBytes()
+        }
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)
