@@ -162,7 +162,8 @@ extension Engine {
         yieldToLeadersHash()
         let standing = standing
         let commands = v3.tick(
-            &raft, state, standing: standing, isMemoryFull: memory.isFull, now: now, into: &effects)
+            &raft, state, standing: standing, isMemoryFull: memory.stopsGrowth, now: now,
+            into: &effects)
         for command in commands { proposals.add(.v3(command), now: now) }
     }
 
@@ -747,8 +748,11 @@ extension Engine {
         state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
         // A kvd that leads refuses growth in time, for a learner that has caught up.
         let isUnprotected = state.sharesLog || !catchingUp.isDone(applied: appliedIndex)
-        memory.limitEntries(mayFallBehind: isUnprotected && membership[memberID] == nil)
-        raft.declinesEntries = memory.declinesEntries
+        raft.declinesEntries =
+            isUnprotected && membership[memberID] == nil && memory.level == .exhausted
+        raft.catchUpBytesMax = memory.limitCatchUp(
+            hasDeclined: raft.hasDeclinedCatchUp, orderingBytes: state.orderingBytes)
+        memory.limitEntries(declinesAll: raft.declinesEntries)
     }
 
     /// A leader's snapshot could not be loaded within the memory limit.
