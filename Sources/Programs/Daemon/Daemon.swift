@@ -44,12 +44,13 @@ package enum Daemon {
     package static func main() {
         StopSignals.block()
         Heap.tune(processorCount: Processors.usableCount)
-        // A lookup of a name can block one of the pool's threads for seconds.
+        // A file or a hash can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
         let arguments = commandLine()
-        let machine = HostEnvironment.system { dataDirectory, walDirectory in
+        var machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
         }
+        machine.resolve = { NameWait().lookUp([$0]).addresses[$0] }
         let result = Configuration.read(
             arguments: arguments, environment: environment(), machine: machine)
         switch result {
@@ -58,6 +59,7 @@ package enum Daemon {
             if !configuration.isCheckOnly, canBeReadAgain(configuration) {
                 Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
             }
+            machine.resolve = NameWait(isPatient: !configuration.isCheckOnly).address
             run(configuration, machine)
         }
     }
