@@ -8,16 +8,12 @@ permissions:
   contents: read
 
 jobs:
-  test:
-    uses: ./.github/workflows/ci.yml
-
   package:
-    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # A newer system links symbols that Scripts/package refuses.
+    # The packages need at least the glibc that they were built with, so this is the oldest one.
     container:
-      image: swift:6.3.1-bookworm
+      image: swift:6.2-bookworm
     steps:
       - uses: actions/checkout@v4
         with:

@@ -37,7 +37,6 @@ import Testing
         try waitUntil("a write") {
             try client.request("PUT", "/v2/keys/again", form: value).status == 201
         }
-        // A member that has restarted just below the level can still reach it for a moment.
-        try waitUntil("good health") { try client.request("GET", "/health").status == 200 }
+        #expect(try client.request("GET", "/health").status == 200)
     }
 }

@@ -4,7 +4,6 @@ import RaftModel
 import StorageIO
 import Synchronization
 import TestSupport
-import TestTraits
 import Testing
 
 @testable import Storage
@@ -417,9 +416,8 @@ import Testing
 
     // MARK: A real disk that is full
 
-    @Test(.mountsTmpfs) func survivesARealFullDisk() throws {
-        let disk = try #require(SmallDisk.mount(in: try TemporaryDirectory(), megabytes: 4))
-        defer { disk.unmount() }
+    @Test func survivesARealFullDisk() throws {
+        guard let disk = try SmallDisk(.tmpfs, bytes: 4 << 20) else { return }
         let path = disk.path
         var options = WALOptions()
         options.segmentBytes = 256 << 10

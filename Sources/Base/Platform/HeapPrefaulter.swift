@@ -25,12 +25,10 @@ package final class HeapPrefaulter {
     private var mapped = 0..<0
     private var isFirstCall = true
 
-    package init(on pool: WorkerPool) { self.pool = pool }
-
     /// Returns nil if the input is too small to gain anything.
-    package convenience init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
+    package init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
         guard inputBytes >= Self.inputBytesMin else { return nil }
-        self.init(on: pool())
+        self.pool = pool()
     }
 
     /// Must be called on the thread that allocates, at least once for each MB.

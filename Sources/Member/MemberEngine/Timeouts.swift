@@ -4,8 +4,7 @@ import Platform
 struct Timeouts {
     /// The interval between SYNC commands, as in etcd.
     static let sync: Int64 = 500_000_000
-    /// The interval between SYNC commands while no client and no expiration needs them. An idle
-    /// leader writes none.
+    /// The interval between SYNC commands while no client and no expiration needs them.
     static let idleSync: Int64 = 10_000_000_000
 
     let heartbeat: Int64

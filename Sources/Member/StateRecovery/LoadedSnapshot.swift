@@ -1,5 +1,5 @@
 import EtcdFiles
-package import Platform
+import Platform
 package import StateMachine
 package import Storage
 package import StorageIO
@@ -37,40 +37,36 @@ package struct LoadedSnapshot: Sendable {
 
     /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
     ///
-    /// - Parameter progress: called with the size of each piece of the state that was read.
+    /// - Parameters:
+    ///   - progress: called with the size of each piece of the state that was read.
+    ///   - canContinue: asked before each block of kvd's file. The read throws if it returns false.
     package static func read<IO: FileStorage>(
-        _ path: String, storage: IO, progress: LoadProgress = { _ in }
+        _ path: String, storage: IO, progress: (Int) -> Void = { _ in },
+        while canContinue: () -> Bool = { true }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage, progress) }
+        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage) }
         let reader: SnapshotReader<IO>
         do throws(SnapshotError) { reader = try SnapshotReader(path, storage: storage) } catch {
             throw SnapshotLoadError(error)
         }
         try checkName(path, reader.header)
         return LoadedSnapshot(
-            image: try StateImage.read(reader, progress: progress),
+            image: try StateImage.read(reader, progress: progress, while: canContinue),
             header: reader.header, fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
     }
 
     private static func readEtcd(
-        _ path: String, _ storage: some FileStorage, _ progress: LoadProgress
+        _ path: String, _ storage: some FileStorage
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        // `readAll` would hold the file twice.
-        var bytes: [UInt8]
-        do {
-            let file = try storage.open(path, for: .reading)
-            bytes = [UInt8](repeating: 0, count: try file.sizeBytes())
-            let count = try bytes.withUnsafeMutableBytes { try file.read(into: $0, at: 0) }
-            bytes.removeLast(bytes.count - count)
-        } catch {
+        let bytes: [UInt8]
+        do throws(StorageError) { bytes = try storage.open(path, for: .reading).readAll() } catch {
             throw .unreadable("\(error)")
         }
         do throws(EtcdSnapshotError) {
             return LoadedSnapshot(
-                image: try EtcdSnapshot.decode(bytes, progress: progress), header: nil,
-                fileBytes: bytes.count, stateBytes: bytes.count)
+                image: try EtcdSnapshot.decode(bytes), header: nil, fileBytes: bytes.count,
+                stateBytes: bytes.count)
         } catch {
-            guard error.code != .memoryShortage else { throw .memoryShortage }
             throw .damaged("\(path): \(error). Use another snapshot or a backup.")
         }
     }
@@ -93,7 +89,6 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     case damaged(String)
     /// The disk failed, or a later kvd wrote the file.
     case unreadable(String)
-    case memoryShortage
 
     init(_ error: SnapshotError) {
         self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)")
@@ -104,36 +99,13 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     package var description: String {
         switch self {
         case .damaged(let text), .unreadable(let text): text
-        case .memoryShortage: "\(MemoryShortage())"
         }
     }
 }
 
 extension SnapshotDirectory {
-    package func load(
-        _ name: SnapshotName, within memory: MemoryCeiling = .unlimited
-    ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        if name.format == .etcd {
-            // That file is read whole.
-            do { try memory.require(fileBytes(of: name)) } catch { throw .memoryShortage }
-        }
-        return try LoadedSnapshot.read(path(of: name), storage: storage, progress: memory.advance)
-    }
-
-    /// Returns nil if the snapshot is damaged or unreadable. Throws if it is too large, because an
-    /// older one must not take its place then.
-    func loadIfIntact(
-        _ name: SnapshotName, within memory: MemoryCeiling
-    ) throws(RecoveryError) -> LoadedSnapshot? {
-        do throws(SnapshotLoadError) { return try load(name, within: memory) } catch {
-            if case .memoryShortage = error { throw .memoryShortage }
-            return nil
-        }
-    }
-
-    /// Returns 0 for a file that cannot be read. Its load reports why.
-    func fileBytes(of name: SnapshotName) -> Int {
-        (try? storage.open(path(of: name), for: .reading).sizeBytes()) ?? 0
+    package func load(_ name: SnapshotName) throws(SnapshotLoadError) -> LoadedSnapshot {
+        try LoadedSnapshot.read(path(of: name), storage: storage)
     }
 
     /// Returns the newest snapshot that can be loaded, or nil. Changes no file.
@@ -162,13 +134,14 @@ extension StateImage {
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package static func read(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
-        progress: LoadProgress = { _ in }
+        progress: (Int) -> Void = { _ in }, while canContinue: () -> Bool = { true }
     ) throws(SnapshotLoadError) -> StateImage {
         let threadCount = StateLoad.threadCount(
             stateBytes: reader.stateBytes, processorCount: Processors.usableCount)
         let image = try MainHeap.run(named: "kvd-build") { () throws(SnapshotLoadError) in
             try StateLoad.run(
-                reader, sharing: earlier, threadCount: threadCount, progress: progress)
+                reader, sharing: earlier, threadCount: threadCount, progress: progress,
+                while: canContinue)
         }
         try check(image, reader.header, reader.path)
         return image

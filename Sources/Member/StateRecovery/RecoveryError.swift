@@ -1,4 +1,3 @@
-import Platform
 package import Storage
 package import StorageIO
 
@@ -11,14 +10,6 @@ package struct RecoveryError: Error, CustomStringConvertible {
     package let storage: StorageError?
     /// Whether `--rejoin` can replace the log.
     let isDamage: Bool
-    /// Whether the data exceed `Recovery.Options.memory`. `MemoryNeed` tells by how much.
-    package private(set) var isMemoryShortage = false
-
-    static var memoryShortage: RecoveryError {
-        var error = RecoveryError("etcdmain", "\(MemoryShortage())")
-        error.isMemoryShortage = true
-        return error
-    }
 
     package init(
         _ label: String, _ description: String, storage: StorageError? = nil, isDamage: Bool = false

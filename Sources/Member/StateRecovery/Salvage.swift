@@ -1,6 +1,5 @@
 import Cluster
 import Logging
-import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -93,7 +92,7 @@ struct Salvage<IO: FileStorage> {
     }
 
     private func newestSnapshot() throws(RecoveryError) -> (WALSnapshotRecord, MemberState) {
-        let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory, options)
+        let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory)
         let state = MemberState(options: options.store)
         if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
         return (snapshot, state)
@@ -108,12 +107,7 @@ struct Salvage<IO: FileStorage> {
         after snapshot: WALSnapshotRecord
     ) throws(RecoveryError) -> ([Entry], commit: UInt64) {
         var log = CommittedLog(after: snapshot)
-        var fits = true
-        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
-            fits = (try? options.memory.advance(record.frameBytes)) != nil
-            return fits && log.take(record) == nil
-        }
-        guard fits else { throw .memoryShortage }
+        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { log.take($0) == nil }
         let kept = log.replay.entries.filter { $0.index <= log.commit || options.forcesNewCluster }
         return (kept, log.commit)
     }

@@ -241,15 +241,8 @@ package final class EngineAccess {
                 advancedAt = now
                 engine.advance(by: clock)
             }
-        case .remote(let remote): remote.refresh()
-        }
-    }
-
-    /// See `Engine.recordClientRequest`.
-    package func recordClientRequest() {
-        switch location {
-        case .local(let engine): engine.recordClientRequest()
-        case .remote(let remote): remote.recordClientRequest()
+            engine.recordClientRequest()
+        case .remote(let remote): remote.beginRequest()
         }
     }
 

@@ -1,5 +1,4 @@
 package import ClientPort
-internal import HTTPServer
 package import NIOCore
 internal import RouteServer
 
@@ -31,7 +30,11 @@ package final class GRPCService {
             .recvAllocator,
             value: AdaptiveRecvByteBufferAllocator(
                 minimum: 512, initial: 2048, maximum: Self.readBytesMax))
-        channel.limitUnsentBytes(to: Self.kernelUnsentBytesMax)
+        if channel.localAddress?.port != nil {
+            // The option only shortens delays, and sandboxed kernels lack it.
+            try? channel.syncOptions?.setOption(
+                .tcpOption(.unsentLowWater), value: Self.kernelUnsentBytesMax)
+        }
         let routes = choice == .grpc ? nil : loop.service(RouteService.self)
         let session = GRPCSession(
             choice == .routes ? MethodTable(refusing: .portWithoutGRPC) : methods, settings, memory,
@@ -54,4 +57,9 @@ package final class GRPCService {
 
     /// Must be called about once a second.
     package func releaseUnusedMemory() { memory.releaseSpares() }
+}
+
+extension NIOBSDSocket.Option {
+    /// Linux's `TCP_NOTSENT_LOWAT`.
+    fileprivate static let unsentLowWater = NIOBSDSocket.Option(rawValue: 25)
 }

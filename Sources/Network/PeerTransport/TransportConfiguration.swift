@@ -20,8 +20,6 @@ package struct TransportConfiguration: Sendable {
     package var timing: Timing
     package var bounds = Bounds()
     package var tls = TransportSecurity()
-    /// Measures the memory that is left below the limit.
-    package var memoryRoomBytes: @Sendable () -> Int = { .max }
 
     /// - Parameter electionTimeout: lengthens the dial timeout, as in etcd.
     package init(

@@ -32,7 +32,7 @@ struct DataDirectoryChecks {
     var findings: ConfigurationProblems {
         var findings = isProxy ? ConfigurationProblems() : misplacedFiles
         if findings.faults.isEmpty { findings.add(layout) }
-        if findings.faults.isEmpty, !isProxy { findings.add(hasLog ? lostDatabase : lostLog) }
+        if findings.faults.isEmpty, !isProxy, !hasLog { findings.add(lostLog) }
         guard findings.faults.isEmpty, configuration.isCheckOnly else { return findings }
         findings.add(permissions)
         if !isProxy, hasLog { findings.add(damage) }
@@ -120,17 +120,6 @@ struct DataDirectoryChecks {
         return findings
     }
 
-    private var lostDatabase: ConfigurationProblems {
-        var findings = ConfigurationProblems()
-        do throws(RecoveryError) {
-            try CopiedPlaceholder.check(
-                memberPath: "\(path)/member", walPath: configuration.walPath, storage)
-        } catch {
-            findings.refuse("\(error)")
-        }
-        return findings
-    }
-
     // MARK: For --check
 
     /// A missing data dir is only a warning, because a service manager may make it.
@@ -160,18 +149,15 @@ struct DataDirectoryChecks {
     private var damage: ConfigurationProblems {
         var findings = ConfigurationProblems()
         let note = "\(path)/member/\(DataDirectoryNote.rejoining.rawValue)"
-        let memory = StartMemory(configuration)
-        let rejoins = configuration.rejoins || access(note, F_OK) == 0
-        if rejoins || MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
-            if memory.isExceeded { findings.refuse(memory.refusal) }
-            if rejoins { return findings }
+        guard !configuration.rejoins, access(note, F_OK) != 0 else { return findings }
+        if MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
             findings.warn(
                 "\(path) has a restored log, or an earlier copy over its files. A start sorts "
                     + "them out or refuses them, so they are not checked")
             return findings
         }
         do throws(RecoveryError) {
-            let preview = try memory.preview()
+            let preview = try StartPreview(path, walPath: configuration.walPath, storage: storage)
             if let index = preview.lostIndex, !configuration.forcesNewCluster {
                 findings.refuse(
                     "the log in \(configuration.walPath) ends before index \(index), which this "
@@ -179,7 +165,7 @@ struct DataDirectoryChecks {
                     advice: "Start it with --rejoin, or restore the data dir from a backup.")
             }
         } catch {
-            findings.refuse(error.isMemoryShortage ? memory.refusal : "\(error)")
+            findings.refuse("\(error)")
         }
         return findings
     }

@@ -34,8 +34,7 @@ struct CurlLine: Sendable {
     private func destination(_ url: String) -> [String] {
         for socket in sockets {
             guard let target = socket.target(of: url) else { continue }
-            let scheme = socket.isSecure ? "https" : "http"
-            return ["--unix-socket", socket.path, "\(scheme)://localhost" + target]
+            return ["--unix-socket", socket.path, "http://localhost" + target]
         }
         return [url]
     }

@@ -92,12 +92,10 @@ extension FlagTable {
         return flags(names, isBoolean: false) + flags(booleans, isBoolean: true)
     }
 
-    static let noV3Discovery = "kvd has no discovery by the v3 API"
-
     /// Ignoring these would weaken access control, or show clients an empty store.
     static let refused: [FlagDefinition] =
         refuse(
-            "discovery-endpoints", noV3Discovery,
+            "discovery-endpoints", "kvd has no discovery by the v3 API",
             advice: "Use -discovery, or name the members with -initial-cluster.")
         + refuse(
             "experimental-enable-v2v3", "kvd cannot read v2 keys that etcd keeps in its v3 store",

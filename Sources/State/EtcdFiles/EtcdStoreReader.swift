@@ -1,5 +1,4 @@
 import Cluster
-import Platform
 import V2Store
 import TextFormats
 
@@ -12,7 +11,6 @@ struct EtcdStoreReader: ~Copyable {
     private var statistics = StoreStatistics()
     private var name: [UInt8] = []
     private var text: [UInt8] = []
-    private var reportedOffset = 0
 
     init(_ bytes: UnsafeRawBufferPointer) { json = JSONPull(bytes) }
 
@@ -42,20 +40,20 @@ struct EtcdStoreReader: ~Copyable {
         var expiration: Int64 = 0
     }
 
-    mutating func read(_ progress: LoadProgress) throws(EtcdSnapshotError) -> StoreImage {
+    mutating func read() throws(EtcdSnapshotError) -> StoreImage {
         builder = StoreImageBuilder()
         json.expect("{", "an object")
         while json.nextField(&name) {
             switch String(decoding: name, as: UTF8.self) {
-            case "Root": try readTree(progress)
-            case "WatcherHub": try readHub(progress)
+            case "Root": try readTree()
+            case "WatcherHub": try readHub()
             case "CurrentIndex": currentIndex = json.unsigned()
             case "Stats": readStatistics()
             default: json.skip()
             }
         }
         try check()
-        return try finish(progress)
+        return try finish()
     }
 
     private func check() throws(EtcdSnapshotError) {
@@ -64,23 +62,15 @@ struct EtcdStoreReader: ~Copyable {
             .json(expected: "\(fault.expected)"), offsetBytes: fault.offset)
     }
 
-    private mutating func report(to progress: LoadProgress) throws(EtcdSnapshotError) {
-        let offset = json.offset
-        do { try progress(offset - exchange(&reportedOffset, with: offset)) } catch {
-            throw EtcdSnapshotError(.memoryShortage)
-        }
-    }
-
     // MARK: The tree
 
     /// Avoids recursion, because the tree may have any depth.
-    private mutating func readTree(_ progress: LoadProgress) throws(EtcdSnapshotError) {
+    private mutating func readTree() throws(EtcdSnapshotError) {
         var depth = 0
         var child: [UInt8] = []
         if try readNode(child, isRoot: true) { depth = 1 }
         while depth > 0 {
             try check()
-            try report(to: progress)
             if json.nextField(&child) {
                 if try readNode(child, isRoot: false) { depth += 1 }
             } else {
@@ -164,7 +154,7 @@ struct EtcdStoreReader: ~Copyable {
 
     // MARK: The history and the statistics
 
-    private mutating func readHub(_ progress: LoadProgress) throws(EtcdSnapshotError) {
+    private mutating func readHub() throws(EtcdSnapshotError) {
         if json.takeNull() { return }
         json.expect("{", "an object")
         while json.nextField(&name) {
@@ -178,12 +168,12 @@ struct EtcdStoreReader: ~Copyable {
                     json.skip()
                     continue
                 }
-                try readQueue(progress)
+                try readQueue()
             }
         }
     }
 
-    private mutating func readQueue(_ progress: LoadProgress) throws(EtcdSnapshotError) {
+    private mutating func readQueue() throws(EtcdSnapshotError) {
         json.expect("{", "an object")
         while json.nextField(&name) {
             guard name.elementsEqual("Events".utf8), json.peek() == 0x5b else {
@@ -195,7 +185,6 @@ struct EtcdStoreReader: ~Copyable {
                 _ = json.take(",")
                 if json.takeNull() { continue }
                 if let event = try readEvent() { events.append(event) }
-                try report(to: progress)
             }
         }
     }
@@ -254,21 +243,14 @@ struct EtcdStoreReader: ~Copyable {
 
     // MARK: Building the image
 
-    private mutating func finish(_ progress: LoadProgress) throws(EtcdSnapshotError) -> StoreImage {
+    private mutating func finish() throws(EtcdSnapshotError) -> StoreImage {
         guard var builder = builder.take() else { preconditionFailure("made at the start") }
-        do {
+        do throws(StoreImageError) {
             try builder.endTree()
-            // Each event is freed when the image has its copy.
-            events = usableEvents().reversed()
-            while let event = events.popLast() {
-                try Self.add(event, to: &builder)
-                try progress(event.node.value.count + (event.previous?.value.count ?? 0))
-            }
+            for event in usableEvents() { try Self.add(event, to: &builder) }
             return try builder.finish(currentIndex: currentIndex, statistics: statistics)
-        } catch let error as StoreImageError {
-            throw EtcdSnapshotError(.store(error), offsetBytes: json.offset)
         } catch {
-            throw EtcdSnapshotError(.memoryShortage)
+            throw EtcdSnapshotError(.store(error), offsetBytes: json.offset)
         }
     }
 

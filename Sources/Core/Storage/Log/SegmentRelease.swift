@@ -54,10 +54,8 @@ public struct SegmentRelease<IO: FileStorage>: Sendable {
 
     static var recycledSuffix: String { ".recycled.tmp" }
 
-    /// A short file has too few blocks to be worth reusing, and blocks that are copied on write
-    /// reserve no space.
+    /// A short file has too few blocks to be worth reusing.
     private func isWorthIt(_ path: String) throws(StorageError) -> Bool {
-        let file = try storage.open(path, for: .reading)
-        return try file.sizeBytes() >= segmentBytes / 2 && !file.copiesOnWrite
+        try storage.open(path, for: .reading).sizeBytes() >= segmentBytes / 2
     }
 }

@@ -44,8 +44,6 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
     var share = FairnessQuota()
     var held = HeldMemory()
     var hasSmallBuffers = false
-    /// See `fitQueue`.
-    var hasShortQueue = false
     /// The channel wanted to read, and has to wait.
     private var isReadHeld = false
     /// Parts of requests in the current read.
@@ -208,8 +206,7 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
 
     /// Whether more answers may be made. Answers stay in memory until the client reads them.
     var hasRoom: Bool {
-        let bytesMax = hasShortQueue ? Self.shortQueueBytes : service.settings.pipelinedBytesMax
-        return isWritable && outgoing.readableBytes < bytesMax
+        isWritable && outgoing.readableBytes < service.settings.pipelinedBytesMax
     }
 
     /// Reading pauses while too much is in flight.
@@ -431,9 +428,7 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
 
     /// Sends what the socket takes at once, and leaves the rest in `bytes`.
     package func sendPastChannel(_ bytes: inout ByteBuffer) {
-        guard let context else { return }
-        willSend(bytes.readableBytes)
-        socket.send(&bytes, on: context.channel)
+        if let context { socket.send(&bytes, on: context.channel) }
     }
 
     /// - Parameter done: called with true when the transport has taken all bytes, or with false.
@@ -443,7 +438,6 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             return queue(bytes)
         }
         guard let context else { return done(false) }
-        willSend(bytes.readableBytes)
         socket.noteQueued()
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { result in
             if case .success = result { done(true) } else { done(false) }
@@ -461,7 +455,6 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             stream.send(bytes)
             if stream.unsentBytes > service.settings.writableBytesMax { isWritable = false }
         } else {
-            willSend(bytes.readableBytes)
             socket.noteQueued()
             context?.write(wrapOutboundOut(bytes), promise: nil)
         }
@@ -483,13 +476,12 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             chargeMemory()
             return waitForTurn()
         }
-        if !isSecure { willSend(outgoing.readableBytes) }
         socket.send(&outgoing, on: context.channel)
         if outgoing.readableBytes > 0 { queueOutgoing() }
         if socket.mayHaveQueued { context.flush() }
         // If the socket took everything, the memory is not shared any more and is used again.
         if outgoing.readableBytes == 0 {
-            if outgoing.storageCapacity <= keptBytesMax, !hasShortQueue {
+            if outgoing.storageCapacity <= keptBytesMax {
                 outgoing.clear()
             } else {
                 outgoing = ByteBuffer()

@@ -34,7 +34,6 @@ struct KeySpaceSurvey: Sendable {
     {
         var configuration = given
         (configuration.credentials, configuration.observer) = (nil, nil)
-        configuration.v3Token = ""
         configuration.learnsMembers = false
         let client = try KVClient(configuration)
         return try await withTaskGroup(of: Result<Self, KVClientError>.self) { group in
