@@ -42,7 +42,8 @@ func module(_ path: String, _ below: [Target.Dependency] = [], name: String? = n
 }
 func program(_ path: String, _ below: [Target.Dependency]) -> Target {
     .executableTarget(
-        name: folderName(path), dependencies: below, path: path, swiftSettings: strict)
+        name: folderName(path), dependencies: below + ["COlderSystems"], path: path,
+        swiftSettings: strict)
 }
 func tests(_ name: String, _ below: [Target.Dependency], exclude: [String] = []) -> Target {
     .testTarget(name: name, dependencies: below, exclude: exclude, swiftSettings: strict)
@@ -61,7 +62,9 @@ let otherTargets: [Target] = [
     cModule("Tests/Harness/CAllocations"),
     cModule("Sources/Base/CGzip", linking: ["z"]),
     cModule("Sources/Base/CKvd"),
-    cModule("Sources/Base/CCrypto", linking: ["crypto", "crypt"]),
+    .target(name: "CPriorityGuard", dependencies: ["CKvd"], path: "Sources/Base/CPriorityGuard"),
+    cModule("Sources/Base/COlderSystems", linking: ["m"]),
+    cModule("Sources/Base/CCrypto", linking: ["crypto"]),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
@@ -90,7 +93,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/State/EtcdFiles",
         [
-            "CCrypto", "Cluster", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
+            "CCrypto", "Cluster", "Platform", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
             "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
     module("Sources/State/Passwords", ["CCrypto"]),
@@ -229,18 +232,19 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/ServerSettings",
         [
-            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "TextFormats", "V2Store",
-            "WebPage", log,
+            "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "StorageIO", "TextFormats",
+            "V2Store", "WebPage", log,
         ]),
-    program("Sources/Programs/kvctl", ["KvctlCommands"]),
-    program("Sources/Programs/kvd", ["Daemon"]),
-    program("Sources/Programs/kvd-dump", ["DataDirTools", "StorageIO", arguments]),
+    program("Sources/Programs/kvctl", ["CPriorityGuard", "KvctlCommands"]),
+    program("Sources/Programs/kvd", ["CPriorityGuard", "Daemon"]),
+    program(
+        "Sources/Programs/kvd-dump", ["CPriorityGuard", "DataDirTools", "StorageIO", arguments]),
 
     module(
         "Tests/Harness/ProcessSupport",
         ["CNghttp2", "Cluster", "TestSupport", "TextFormats", "V3Model"]),
     module("Tests/Harness/TestSupport"),
-    module("Tests/Harness/TestTraits"),
+    module("Tests/Harness/TestTraits", ["TestSupport"]),
 
     module(
         "Tests/Proof/Faults",

@@ -4,16 +4,21 @@
 #     docker run -p 2379:2379 -v kvd:/var/lib/kvd kvd
 FROM debian:bookworm-slim
 COPY kvd_*.deb /tmp/kvd.deb
-# Ids that are the same in every image, as a volume keeps them.
+# Ids that are the same in every image, as a volume keeps them. The links are hard ones, because
+# Kubespray copies these files out of the image.
 RUN groupadd --system --gid 2379 kvd \
     && useradd --system --uid 2379 --gid kvd --home-dir /var/lib/kvd --no-create-home kvd \
     && apt-get update \
     && apt-get install -y --no-install-recommends /tmp/kvd.deb \
     && rm -rf /tmp/kvd.deb /var/lib/apt/lists/* \
-    && ln -s /usr/bin/kvd /usr/local/bin/etcd \
-    && ln -s /usr/bin/kvctl /usr/local/bin/etcdctl
+    && ln /usr/bin/kvd /usr/local/bin/etcd \
+    && ln /usr/bin/kvctl /usr/local/bin/etcdctl \
+    && ln /usr/bin/kvctl /usr/local/bin/etcdutl
 # The usual places of etcd's data. A new named volume gets the owner of its mount point.
-RUN install -d -o kvd -g kvd -m 700 /etcd /etcd-data /var/lib/etcd
+RUN install -d -o kvd -g kvd -m 700 /etcd /etcd-data \
+    && install -d -o kvd -g kvd -m 755 /var/lib/etcd
+# As in etcd's image. kvd prefers a volume here to an empty /var/lib/kvd: see docs/installation.md.
+WORKDIR /var/lib/etcd
 USER 2379:2379
 VOLUME /var/lib/kvd
 EXPOSE 2379 2380

@@ -144,6 +144,12 @@ spec:
           readinessProbe:
             httpGet: {path: "/health?exclude=NOSPACE", port: client}
             periodSeconds: 5
+          # A member answers only after it has loaded its data, which may take 30 minutes.
+          startupProbe:
+            httpGet: {path: /version, port: client}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 360
           # A member that waits for others is alive.
           livenessProbe:
             httpGet: {path: /version, port: client}
@@ -152,6 +158,8 @@ spec:
             failureThreshold: 6
           resources:
             requests: {cpu: 250m, memory: 256Mi}
+            # Twice v3's default quota. kvd refuses growth from 75 % of the limit on.
+            limits: {memory: 4Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -32,7 +32,7 @@ offer_help() {
 
 require_swift() {
     command -v swift >/dev/null 2>&1 && return
-    fail "swift is not on PATH. Install Swift 6.2 or later (https://swift.org/install), then run this again."
+    fail "swift is not on PATH. Install Swift 6.3 or later (https://swift.org/install), then run this again."
 }
 
 # apt_install PACKAGE...: installs the missing ones.

@@ -111,6 +111,10 @@ prepare_tests() {
     install_promtool || say "skipped: promtool could not be installed: no test of the alerts"
     # openssl makes certificates, and curl is a client with TLS.
     apt_install openssl curl || fail "openssl and curl could not be installed (see above)"
+    # Packaging/check-symbols needs it.
+    apt_install dpkg-dev || fail "dpkg-dev could not be installed (see above)"
+    # The tests on loop mounts say so if these are missing.
+    apt_install e2fsprogs xfsprogs btrfs-progs >/dev/null 2>&1 || true
     # ip and tc make the link of Scripts/under, which says so if they are missing.
     apt_install iproute2 >/dev/null 2>&1 || true
     cd "$root"

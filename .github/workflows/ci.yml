@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -17,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: swift:6.2-bookworm
+      image: swift:6.3.1-bookworm
       # Tests mount small file systems, shape a network link, and leave processes to be reaped.
       options: --privileged --init
     steps:

@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: swift:6.2-bookworm
+      image: swift:6.3.1-bookworm
       # Tests mount small file systems, shape a network link, and leave processes to be reaped.
       options: --privileged --init
     steps:
@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: swift:6.2-bookworm
+      image: swift:6.3.1-bookworm
       # Tests mount small file systems, shape a network link, and leave processes to be reaped.
       options: --privileged --init
     steps:

@@ -8,12 +8,16 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   package:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # The packages need at least the glibc that they were built with, so this is the oldest one.
+    # A newer system links symbols that Scripts/package refuses.
     container:
-      image: swift:6.2-bookworm
+      image: swift:6.3.1-bookworm
     steps:
       - uses: actions/checkout@v4
         with:

@@ -38,13 +38,12 @@ import Testing
         }
     }
 
-    /// The first releases skip unknown entries while `snap/db` exists.
     @Test func theFirstV3WriteSetsAnUnusedDatabaseAside() throws {
         let path = try bench.unpack("v3.4.23-under-kvd")
         let flags = ["--data-dir", path, "--enable-v2"]
         func databases() throws -> [String] {
             try FileManager.default.contentsOfDirectory(atPath: "\(path)/member/snap")
-                .filter { $0.hasPrefix("db") }
+                .filter { $0.hasPrefix("db") }.sorted()
         }
         try bench.expectStart(flags)
         #expect(try databases() == ["db"])
@@ -52,7 +51,7 @@ import Testing
             let answer = try http.request("POST", "/v3/kv/put", form: #"{"key":"YQ=="}"#)
             #expect(answer.status == 200)
         }
-        #expect(try databases() == ["db.unused"])
+        #expect(try databases() == ["db", "db.unused"])
         try bench.expectStart(flags) { http in
             let answer = try http.request("POST", "/v3/kv/range", form: #"{"key":"YQ=="}"#)
             #expect(answer.text.contains(#""count":"1""#))
@@ -66,9 +65,11 @@ import Testing
         let database = files.contents(atPath: "\(snap)/db")
         for _ in 0..<2 {
             try bench.expectStart(["--data-dir", path]) { _ in
-                try waitUntil("the new name") { !files.fileExists(atPath: "\(snap)/db") }
+                try waitUntil("the new name") { files.fileExists(atPath: "\(snap)/db.imported") }
             }
             #expect(files.contents(atPath: "\(snap)/db.imported") == database)
+            #expect(try String(contentsOfFile: "\(snap)/db", encoding: .utf8).hasPrefix("kvd "))
+            try files.removeItem(atPath: "\(snap)/db")
             try files.moveItem(atPath: "\(snap)/db.imported", toPath: "\(snap)/db")
         }
     }

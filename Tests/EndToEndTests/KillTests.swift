@@ -2,6 +2,8 @@ import Faults
 import Foundation
 import Platform
 import ProcessSupport
+import TestSupport
+import TestTraits
 import Testing
 
 /// Members are killed with `kill -9` under load, again and again. No acknowledged write may be
@@ -15,6 +17,14 @@ import Testing
     @Test func oneMemberEightyTimes() throws {
         let report = try SingleKills.run(count: 80, seed: 20_261_123)
         #expect(report.acknowledged >= 400, "the load was real")
+    }
+
+    @Test(.long, .mountsDisks, arguments: [SmallDisk.Kind.ext4, .xfs, .btrfs])
+    func oneMemberOnEachFileSystem(_ kind: SmallDisk.Kind) throws {
+        let disk = try #require(SmallDisk.mount(kind, in: try TemporaryDirectory()))
+        defer { disk.unmount() }
+        let report = try SingleKills.run(count: campaign(of: 40).count, seed: 1, volume: disk.path)
+        #expect(report.acknowledged >= 5 * report.kills, "the load was real")
     }
 
     @Test mutating func randomMembersOfThreeTwentyTimes() throws {

@@ -37,6 +37,7 @@ import Testing
         try waitUntil("a write") {
             try client.request("PUT", "/v2/keys/again", form: value).status == 201
         }
-        #expect(try client.request("GET", "/health").status == 200)
+        // A member that has restarted just below the level can still reach it for a moment.
+        try waitUntil("good health") { try client.request("GET", "/health").status == 200 }
     }
 }

@@ -55,7 +55,7 @@ import Testing
         withExtendedLifetime(member) {}
     }
 
-    /// A member is ready before it has a quorum. Otherwise systemd would kill the first of three
+    /// A founder is ready before it has a quorum. Otherwise systemd would kill the first of three
     /// after 90 s, and a start in sequence would never end.
     @Test func readyWithoutAQuorum() throws {
         let folder = try TemporaryDirectory()
@@ -67,6 +67,37 @@ import Testing
             others: others)
         #expect(try socket.wait(for: "READY=1").contains("waiting for a leader"))
         withExtendedLifetime(member) {}
+    }
+
+    /// Only a unit that was written for kvd has a watchdog.
+    @Test(arguments: [false, true])
+    func aFlagOfEtcd3DelaysReadinessInEtcdsUnit(hasWatchdog: Bool) throws {
+        let folder = try TemporaryDirectory()
+        let socket = try NotifySocket(folder.path("notify"))
+        var environment = ["NOTIFY_SOCKET": folder.path("notify"), "ETCD_ENABLE_V2": "true"]
+        if hasWatchdog { environment["WATCHDOG_USEC"] = "30000000" }
+        let member = try start(
+            MemberSetup(in: folder), environment: environment,
+            others: [MemberSetup.list([MemberSetup("m2", in: folder)])])
+        #expect(try socket.wait(for: "STATUS=").contains("READY=1") == hasWatchdog)
+        withExtendedLifetime(member) {}
+    }
+
+    @Test func aMemberWithV3DataIsReadyWhenItHasJoined() throws {
+        let cluster = try KvdCluster(size: 2).started()
+        let put = try cluster.client(0).json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
+        try #require(put.status == 200)
+        for member in cluster.members { member?.stop(SIGKILL) }
+        let path = cluster.folder.path("notify")
+        let socket = try NotifySocket(path)
+        let member = try start(
+            cluster.setups[0], environment: ["NOTIFY_SOCKET": path, "WATCHDOG_USEC": "100000"])
+        _ = try socket.wait(for: "waiting for a leader")
+        for _ in 0..<10 { _ = try socket.wait(for: "WATCHDOG=1") }
+        try #require(!socket.seen.contains { $0.contains("READY=1") })
+        try cluster.start(1)
+        #expect(try socket.wait(for: "READY=1").contains("of 2 members"))
+        withExtendedLifetime((member, cluster)) {}
     }
 
     /// The unit and cloud-config's drop-in use only variables that kvd knows, and start with them.

@@ -1,4 +1,3 @@
-import Faults
 import Foundation
 import ProcessSupport
 import TestSupport
@@ -6,7 +5,7 @@ import TestTraits
 import Testing
 
 /// kvd on a volume that is smaller than two full segments, and on one that becomes full.
-@Suite(.long, .serialized) struct SmallVolumeTests {
+@Suite(.long, .mountsTmpfs, .serialized) struct SmallVolumeTests {
     private func start(
         on disk: SmallDisk, _ folder: TemporaryDirectory, ports: [Int], flags: [String] = []
     ) throws -> KvdProcess {
@@ -22,9 +21,10 @@ import Testing
     }
 
     /// The volume becomes full. kvd is restarted on it, and then some space is freed.
-    @Test func refusesWritesOnlyWhileTheVolumeIsFull() throws {
+    @Test(arguments: SmallDisk.Kind.mountable)
+    func refusesWritesOnlyWhileTheVolumeIsFull(_ kind: SmallDisk.Kind) throws {
         let folder = try TemporaryDirectory()
-        guard let disk = SmallDisk.mount(in: folder, megabytes: 100) else { return }
+        let disk = try #require(SmallDisk.mount(kind, in: folder, megabytes: 100))
         let ports = try FreePorts.take(2)
         var kvd = try start(on: disk, folder, ports: ports)
         try kvd.waitReady()
@@ -45,6 +45,7 @@ import Testing
         #expect(try client.request("GET", "/v2/keys/k/0").status == 200)
 
         kvd.stop(SIGKILL)
+        try disk.fill()
         kvd = try start(on: disk, folder, ports: ports)
         try waitUntil("it serves: \(kvd.log)") {
             let reader = try? HTTPConnection(port: ports[0])
@@ -55,10 +56,33 @@ import Testing
         #expect(try HTTPConnection(port: ports[0]).request("GET", "/health").status == 200)
     }
 
-    /// The log alone would fill the volume many times. Snapshots release its segments in time.
-    @Test func writesMoreThanTheVolumeHolds() throws {
+    /// No prepared block is the member's own. On btrfs the snapshot holds the reserve, too.
+    @Test(.mountsDisks, arguments: [SmallDisk.Kind.xfs, .btrfs])
+    func restartsOnAFullVolumeBesideACopy(_ kind: SmallDisk.Kind) throws {
         let folder = try TemporaryDirectory()
-        guard let disk = SmallDisk.mount(in: folder, megabytes: 40) else { return }
+        let disk = try #require(SmallDisk.mount(kind, in: folder, megabytes: 150))
+        let ports = try FreePorts.take(2)
+        var kvd = try start(on: disk, folder, ports: ports)
+        try kvd.waitReady()
+        func request(_ method: String, _ key: String) -> HTTPResponse? {
+            try? HTTPConnection(port: ports[0]).request(method, "/v2/keys/\(key)")
+        }
+        #expect(request("PUT", "kept")?.status == 201)
+        kvd.stop(SIGKILL)
+        try disk.shareBlocks(of: "\(disk.path)/m1.etcd")
+        try disk.fill()
+        kvd = try start(on: disk, folder, ports: ports)
+        try waitUntil("a read: \(kvd.log)") { request("GET", "kept")?.status == 200 }
+        #expect(request("PUT", "new")?.text.contains("no space left") == true)
+        disk.empty()
+        try waitUntil("a write: \(kvd.log)") { request("PUT", "new")?.status ?? 500 < 300 }
+    }
+
+    /// The log alone would fill the volume many times. Snapshots release its segments in time.
+    @Test(arguments: SmallDisk.Kind.campaign)
+    func writesMoreThanTheVolumeHolds(_ kind: SmallDisk.Kind) throws {
+        let folder = try TemporaryDirectory()
+        let disk = try #require(SmallDisk.mount(kind, in: folder, megabytes: 40))
         let ports = try FreePorts.take(2)
         let kvd = try start(on: disk, folder, ports: ports)
         try kvd.waitReady()
@@ -78,9 +102,10 @@ import Testing
     }
 
     /// Five snapshots and their log do not fit, nor does the log that the flags allow for one.
-    @Test(arguments: ["10", "1000000"]) func churnIsNeverRefused(snapshotCount: String) throws {
+    @Test(arguments: ["10", "1000000"], SmallDisk.Kind.campaign)
+    func churnIsNeverRefused(snapshotCount: String, _ kind: SmallDisk.Kind) throws {
         let folder = try TemporaryDirectory()
-        guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
+        let disk = try #require(SmallDisk.mount(kind, in: folder, megabytes: 56))
         let ports = try FreePorts.take(2)
         let flags = ["--history-bytes", "1000000", "--snapshot-count", snapshotCount]
         let kvd = try start(on: disk, folder, ports: ports, flags: flags)
@@ -92,9 +117,10 @@ import Testing
         }
     }
 
-    @Test func aStartFreesAVolumeThatOldSnapshotsHaveFilled() throws {
+    @Test(arguments: SmallDisk.Kind.campaign)
+    func aStartFreesAVolumeThatOldSnapshotsHaveFilled(_ kind: SmallDisk.Kind) throws {
         let folder = try TemporaryDirectory()
-        guard let disk = SmallDisk.mount(in: folder, megabytes: 56) else { return }
+        let disk = try #require(SmallDisk.mount(kind, in: folder, megabytes: 56))
         let ports = try FreePorts.take(2)
         let flags = ["--history-bytes", "1000000", "--snapshot-count", "10"]
         var kvd = try start(

@@ -82,7 +82,7 @@ import Testing
     ])
     func onlyAUniqueBeginningNamesACommand(_ typed: String, _ whole: String) {
         let words = typed.split(separator: " ").map(String.init)
-        #expect(Etcdctl3Command.expand(words).joined(separator: " ") == whole)
+        #expect(Etcdctl3Tool.etcdctl.expand(words).joined(separator: " ") == whole)
     }
 
     @Test func savesChecksAndRestoresASnapshot() throws {

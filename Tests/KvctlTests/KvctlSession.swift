@@ -14,7 +14,7 @@ struct KvctlSession {
     init(_ cluster: KvdCluster) throws {
         endpoints = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }.joined(separator: ",")
         folder = try TemporaryDirectory()
-        for name in ["kvctl", "etcdctl"] {
+        for name in ["kvctl", "etcdctl", "etcdutl"] {
             try FileManager.default.createSymbolicLink(
                 atPath: folder.path(name),
                 withDestinationPath: ProcessSupport.executable("kvctl").path)

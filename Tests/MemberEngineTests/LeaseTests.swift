@@ -144,8 +144,9 @@ import V3Store
             _ = cluster.submit(.leaseGrant(LeaseGrantRequest(ttl: 2, id: id)), on: leader)
         }
         cluster.settle()
+        cluster.tick(times: 17)
         cluster.stalledDisks = [leader]
-        cluster.tick(times: 22)
+        cluster.tick(times: 5)
         #expect(cluster[leader].v3.expiredCount == 1000)
         cluster.stalledDisks = []
         cluster.tick()

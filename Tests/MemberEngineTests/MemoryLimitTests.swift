@@ -94,6 +94,14 @@ import Testing
         #expect(try refusal(of: put("/1/new"), on: other, cluster) == nil)
     }
 
+    @Test func votersAtTheEndOfTheirMemoryStillCommitDeletions() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        try #require(try refusal(of: put("/1/k"), on: leader, cluster) == nil)
+        for i in 0..<3 { cluster[i].memoryMeasured(use(98)) }
+        let deletion = Request(method: .delete, path: Array("/1/k".utf8))
+        #expect(try refusal(of: deletion, on: leader, cluster) == nil)
+    }
+
     @Test func anEtcdIsToldNothing() throws {
         let (cluster, leader) = try EngineCluster.started(hasEtcd: true)
         for i in 0..<3 { cluster[leader].setIsKvd(cluster.ids[i], false) }

@@ -12,6 +12,15 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.output)")
     }
 
+    @Test func aPodHasAMemoryLimitAndTimeToStart() throws {
+        let file = ProcessSupport.packageFolder.appending(path: "Packaging/kubernetes.yml")
+        let text = try String(contentsOf: file, encoding: .utf8)
+        let probe = /(?s)startupProbe:.*?periodSeconds: (\d+).*?failureThreshold: (\d+)/
+        let (_, period, count) = try #require(text.firstMatch(of: probe)).output
+        #expect(try #require(Int(period)) * #require(Int(count)) >= 1800)
+        #expect(text.contains("limits: {memory:"))
+    }
+
     @Test func theAlertsSelectTheJobOfThePods() throws {
         let texts = try ["kubernetes.yml", "monitoring/kvd.rules.yml"].map {
             let file = ProcessSupport.packageFolder.appending(path: "Packaging/\($0)")

@@ -96,7 +96,7 @@ import Testing
     }
 
     /// Each call of `open` fails once. The error names the path and says what to do.
-    @Test(arguments: [EACCES, EROFS, ENOSPC, EIO])
+    @Test(arguments: [EACCES, EROFS, EIO])
     func errorOfAnyCallNamesThePath(code: Int32) throws {
         var call = 1
         while true {

@@ -2,6 +2,7 @@ import Foundation
 import RaftModel
 @testable import Storage
 import StorageIO
+import TestSupport
 import TestTraits
 import Testing
 
@@ -95,14 +96,15 @@ import Testing
     }
 
     /// Another file takes half of a small volume, and is emptied when the log is full.
-    @Test(.long, arguments: SmallDisk.Kind.allCases) func realSmallDiskIsWritableAfterSpaceIsFreed(
-        _ kind: SmallDisk.Kind
-    ) throws {
-        guard let disk = try SmallDisk(kind, bytes: 40 << 20) else { return }
+    @Test(.long, .mountsDisks, .serialized, arguments: SmallDisk.Kind.allCases)
+    func realSmallDiskIsWritableAfterSpaceIsFreed(_ kind: SmallDisk.Kind) throws {
+        let disk = try #require(SmallDisk.mount(kind, in: try TemporaryDirectory(), megabytes: 32))
+        defer { disk.unmount() }
         let storage = PosixStorage()
         let other = try storage.open("\(disk.path)/other", for: .creating)
+        // btrfs counts an allocation only after its next commit.
+        let free = try #require(storage.freeBytes(in: disk.path)) - (16 << 20)
         try other.preallocate(sizeBytes: 16 << 20)
-        let free = try #require(storage.freeBytes(in: disk.path))
         var options = WALOptions()
         options.retryAfter = .milliseconds(5)
         try storage.createDirectory("\(disk.path)/wal")

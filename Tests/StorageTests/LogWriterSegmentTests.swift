@@ -4,6 +4,7 @@ import RaftModel
 import StorageIO
 import Synchronization
 import TestSupport
+import TestTraits
 import Testing
 
 @testable import Storage
@@ -416,8 +417,9 @@ import Testing
 
     // MARK: A real disk that is full
 
-    @Test func survivesARealFullDisk() throws {
-        guard let disk = try SmallDisk(.tmpfs, bytes: 4 << 20) else { return }
+    @Test(.mountsTmpfs) func survivesARealFullDisk() throws {
+        let disk = try #require(SmallDisk.mount(in: try TemporaryDirectory(), megabytes: 4))
+        defer { disk.unmount() }
         let path = disk.path
         var options = WALOptions()
         options.segmentBytes = 256 << 10

@@ -64,7 +64,7 @@ final class LimitedCluster {
     }
 
     /// Leaves out the program's own pages, which the kernel can drop.
-    private static func anonymousBytes(of process: Int32) -> Int {
+    static func anonymousBytes(of process: Int32) -> Int {
         ProcessFiles.number("RssAnon", of: process) ?? 0
     }
 }

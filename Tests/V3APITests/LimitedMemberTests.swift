@@ -101,16 +101,16 @@ import V3Model
     }
 
     @Test func connectionsStopGrowingAtTheEndOfTheMemory() throws {
-        // Only a start takes more keys than the limit allows.
+        // Only a start fills more than 90 % of the limit with keys.
         let cluster = try KvdCluster(size: 1)
         try cluster.startAll()
         try cluster.waitReady()
         let form = "value=" + String(repeating: "v", count: 1_000_000)
-        for key in 0..<32 {
+        for key in 0..<200 {
             _ = try cluster.client(0).request("PUT", "/v2/keys/\(key)", form: form)
         }
         cluster.killNine(0)
-        try cluster.start(0, adding: ["--max-memory-bytes", "\(32 << 20)"])
+        try cluster.start(0, adding: ["--max-memory-bytes", "\(212 << 20)"])
         try waitUntil("the keys") {
             (try? cluster.client(0).request("GET", "/v2/keys/none"))?.status == 404
         }
@@ -184,13 +184,14 @@ import V3Model
         let member = try #require(cluster.members[1])
         var peakBytes = 0
         try waitUntil("the problem: \(member.log.suffix(3000))", within: .seconds(60)) {
-            peakBytes = max(peakBytes, ProcessFiles.number("RssAnon", of: member.processID) ?? 0)
+            peakBytes = max(peakBytes, LimitedCluster.anonymousBytes(of: member.processID))
             let status = try? cluster.client(1).request("GET", "/v2/status")
             return status?.text.contains("memory-too-small") == true || peakBytes > limitBytes
         }
         #expect(peakBytes <= limitBytes)
         let cause = hasSnapshot ? "snapshot does not fit into" : "takes no more entries"
         try member.waitForLog(cause)
+        if hasSnapshot { #expect(member.log.contains("MB after a compaction")) }
         try waitUntil("a new key") {
             try cluster.client(0).request("PUT", "/v2/keys/new", form: "value=1").status == 201
         }
@@ -204,7 +205,7 @@ import V3Model
 }
 
 extension KvdCluster {
-    fileprivate func lastSnapshotIndex(of member: Int) -> Int {
+    func lastSnapshotIndex(of member: Int) -> Int {
         let lines = members[member]?.log.components(separatedBy: "saved snapshot at index ")
         return lines?.last.flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0
     }

@@ -145,8 +145,8 @@ struct SharedLogTests {
         try cluster.requireEqualHashes()
         func requireWithinLimit() throws {
             let process = try #require(cluster.processes[1]).processID
-            let bytes = ProcessFiles.number("RssAnon", of: process) ?? .max
-            try #require(bytes <= limitBytes, "\(cluster.logs)")
+            let bytes = LimitedCluster.anonymousBytes(of: process)
+            try #require(bytes > 0 && bytes <= limitBytes, "\(cluster.logs)")
         }
         /// An etcd keeps 5,000 entries for its followers.
         func writeUntilLogged(_ text: String) throws {

@@ -48,7 +48,7 @@ package struct Poller: ~Copyable {
     package func wait(timeout: Nanoseconds) -> Int {
         var time = timespec(
             tv_sec: Int(timeout / 1_000_000_000), tv_nsec: Int(timeout % 1_000_000_000))
-        let count = epoll_pwait2(descriptor, events.baseAddress, Int32(events.count), &time, nil)
+        let count = kvd_bench_epoll_wait(descriptor, events.baseAddress, Int32(events.count), &time)
         if count >= 0 { return Int(count) }
         // Linux before 5.11 has no epoll_pwait2. The fallback rounds up to milliseconds.
         guard errno == ENOSYS else {

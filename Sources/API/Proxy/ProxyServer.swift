@@ -80,6 +80,7 @@ package final class ProxyServer {
         let unsentMax = ProxyConfiguration.unsentBytesMax
         try channel.syncOptions?.setOption(
             .writeBufferWaterMark, value: .init(low: unsentMax / 2, high: unsentMax))
+        channel.limitUnsentBytes(to: 2 * unsentMax)
         try channel.syncOptions?.setOption(.tcpOption(.tcp_nodelay), value: 1)
         var framing = HTTPResponseEncoder.Configuration()
         framing.automaticallySetFramingHeaders = false

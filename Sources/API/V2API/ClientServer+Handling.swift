@@ -54,7 +54,11 @@ extension ClientServer {
     ) -> Handling {
         let method = request.head.method
         if method == .OPTIONS, ByteSearch.equal(line, "*") { return .answer(Answer(.ok, nil)) }
-        switch RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch) {
+        let route = RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch)
+        if case .endpoint(let endpoint, _) = route, endpoint.expectsSyncs {
+            engine.recordClientRequest()
+        }
+        switch route {
         case .endpoint(let endpoint, _) where !servesV2 && endpoint.isOfV2:
             body.append("404 page not found: the v2 API is off (--enable-v2)\n")
             return .answer(.page(.notFound))

@@ -47,6 +47,9 @@ enum Endpoint: Equatable, Sendable {
         case .version, .logLevel, .probe, .times, .webPage: false
         }
     }
+
+    /// Whether its clients may expect the log to grow, as that of etcd 2 always does.
+    var expectsSyncs: Bool { isOfV2 || self == .monitoring(.debugVariables) }
 }
 
 /// One line of the route table.

@@ -4,11 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -91,20 +89,6 @@ void kvd_name_thread(const char *name) {
     char cut[16] = {0};
     strncpy(cut, name, sizeof cut - 1);
     pthread_setname_np(pthread_self(), cut);
-}
-
-void kvd_lower_thread_priority(void) {
-    // On Linux a thread has a nice value and an I/O priority of its own; the latter's class is
-    // in the bits from 13 on: 2, best effort, with level 7, its lowest.
-    setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), 15);
-    syscall(SYS_ioprio_set, 1, 0, 2 << 13 | 7);
-}
-
-void kvd_idle_thread_priority(void) {
-    kvd_lower_thread_priority();
-    // Of this thread only: to the kernel a thread is a process of its own.
-    struct sched_param none = {0};
-    sched_setscheduler(0, SCHED_IDLE, &none);
 }
 
 size_t kvd_find(const void *bytes, size_t count, size_t from, const void *pattern, size_t size) {

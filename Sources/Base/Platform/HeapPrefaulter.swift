@@ -25,10 +25,12 @@ package final class HeapPrefaulter {
     private var mapped = 0..<0
     private var isFirstCall = true
 
+    package init(on pool: WorkerPool) { self.pool = pool }
+
     /// Returns nil if the input is too small to gain anything.
-    package init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
+    package convenience init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
         guard inputBytes >= Self.inputBytesMin else { return nil }
-        self.pool = pool()
+        self.init(on: pool())
     }
 
     /// Must be called on the thread that allocates, at least once for each MB.

@@ -9,6 +9,8 @@
 ///     HeapPrefaulter                maps the pages of a growing heap on another thread
 ///     ControlGroup, Processors      the limits of a container
 ///     MemoryMeter                   the memory in use, against a limit
+///     MemoryCeiling                 ends a load before that limit
+///     InheritedState                an ignored SIGCHLD, and a seccomp filter
 ///     SplitMix64                    random numbers from a seed
 ///
 /// `StorageIO` has the access to files. It re-exports this module.

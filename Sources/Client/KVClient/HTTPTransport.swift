@@ -34,7 +34,8 @@ package final class HTTPTransport: Sendable {
         _ request: HTTPRequest, headerTimeout: Duration?
     ) async throws(TransportError) -> HTTPStream {
         observer?(request)
-        let socketURL = sockets.lazy.compactMap { $0.libraryURL(of: request.url) }.first
+        let socket = sockets.first { $0.target(of: request.url) != nil }
+        let socketURL = socket?.libraryURL(of: request.url)
         let url = Self.server(request.url)
         guard url != nil || socketURL != nil else {
             throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
@@ -45,7 +46,8 @@ package final class HTTPTransport: Sendable {
         if socketURL != nil { outgoing.headers.add(name: "Host", value: "localhost") }
         outgoing.body = request.body.map { .bytes(ByteBuffer(bytes: $0)) }
         let deadline = headerTimeout.map { NIODeadline.now() + TimeAmount(bounded: $0) }
-        let host = url?.scheme?.lowercased() == "https" ? url?.host : nil
+        let isHTTPS = url?.scheme?.lowercased() == "https"
+        let host = isHTTPS ? url?.host.map(ServerName.host) : socket?.serverName
         var pool = pools.withLock { $0.pool(for: host) }
         // New files may need one more attempt, and a pinned certificate in them another.
         var attemptsLeft = 3
@@ -70,7 +72,7 @@ package final class HTTPTransport: Sendable {
 
     /// Returns the pool for the next attempt, which is `failed` unless another one may succeed.
     private func pool(
-        for host: String, after error: TransportError, in failed: ConnectionPool
+        for host: ServerName, after error: TransportError, in failed: ConnectionPool
     ) -> ConnectionPool {
         // In TLS 1.3, a server's refusal of the client's certificate can look like a lost
         // connection.

@@ -40,7 +40,8 @@ extension KVClient {
     public struct Configuration: Sendable {
         /// Client URLs of members. One is enough, because the cluster advertises the others.
         ///
-        /// `unix:///PATH` names a unix socket. Sockets that only the cluster names are not used.
+        /// `unix:///PATH` names a unix socket, and `unixs:///PATH` one with TLS. Sockets that only
+        /// the cluster names are not used.
         public var endpoints: [String]
         /// The user to authenticate as if the cluster has auth enabled.
         public var credentials: Credentials?
@@ -60,6 +61,8 @@ extension KVClient {
         package var observer: HTTPTransport.Observer?
         /// Where the server has the v3 API as JSON.
         package var v3Path = "/v3/"
+        /// A token for the v3 API, which is sent if there are no credentials.
+        package var v3Token = ""
 
         public init(
             endpoints: [String] = ["http://127.0.0.1:2379"], credentials: Credentials? = nil,

@@ -5,7 +5,7 @@ internal import NIOSSL
 /// Chooses the pool for a server, by the way in which its certificate has to be verified.
 ///
 ///     the usual pool              BoringSSL verifies the chain, and swift-nio-ssl the host
-///     a host with an underscore   BoringSSL verifies the chain, and `isFor` the host
+///     an underscore, or a socket  BoringSSL verifies the chain, and `isFor` the host
 ///     a pinned host               its certificate must be one of the CA file, and for the host
 ///
 /// A host for which the CA file has a certificate is pinned after its chain was refused, or at once
@@ -16,8 +16,8 @@ struct PoolSelector: Sendable {
     private let tls: TLSConfiguration
     private let connectTimeout: TimeAmount
     private let usual: ConnectionPool
-    private var underscored: [String: ConnectionPool] = [:]
-    private var pinned: [String: ConnectionPool] = [:]
+    private var checked: [ServerName: ConnectionPool] = [:]
+    private var pinned: [ServerName: ConnectionPool] = [:]
 
     private static let hostsMax = 64
 
@@ -29,17 +29,19 @@ struct PoolSelector: Sendable {
     }
 
     /// - Parameter host: nil without TLS.
-    mutating func pool(for host: String?) -> ConnectionPool {
+    mutating func pool(for host: ServerName?) -> ConnectionPool {
         guard let host, !certificates.files.acceptsAnyServer else { return usual }
         if let anchors, time(nil) >= anchors.changesAt { replace(certificates) }
-        if let pool = pinned[host] ?? underscored[host] { return pool }
+        if let pool = pinned[host] ?? checked[host] { return pool }
         if tls.trustRoots == .certificates([]), let pool = pin(host) { return pool }
-        guard host.contains("_") else { return usual }
+        guard host.needsOwnCheck else { return usual }
         let pool = pool(.noHostnameVerification) { leaf in
-            guard leaf?.isFor(host) == true else { throw TransportError(.wrongHost) }
+            guard let leaf, host.hosts.contains(where: leaf.isFor) else {
+                throw TransportError(.wrongHost)
+            }
         }
-        if underscored.count >= Self.hostsMax { underscored.removeAll() }
-        underscored[host] = pool
+        if checked.count >= Self.hostsMax { checked.removeAll() }
+        checked[host] = pool
         return pool
     }
 
@@ -49,15 +51,16 @@ struct PoolSelector: Sendable {
     }
 
     /// Changes to the other way of trusting `host`, if there is one.
-    mutating func noteUntrusted(_ host: String, by refusing: ConnectionPool) {
+    mutating func noteUntrusted(_ host: ServerName, by refusing: ConnectionPool) {
         // Another request may have made the change.
         guard refusing === pool(for: host), tls.trustRoots != .certificates([]) else { return }
         if pinned.removeValue(forKey: host) == nil { _ = pin(host) }
     }
 
     /// Returns nil if the CA file has no certificate for `host`.
-    private mutating func pin(_ host: String) -> ConnectionPool? {
-        guard let leaves = anchors?.leaves(for: host), !leaves.isEmpty else { return nil }
+    private mutating func pin(_ host: ServerName) -> ConnectionPool? {
+        let leaves = host.hosts.flatMap { anchors?.leaves(for: $0) ?? [] }
+        guard !leaves.isEmpty else { return nil }
         if pinned.count >= Self.hostsMax { pinned.removeAll() }
         // The handshake proves that the server has the certificate's key, also in this mode.
         pinned[host] = pool(.none) { leaf in

@@ -31,6 +31,37 @@ extension Raft {
         role == .leader && unappliedBytes >= configuration.backlogBytesMax
     }
 
+    /// A member that lacks no more than this takes it, so a lost message never leaves it behind.
+    private static var smallLagBytes: Int { 64 << 10 }
+
+    /// Returns the first entries of `append` that `catchUpBytesMax` admits, or nil for none.
+    ///
+    /// The limit applies only while a quorum has committed entries without this member. So a
+    /// cluster whose members are all full can still elect a leader, delete and compact.
+    mutating func entriesThatFit(of append: Message) -> [Entry]? {
+        guard let last = append.entries.last else { return [] }
+        hasDeclinedCatchUp = false
+        guard catchUpBytesMax < .max, append.commit > log.lastIndex, !needsStateTransfer else {
+            return append.entries
+        }
+        let missing = append.entries.lazy.filter { $0.index <= append.commit }
+        if last.index >= append.commit,
+            missing.reduce(0, { $0 + $1.data.count }) <= Self.smallLagBytes
+        {
+            return append.entries
+        }
+        var room = catchUpBytesMax - log.bytes(from: appliedIndex + 1, through: commitIndex)
+        guard room > 0 else {
+            hasDeclinedCatchUp = true
+            return nil
+        }
+        return Array(
+            append.entries.prefix { entry in
+                defer { room -= entry.data.count }
+                return room > 0
+            })
+    }
+
     /// Whether this follower has no room for the entries of `append`.
     func lacksRoom(for append: Message) -> Bool {
         guard !append.entries.isEmpty else { return false }

@@ -69,6 +69,8 @@ extension Raft {
             events.append(.electionPutOff(term: term))
             return
         }
+        // Each campaign would raise the term, and queue another vote that cannot be saved.
+        guard !isDiskFull || !isWaitingForDisk else { return commitAsSoleVoter() }
         events.append(.electionStarted(term: term, isTransfer: isTransfer))
         if features.preVote, !isTransfer {
             becomePreCandidate()
@@ -87,6 +89,13 @@ extension Raft {
         let waiting = log.confChanges(after: appliedIndex)
         if waiting.count > 1 { commitIndex = max(commitIndex, waiting[waiting.count - 2]) }
         return waiting.first.map { $0 <= commitIndex } ?? false
+    }
+
+    /// No leader can replace the durable entries of the only voter. It may have acknowledged them
+    /// before a restart, so it serves no read until they are applied.
+    private mutating func commitAsSoleVoter() {
+        guard members.voterCount == 1, log.confChanges(after: appliedIndex).isEmpty else { return }
+        commitIndex = max(commitIndex, durability.lastIndex)
     }
 
     private mutating func becomePreCandidate() {

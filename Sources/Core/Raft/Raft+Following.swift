@@ -52,8 +52,9 @@ extension Raft {
         }
         guard log.term(at: message.index) == message.logTerm else { return refuse(message) }
         guard !lacksRoom(for: message) else { return }
-        acceptEntries(message.entries)
-        let last = message.index + UInt64(message.entries.count)
+        guard let entries = entriesThatFit(of: message) else { return }
+        acceptEntries(entries)
+        let last = message.index + UInt64(entries.count)
         // Beyond the last new entry, this log may differ from the leader's.
         learnCommit(min(message.commit, last), from: message.from)
         acknowledge(last, to: message.from)

@@ -88,8 +88,14 @@ public struct Raft: Sendable {
 
     /// The owner found that a sync takes too long. See `Raft+StalledDisk`.
     package var isDiskStalled = false
+    /// While it is set and a batch waits for space, this member does not campaign.
+    package var isDiskFull = false
     /// The owner has no memory for further entries. They are ignored, as at the backlog's limit.
     package var declinesEntries = false
+    /// The most unapplied bytes while this member catches up. See `entriesThatFit`.
+    package var catchUpBytesMax = Int.max
+    /// Whether that limit has declined the last append.
+    package internal(set) var hasDeclinedCatchUp = false
     /// The number of the last message with ordered proposals that this member sent.
     var lastProposalSequence: UInt64 = 0
     var jitter: ElectionJitter

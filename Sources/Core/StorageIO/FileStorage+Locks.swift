@@ -19,12 +19,17 @@ extension FileStorage {
         }
     }
 
-    /// Writes this process's id into a locked file.
+    /// Writes this process's id into a locked file, unless the disk is full. Only messages use it.
     package func sign(_ file: File) throws(StorageError) {
         // Truncating first would free the block, and a full disk may not provide another.
         let text = Array("\(processID)\n".utf8)
-        try file.write(text, at: 0)
-        // A longer id of an earlier holder leaves digits behind this one.
-        try file.truncate(sizeBytes: text.count)
+        do throws(StorageError) {
+            try file.write(text, at: 0)
+            // A longer id of an earlier holder leaves digits behind this one.
+            try file.truncate(sizeBytes: text.count)
+        } catch  where error.isOutOfSpace {
+            // The id of an earlier holder would name the wrong process.
+            try? file.truncate(sizeBytes: 0)
+        }
     }
 }

@@ -67,6 +67,28 @@ public final class PosixFile: StorageFile {
         try Posix.call(.sync, path) { Int(fdatasync(descriptor)) }
     }
 
+    public func disableCopyOnWrite() { kvd_disable_copy_on_write(descriptor) }
+
+    public var copiesOnWrite: Bool { kvd_copies_on_write(descriptor) }
+
+    public func isOnDevice(_ range: Range<Int>) -> Bool {
+        let direct = open(path, O_RDONLY | O_CLOEXEC | kvd_open_direct)
+        guard direct >= 0 else { return false }
+        defer { close(direct) }
+        // A direct read must be aligned to the block size, which is at most this.
+        let step = 64 << 10
+        let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: step, alignment: step)
+        defer { memory.deallocate() }
+        let starts = stride(from: range.lowerBound / step * step, to: range.upperBound, by: step)
+        return starts.allSatisfy { start in
+            let count = min(step, range.upperBound - start)
+            guard let cached = try? read(count: count, at: start), cached.count == count,
+                pread(direct, memory.baseAddress, step, start) >= count
+            else { return false }
+            return memory[..<count].elementsEqual(cached)
+        }
+    }
+
     public func lockExclusively() throws(StorageError) {
         do throws(StorageError) {
             try Posix.check(.lock, path, kvd_lock_exclusive(descriptor))

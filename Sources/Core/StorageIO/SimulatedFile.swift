@@ -87,6 +87,14 @@ public final class SimulatedFile: StorageFile {
         }
     }
 
+    public func isOnDevice(_ range: Range<Int>) -> Bool {
+        storage.disk.withLock { disk in
+            let (cached, durable) = (disk.nodes[id].cached, disk.nodes[id].durable)
+            return range.upperBound <= min(cached.count, durable.count)
+                && cached[range] == durable[range]
+        }
+    }
+
     public func lockExclusively() throws(StorageError) {
         try perform(.lock) { disk throws(StorageError) in
             guard !disk.nodes[id].isLocked else {

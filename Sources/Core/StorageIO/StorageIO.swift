@@ -82,6 +82,16 @@ public protocol StorageFile: AnyObject, Sendable {
     /// Makes all writes and the size durable (fdatasync).
     func sync() throws(StorageError)
 
+    /// Asks the file system to overwrite this empty file in place. It may refuse.
+    func disableCopyOnWrite()
+
+    /// Whether a write over the file's blocks needs new blocks, and so can fail on a full disk.
+    var copiesOnWrite: Bool { get }
+
+    /// Whether the device has the same bytes in `range` as the page cache. Returns false if that is
+    /// unknown. Call `sync()` first.
+    func isOnDevice(_ range: Range<Int>) -> Bool
+
     /// Locks the file like `FileStorage.lock`, for as long as it is open.
     func lockExclusively() throws(StorageError)
 
@@ -140,6 +150,10 @@ extension FileStorage {
 }
 
 extension StorageFile {
+    public func disableCopyOnWrite() {}
+    public var copiesOnWrite: Bool { false }
+    public func isOnDevice(_ range: Range<Int>) -> Bool { false }
+
     /// Returns `count` bytes from `offset` on, fewer only at the end of the file.
     public func read(count: Int, at offset: Int) throws(StorageError) -> [UInt8] {
         precondition(count >= 0 && offset >= 0)

@@ -102,35 +102,55 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
 
     // MARK: From a leader
 
+    typealias EtcdData = (database: IncomingDatabase<Disk>, release: EtcdRelease)
+
     /// Saves the snapshot that an etcd sent inside its message as a file.
     ///
-    /// - Parameters:
-    ///   - v3: an etcd 3 has sent this database, too. Its file is removed.
-    ///   - canContinue: see `DatabaseContents`.
+    /// - Parameter v3: an etcd 3 has sent this database, too. Its file is removed.
     func importEtcdSnapshot(
-        _ snapshot: Snapshot, v3: (database: IncomingDatabase<Disk>, release: EtcdRelease)? = nil,
-        createdAt: Int64, clusterTime: Int64, while canContinue: () -> Bool = { true }
+        _ snapshot: Snapshot, v3: EtcdData? = nil, createdAt: Int64, clusterTime: Int64,
+        within memory: MemoryCeiling
     ) throws -> ReceivedSnapshot {
         defer { v3?.database.abandon() }
         var image = try MainHeap.run(named: "kvd-build") {
-            try snapshot.data.withUnsafeBytes {
-                try EtcdSnapshot.decodeStore($0, snapshot.metadata)
-            }
+            try readEtcdSnapshot(snapshot, v3, within: memory)
         }
-        if let (database, release) = v3 {
-            let storage = directory.storage
-            let contents = try MainHeap.run(named: "kvd-build") {
-                try DatabaseContents(database.path, storage: storage, while: canContinue)
-            }
-            image.v3 = contents.view(after: image.index, release: release)
-            database.abandon()
-        }
+        v3?.database.abandon()
         image.clusterTime = clusterTime
         let urgency = SnapshotUrgency()
         urgency.hurry()
         let file = try write(image, createdAt: createdAt, urgency).file
         return ReceivedSnapshot(
             metadata: snapshot.metadata, image: image, stateBytes: Int(file.stateBytes))
+    }
+
+    private func readEtcdSnapshot(
+        _ snapshot: Snapshot, _ v3: EtcdData?, within memory: MemoryCeiling
+    ) throws -> StateImage {
+        do {
+            var image = try snapshot.data.withUnsafeBytes {
+                try EtcdSnapshot.decodeStore($0, snapshot.metadata, progress: memory.advance)
+            }
+            guard let (database, release) = v3 else { return image }
+            let contents = try DatabaseContents(database.path, storage: directory.storage) {
+                _, _ throws(MemoryShortage) in try memory.require()
+            }
+            image.v3 = contents.view(after: image.index, release: release)
+            return image
+        } catch let error as EtcdSnapshotError where error.code == .memoryShortage {
+            throw oversized(snapshot, v3)
+        } catch EtcdDatabaseError.memoryShortage {
+            throw oversized(snapshot, v3)
+        }
+    }
+
+    private func oversized(_ snapshot: Snapshot, _ v3: EtcdData?) -> OversizedSnapshot {
+        OversizedSnapshot {
+            var estimate = MemoryEstimate()
+            estimate.addEtcdStore(jsonBytes: snapshot.data.count)
+            if let v3 { try estimate.addEtcdDatabase(v3.database.path, storage: directory.storage) }
+            return estimate
+        }
     }
 }
 

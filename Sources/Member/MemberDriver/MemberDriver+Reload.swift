@@ -29,8 +29,8 @@ extension MemberDriver {
         files.incoming.setRoom(bytes: engine.roomForSnapshot)
     }
 
-    /// Throws as soon as `hasRoom` returns false.
-    typealias SnapshotLoad = @Sendable (_ hasRoom: () -> Bool) throws -> ReceivedSnapshot
+    /// Throws `OversizedSnapshot` at the ceiling.
+    typealias SnapshotLoad = @Sendable (MemoryCeiling) throws -> ReceivedSnapshot
 
     /// - Parameter metadata: of a verified file.
     func reload(_ metadata: SnapshotMetadata, of message: Message) {
@@ -38,11 +38,14 @@ extension MemberDriver {
         let (path, storage) = (files.snapshots.path(of: name), files.directory.storage)
         // An earlier one may have the name of this member's own snapshot.
         let isOnlyLeaders = metadata.index > engine.appliedIndex
-        reload(metadata, of: message) { hasRoom in
+        reload(metadata, of: message) { memory in
             let loaded: LoadedSnapshot
-            do { loaded = try LoadedSnapshot.read(path, storage: storage, while: hasRoom) } catch {
-                if isOnlyLeaders { try? storage.remove(path) }
-                throw error
+            do throws(SnapshotLoadError) {
+                loaded = try LoadedSnapshot.read(path, storage: storage, progress: memory.advance)
+            } catch {
+                defer { if isOnlyLeaders { try? storage.remove(path) } }
+                guard case .memoryShortage = error else { throw error }
+                throw OversizedSnapshot { try MemoryEstimate(snapshot: path, storage: storage) }
             }
             return ReceivedSnapshot(
                 metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes)
@@ -62,6 +65,7 @@ extension MemberDriver {
             """)
         let usedMax = engine.memory.use.map {
             max($0.bytes(percent: 25), $0.usedBytes - engine.state.keyBytes / 4 * 3)
+                + (message.snapshot?.data.count ?? 0)
         }
         let old = HandedOver(engine.dropKeys(for: message))
         files.incoming.setRoom(bytes: 0)
@@ -83,38 +87,44 @@ extension MemberDriver {
                 self?.load(job, of: message, usedMax: usedMax, pausesLeft: pausesLeft - 1)
             }
         }
-        let (use, residentBytes) = (engine.memory.use, files.residentBytes)
-        let bytesMax = use?.bytes(percent: Self.loadPercent) ?? .max
-        importSnapshot(of: message) {
-            var fits = true
-            do {
-                return try job {
-                    fits = residentBytes() ?? 0 < bytesMax
-                    return fits
-                }
-            } catch  where !fits {
-                Heap.trim()
-                throw OversizedSnapshot(limitBytes: use?.limitBytes ?? 0)
-            }
+        importSnapshot(of: message, by: job)
+    }
+
+    /// Loads a snapshot in etcd's form. Its size in memory is unknown, so this member keeps its
+    /// keys unless the last attempt has failed.
+    func loadBesideKeys(_ snapshot: Snapshot, of message: Message, by job: @escaping SnapshotLoad) {
+        guard engine.memory.oversizedSnapshotCount == 0 else {
+            return reload(snapshot.metadata, of: message, by: job)
         }
+        importSnapshot(of: message, by: job)
+    }
+
+    /// The JSON in a message is freed after the load, so it may use the rest of the limit.
+    func ceiling(forSnapshotOf message: Message) -> MemoryCeiling {
+        guard let use = engine.memory.use else { return .unlimited }
+        let bytesMax = use.bytes(percent: Self.loadPercent)
+        let rest = use.limitBytes - MemoryCeiling.marginBytes(of: use.limitBytes) - bytesMax
+        return MemoryCeiling(
+            bytesMax: bytesMax + min(max(0, rest), message.snapshot?.data.count ?? 0),
+            residentBytes: files.residentBytes)
     }
 
     // MARK: A snapshot that does not fit
 
     /// Each attempt costs the leader a whole transfer, so the pause doubles up to 320 election
     /// timeouts. `snapshotSender` stays set, which keeps Raft from asking for another one.
-    func pauseSnapshots(after failure: OversizedSnapshot, number: Int) {
+    func pauseSnapshots(after failure: OversizedSnapshot, limitBytes: Int, number: Int) {
         engine.snapshotDidNotFit()
         files.incoming.setIsPaused(true)
         let count = 5 << min(engine.memory.oversizedSnapshotCount - 1, 6)
-        log.error("\(failure)")
-        resumeSnapshots(after: count, failure, number: number)
+        log.error("\(failure.text(limitBytes: limitBytes))")
+        resumeSnapshots(after: count, limitBytes: limitBytes, number: number)
     }
 
-    private func resumeSnapshots(after count: Int, _ failure: OversizedSnapshot, number: Int) {
-        guard count == 0 || engine.memory.use?.limitBytes != failure.limitBytes else {
+    private func resumeSnapshots(after count: Int, limitBytes: Int, number: Int) {
+        guard count == 0 || engine.memory.use?.limitBytes != limitBytes else {
             return io.wait(engine.configuration.electionTimeout) { [weak self] in
-                self?.resumeSnapshots(after: count - 1, failure, number: number)
+                self?.resumeSnapshots(after: count - 1, limitBytes: limitBytes, number: number)
             }
         }
         files.incoming.setIsPaused(false)
@@ -123,14 +133,22 @@ extension MemberDriver {
     }
 }
 
-/// A leader's snapshot that does not fit even without this member's keys.
-struct OversizedSnapshot: Error, CustomStringConvertible {
-    let limitBytes: Int
+/// A leader's snapshot whose load has reached the memory limit.
+struct OversizedSnapshot: Error {
+    private let estimate: MemoryEstimate?
 
-    var description: String {
-        """
-        the leader's snapshot does not fit into the memory limit of \(limitBytes >> 20) MB: this \
-        member serves no keys, and tries again later. Raise its limit, or delete keys and compact
-        """
+    /// Returns the memory of the load to the system, and then makes the estimate.
+    init(estimating estimate: () throws -> MemoryEstimate) {
+        Heap.trim()
+        self.estimate = try? estimate()
+    }
+
+    func text(limitBytes: Int) -> String {
+        let need = estimate.map { " \(MemoryNeed($0, limitBytes: limitBytes))." } ?? ""
+        return """
+            the leader's snapshot does not fit into the memory limit of \(limitBytes >> 20) MB: \
+            this member lacks its keys, and tries again later.\(need) Raise its limit, or delete \
+            keys and compact
+            """
     }
 }

@@ -1,5 +1,6 @@
 import Cluster
 import MemberEngine
+import Platform
 import Logging
 import Raft
 package import RaftModel
@@ -217,33 +218,35 @@ extension MemberDriver {
         // etcd's form has no time, so a kvd tells it in the message. A new member would otherwise
         // lead by its wall clock. This member's last SYNC is not later than the snapshot's.
         let clusterTime = max(message.toldTime, engine.state.clock.synced ?? 0)
-        importSnapshot(of: message) {
-            try files.importEtcdSnapshot(snapshot, createdAt: createdAt, clusterTime: clusterTime)
+        loadBesideKeys(snapshot, of: message) { memory in
+            try files.importEtcdSnapshot(
+                snapshot, createdAt: createdAt, clusterTime: clusterTime, within: memory)
         }
     }
 
     /// Passes the message to Raft when `job` has brought its state.
-    func importSnapshot(
-        of message: Message, by job: @escaping @Sendable () throws -> ReceivedSnapshot
-    ) {
+    func importSnapshot(of message: Message, by job: @escaping SnapshotLoad) {
+        let memory = ceiling(forSnapshotOf: message)
+        let limitBytes = engine.memory.use?.limitBytes ?? 0
         engine.snapshotSender = message.from
         importCount += 1
         files.urgency.hurry()
         var bare = message
         bare.snapshot?.data = []
         io.run(.takeSnapshot) {
-            Result { try job() }
+            Result { try job(memory) }
         } then: { [weak self, bare, number = importCount] result in
-            self?.imported(result, bare, number: number)
+            if case .failure(let error as OversizedSnapshot) = result {
+                self?.pauseSnapshots(after: error, limitBytes: limitBytes, number: number)
+            } else {
+                self?.imported(result, bare, number: number)
+            }
         }
     }
 
     private func imported(
         _ result: Result<ReceivedSnapshot, any Error>, _ message: Message, number: Int
     ) {
-        if case .failure(let error as OversizedSnapshot) = result {
-            return pauseSnapshots(after: error, number: number)
-        }
         // A later leader may have sent another one meanwhile.
         if number == importCount { engine.snapshotSender = .none }
         switch result {

@@ -177,7 +177,7 @@ package final class MemberDriver<IO: MemberIO> {
         needsTurn()
     }
 
-    /// Makes a new snapshot, because the newest one or the log after it is damaged.
+    /// Makes a new snapshot, as is needed if the newest one or the log after it is damaged.
     package func replaceSnapshot() {
         engine.wantSnapshot(always: true)
         needsTurn()

@@ -102,6 +102,8 @@ package struct MemberStart<Disk: FileStorage> {
             }
             for file in ["\(path)/member/mark", "\(path)/member/vote"]
             where try storage.kind(of: file) != nil { signs.append(file) }
+            let database = EtcdDatabaseName.etcdsPath(in: path)
+            if DatabasePlaceholder.exists(at: database, storage) { signs.append(database) }
             return signs
         }
         guard let sign = signs.first ?? otherSigns.first else { return }

@@ -40,6 +40,8 @@ package final class Engine {
     private(set) var reads: Reads
     private(set) var catchingUp: CatchingUp
     private(set) var leaderClock: LeaderClock
+    /// Whether the log gets SYNCs even while the cluster is idle. An archive needs their times.
+    package var wantsIdleSyncs = false
     private(set) var followerClock: FollowerClock
     private var expirySteps: ExpirySteps
     /// Committed entries that wait for the next turn, because the first has used up this one's.
@@ -153,13 +155,15 @@ extension Engine {
         // Each etcd goes by its own wall clock.
         if state.etcdRelease != nil { state.clock.heardLeader(wallNow, since: now) }
         requestReadIndices(.overdue)
+        if needsSyncWhileIdle { recordClientRequest() }
         askForTime()
         performDuties()
         promoteLearner()
         yieldToLeadersHash()
         let standing = standing
         let commands = v3.tick(
-            &raft, state, standing: standing, isMemoryFull: memory.isFull, now: now, into: &effects)
+            &raft, state, standing: standing, isMemoryFull: memory.stopsGrowth, now: now,
+            into: &effects)
         for command in commands { proposals.add(.v3(command), now: now) }
     }
 
@@ -289,15 +293,26 @@ extension Engine {
         if versions.beginCheck(isLeading: isLeading, now: now) { effects.wantsVersions = true }
     }
 
+    private var needsSyncWhileIdle: Bool {
+        guard state.etcdRelease == nil else { return false }
+        guard isLeader else { return wantsIdleSyncs && followerClock.isLeaderIdle(now: now) }
+        return leaderClock.isSyncOld(now: now)
+            && leaderClock.isOffsetStale(
+                state.clock, voters: membership.ids, now: now, wall: wallNow)
+    }
+
     private func syncIfDue() {
         guard sharing.takesV2Entries(state), state.etcdRelease == nil || state.hasExpirations
         else { return }
         let isNaming = mayNameHistory && state.history.name == nil && !state.awaitsAdoption
         let isNeeded =
             state.hasExpirations || !allMembersAreKvd || state.clock.term != term || isNaming
+        let isIdle =
+            lastLogIndex == leaderClock.lastSyncIndex && queuedCount == 0 && !wantsIdleSyncs
+            && !state.hasLeases
         guard
             expirySteps.isNextDue(applied: appliedIndex)
-                || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, now: now)
+                || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, isIdle: isIdle, now: now)
         else { return }
         var sync = leaderClock.sync(
             &state.clock, term: term, voters: membership.ids,
@@ -312,6 +327,7 @@ extension Engine {
             sync = .sync(time: time, stamp, naming: history)
         }
         proposeAtOnce(expirySteps.divide(sync, state, index: lastLogIndex + 1, term: term))
+        leaderClock.lastSyncIndex = lastLogIndex
     }
 
     private func stampMessages() {
@@ -384,6 +400,8 @@ extension Engine {
         case .raise(let alarm): proposals.add(.v3(alarm), now: now)
         case .refuse: return refuse(ticket, .quotaExceeded)
         }
+        recordClientRequest()
+        if proposal.timeToLive != nil { followerClock.forgetIfStale(now: now) }
         let time = proposal.timeToLive == nil ? nil : knownTime
         let id = proposals.add(proposal, ticket: ticket, clusterTime: time, now: now)
         if let demand { memory.admitted(demand, id: id) }
@@ -396,6 +414,7 @@ extension Engine {
     package func propose(_ change: ConfChange, isForced: Bool = false, ticket: Ticket) {
         let owner = Proposals.Owner.memberChange(ticket, change.kind)
         if let refusal = refusalOfProposals { return giveUp([owner], refusal) }
+        recordClientRequest()
         do throws(MembershipError) {
             let command = try learners.command(
                 for: change, ticket: ticket, membership,
@@ -428,6 +447,10 @@ extension Engine {
     /// Answers `.readable` when the store has everything that any member acknowledged before this
     /// call. Costs one round of heartbeats for all reads of a turn, and no log entry.
     package func readLinearizably(ticket: Ticket) {
+        // No leader is elected while this member's vote waits for space.
+        if isDiskFull, raft.isWaitingForDisk, standing == .alone {
+            return refuse(ticket, .diskFull)
+        }
         if let refusal = refusalOfReads ?? reads.addLinearizable(ticket) { refuse(ticket, refusal) }
     }
 
@@ -437,7 +460,7 @@ extension Engine {
         if let refusal { refuse(ticket, refusal) }
     }
 
-    /// Records that a client has sent a request.
+    /// Records a write or a request of the v2 API. The leader then writes SYNCs for a while.
     package func recordClientRequest() { leaderClock.sawClient(now: now) }
 
     /// Answers all waiting requests.
@@ -552,7 +575,9 @@ extension Engine {
                 {
                     return stopServing(.otherHistory(leader: message.from, index: appliedIndex))
                 }
-            case .readIndex: recordClientRequest(of: message.from)
+            case .readIndex:
+                recordClient(of: message.from)
+                if TimeQuestion.askedAt(in: message) != nil { recordClientRequest() }
             case .readIndexResponse: readTime(in: message)
             case .voteResponse, .heartbeatResponse:
                 if membership[message.from] != nil {
@@ -570,7 +595,9 @@ extension Engine {
 
     private func receiveProposal(_ proposal: Message) {
         // A proposal may be a mark that waits for the next SYNC.
-        recordClientRequest(of: proposal.from)
+        recordClientRequest()
+        recordClient(of: proposal.from)
+        if leaderClock.isSyncOld(now: now), isEstablishedLeader { syncIfDue() }
         for entry in proposal.entries where entry.kind == .confChange {
             confChanges.handOver(before: entry, &raft)
         }
@@ -580,8 +607,7 @@ extension Engine {
         if !rest.entries.isEmpty { raft.step(rest) }
     }
 
-    private func recordClientRequest(of member: MemberID) {
-        recordClientRequest()
+    private func recordClient(of member: MemberID) {
         if membership.enrolled(member) != nil { writeRun.sawClient(of: member, now: now) }
     }
 
@@ -722,8 +748,11 @@ extension Engine {
         state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
         // A kvd that leads refuses growth in time, for a learner that has caught up.
         let isUnprotected = state.sharesLog || !catchingUp.isDone(applied: appliedIndex)
-        memory.limitEntries(mayFallBehind: isUnprotected && membership[memberID] == nil)
-        raft.declinesEntries = memory.declinesEntries
+        raft.declinesEntries =
+            isUnprotected && membership[memberID] == nil && memory.level == .exhausted
+        raft.catchUpBytesMax = memory.limitCatchUp(
+            hasDeclined: raft.hasDeclinedCatchUp, orderingBytes: state.orderingBytes)
+        memory.limitEntries(declinesAll: raft.declinesEntries)
     }
 
     /// A leader's snapshot could not be loaded within the memory limit.

@@ -4,7 +4,8 @@ import Platform
 struct Timeouts {
     /// The interval between SYNC commands, as in etcd.
     static let sync: Int64 = 500_000_000
-    /// The interval between SYNC commands while no client and no expiration needs them.
+    /// The interval between SYNC commands while no client and no expiration needs them. An idle
+    /// leader writes none.
     static let idleSync: Int64 = 10_000_000_000
 
     let heartbeat: Int64

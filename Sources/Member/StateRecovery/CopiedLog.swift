@@ -1,3 +1,4 @@
+package import Platform
 package import RaftModel
 package import Storage
 package import StorageIO
@@ -28,16 +29,16 @@ package struct CopiedLog {
     ///   - snapshot: the newest intact snapshot in the dir, or `.none`.
     ///   - cluster: the cluster in that snapshot's header; nil if it has no header.
     ///   - mark: must be read before the log, because the member may be running.
-    ///   - progress: is called with the size of each record.
+    ///   - progress: is called with the size of each record. The result is nil if it throws.
     package static func read(
         _ directory: String, storage: some FileStorage, after snapshot: WALSnapshotRecord,
-        of cluster: ClusterID?, mark: CommitMarkContents?, progress: (Int) -> Void = { _ in }
+        of cluster: ClusterID?, mark: CommitMarkContents?, progress: LoadProgress = { _ in }
     ) throws(WALError) -> CopiedLog? {
         var replay = LogReplay(from: snapshot)
         let scan = try LogScan.run(
             directory, storage: storage, from: snapshot.index, endsAtDamage: true
         ) { record in
-            progress(record.frameBytes)
+            do { try progress(record.frameBytes) } catch { return false }
             return replay.take(record.type, record.data) == nil
         }
         guard scan.isReadable(after: snapshot), let metadata = replay.metadata,
@@ -47,6 +48,25 @@ package struct CopiedLog {
             return nil
         }
         return CopiedLog(replay, metadata, scan, mark)
+    }
+
+    /// Reads the log for a start, which holds all of these entries.
+    static func read(
+        _ directory: DataDirectory<some FileStorage>, after snapshot: WALSnapshotRecord,
+        of cluster: ClusterID?, mark: CommitMarkContents?, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> CopiedLog? {
+        var fits = true
+        let copy = try RecoveryError.log { () throws(WALError) in
+            try read(
+                directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
+                mark: mark
+            ) { bytes throws(MemoryShortage) in
+                fits = (try? memory.advance(bytes)) != nil
+                if !fits { throw MemoryShortage() }
+            }
+        }
+        guard fits else { throw .memoryShortage }
+        return copy
     }
 
     private init(

@@ -1,5 +1,6 @@
 import Cluster
 package import EtcdFiles
+import Platform
 import RaftModel
 package import StateMachine
 import Storage
@@ -84,12 +85,13 @@ package struct EtcdImport {
     ///
     /// - Parameter progress: see `DatabaseContents.init`.
     package func load(
-        into state: MemberState, storage: some FileStorage, progress: (Int, Int) -> Void
+        into state: MemberState, storage: some FileStorage, progress: DatabaseContents.Progress
     ) throws(RecoveryError) {
         let contents: DatabaseContents
         do throws(EtcdDatabaseError) {
             contents = try DatabaseContents(databasePath, storage: storage, progress: progress)
         } catch {
+            if case .memoryShortage = error { throw .memoryShortage }
             throw Self.refusal("\(error)", databasePath)
         }
         // A running etcd may have advanced the database since the first look.
@@ -135,6 +137,7 @@ package struct EtcdImport {
         }
         // The imported one is needed again if kvd's first snapshot is damaged.
         let sources = [EtcdDatabaseName.current, .imported].map(\.rawValue)
+            .filter { !DatabasePlaceholder.exists(at: "\(snapPath)/\($0)", storage) }
         guard let own = sources.first(where: names.contains).map(read) else { return nil }
         let ownIndex = (try? own.1.get().consistentIndex) ?? 0
         let received = names.last { name in

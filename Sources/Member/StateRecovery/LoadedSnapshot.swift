@@ -1,5 +1,5 @@
 import EtcdFiles
-import Platform
+package import Platform
 package import StateMachine
 package import Storage
 package import StorageIO
@@ -37,36 +37,40 @@ package struct LoadedSnapshot: Sendable {
 
     /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
     ///
-    /// - Parameters:
-    ///   - progress: called with the size of each piece of the state that was read.
-    ///   - canContinue: asked before each block of kvd's file. The read throws if it returns false.
+    /// - Parameter progress: called with the size of each piece of the state that was read.
     package static func read<IO: FileStorage>(
-        _ path: String, storage: IO, progress: (Int) -> Void = { _ in },
-        while canContinue: () -> Bool = { true }
+        _ path: String, storage: IO, progress: LoadProgress = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage) }
+        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage, progress) }
         let reader: SnapshotReader<IO>
         do throws(SnapshotError) { reader = try SnapshotReader(path, storage: storage) } catch {
             throw SnapshotLoadError(error)
         }
         try checkName(path, reader.header)
         return LoadedSnapshot(
-            image: try StateImage.read(reader, progress: progress, while: canContinue),
+            image: try StateImage.read(reader, progress: progress),
             header: reader.header, fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
     }
 
     private static func readEtcd(
-        _ path: String, _ storage: some FileStorage
+        _ path: String, _ storage: some FileStorage, _ progress: LoadProgress
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        let bytes: [UInt8]
-        do throws(StorageError) { bytes = try storage.open(path, for: .reading).readAll() } catch {
+        // `readAll` would hold the file twice.
+        var bytes: [UInt8]
+        do {
+            let file = try storage.open(path, for: .reading)
+            bytes = [UInt8](repeating: 0, count: try file.sizeBytes())
+            let count = try bytes.withUnsafeMutableBytes { try file.read(into: $0, at: 0) }
+            bytes.removeLast(bytes.count - count)
+        } catch {
             throw .unreadable("\(error)")
         }
         do throws(EtcdSnapshotError) {
             return LoadedSnapshot(
-                image: try EtcdSnapshot.decode(bytes), header: nil, fileBytes: bytes.count,
-                stateBytes: bytes.count)
+                image: try EtcdSnapshot.decode(bytes, progress: progress), header: nil,
+                fileBytes: bytes.count, stateBytes: bytes.count)
         } catch {
+            guard error.code != .memoryShortage else { throw .memoryShortage }
             throw .damaged("\(path): \(error). Use another snapshot or a backup.")
         }
     }
@@ -89,6 +93,7 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     case damaged(String)
     /// The disk failed, or a later kvd wrote the file.
     case unreadable(String)
+    case memoryShortage
 
     init(_ error: SnapshotError) {
         self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)")
@@ -99,13 +104,36 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     package var description: String {
         switch self {
         case .damaged(let text), .unreadable(let text): text
+        case .memoryShortage: "\(MemoryShortage())"
         }
     }
 }
 
 extension SnapshotDirectory {
-    package func load(_ name: SnapshotName) throws(SnapshotLoadError) -> LoadedSnapshot {
-        try LoadedSnapshot.read(path(of: name), storage: storage)
+    package func load(
+        _ name: SnapshotName, within memory: MemoryCeiling = .unlimited
+    ) throws(SnapshotLoadError) -> LoadedSnapshot {
+        if name.format == .etcd {
+            // That file is read whole.
+            do { try memory.require(fileBytes(of: name)) } catch { throw .memoryShortage }
+        }
+        return try LoadedSnapshot.read(path(of: name), storage: storage, progress: memory.advance)
+    }
+
+    /// Returns nil if the snapshot is damaged or unreadable. Throws if it is too large, because an
+    /// older one must not take its place then.
+    func loadIfIntact(
+        _ name: SnapshotName, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> LoadedSnapshot? {
+        do throws(SnapshotLoadError) { return try load(name, within: memory) } catch {
+            if case .memoryShortage = error { throw .memoryShortage }
+            return nil
+        }
+    }
+
+    /// Returns 0 for a file that cannot be read. Its load reports why.
+    func fileBytes(of name: SnapshotName) -> Int {
+        (try? storage.open(path(of: name), for: .reading).sizeBytes()) ?? 0
     }
 
     /// Returns the newest snapshot that can be loaded, or nil. Changes no file.
@@ -134,14 +162,13 @@ extension StateImage {
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package static func read(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
-        progress: (Int) -> Void = { _ in }, while canContinue: () -> Bool = { true }
+        progress: LoadProgress = { _ in }
     ) throws(SnapshotLoadError) -> StateImage {
         let threadCount = StateLoad.threadCount(
             stateBytes: reader.stateBytes, processorCount: Processors.usableCount)
         let image = try MainHeap.run(named: "kvd-build") { () throws(SnapshotLoadError) in
             try StateLoad.run(
-                reader, sharing: earlier, threadCount: threadCount, progress: progress,
-                while: canContinue)
+                reader, sharing: earlier, threadCount: threadCount, progress: progress)
         }
         try check(image, reader.header, reader.path)
         return image

@@ -63,9 +63,15 @@ package struct MixedFiles<IO: FileStorage> {
                 "the log is a restored one, but \(snapshots.path(of: log.snapshot)) is missing. "
                     + advice)
         }
-        guard (try? storage.kind(of: directory.markPath)) != nil,
-            isEtcds || isUnstarted(log.snapshot)
-        else { return }
+        let database = EtcdDatabaseName.etcdsPath(in: directory.path)
+        if isEtcds, DatabasePlaceholder.exists(at: database, storage),
+            try appliedIndex() > log.snapshot.index
+        {
+            throw RecoveryError(
+                "etcdserver", "the log is a restored one, but \(database) is not. \(advice)")
+        }
+        guard (try? storage.kind(of: directory.markPath)) != nil else { return }
+        if !isEtcds, try !isUnstarted(log.snapshot) { return }
         options.logger.notice(
             "the log is a restored one, so the notes of the member that was here are dropped")
         try setAside(try names().filter { $0 != log.snapshot }, because: "it is not the restore's")
@@ -75,8 +81,10 @@ package struct MixedFiles<IO: FileStorage> {
     }
 
     /// A log of --rejoin can have the records of a restore, but the snapshot of a running cluster.
-    private func isUnstarted(_ name: SnapshotName) -> Bool {
-        guard let image = try? snapshots.load(name).image else { return false }
+    private func isUnstarted(_ name: SnapshotName) throws(RecoveryError) -> Bool {
+        guard let image = try snapshots.loadIfIntact(name, within: options.memory)?.image else {
+            return false
+        }
         let state = MemberState(options: options.store)
         state.restore(image, monotonic: options.monotonic)
         return state.hasOnlyUnstartedMembers
@@ -179,14 +187,13 @@ package struct MixedFiles<IO: FileStorage> {
         let earlier: [SnapshotName?] = names.filter { $0.index <= applied }
         let later: [SnapshotName?] = names.filter { $0.index > applied }.reversed()
         for name in earlier + [nil] + later {
-            let loaded = name.flatMap { try? snapshots.load($0) }
+            var loaded: LoadedSnapshot?
+            if let name { loaded = try snapshots.loadIfIntact(name, within: options.memory) }
             guard name == nil || loaded != nil else { continue }
             let record = name.map { WALSnapshotRecord(index: $0.index, term: $0.term) } ?? .none
-            let copy = try RecoveryError.log { () throws(WALError) in
-                try CopiedLog.read(
-                    directory.walPath, storage: storage, after: record,
-                    of: loaded?.header?.cluster, mark: nil)
-            }
+            let copy = try CopiedLog.read(
+                directory, after: record, of: loaded?.header?.cluster, mark: nil,
+                within: options.memory)
             guard let copy else { continue }
             let members = loaded?.image.metadata.confState.members ?? []
             return (copy, record, ForcedCluster.members(members, after: copy.entries))

@@ -14,12 +14,9 @@ extension Recovery {
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: directory.storage)
         }
-        let (snapshot, cluster) = try newestSnapshotAndCluster(directory)
-        let copy = try RecoveryError.log { () throws(WALError) in
-            try CopiedLog.read(
-                directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
-                mark: mark)
-        }
+        let (snapshot, cluster) = try newestSnapshotAndCluster(directory, options)
+        let copy = try CopiedLog.read(
+            directory, after: snapshot, of: cluster, mark: mark, within: options.memory)
         guard let copy, !copy.notes.isEmpty else { return false }
         for note in copy.notes { options.logger.warning("--force-new-cluster: \(note)") }
         if copy.needsNewSegments { try replaceLog(by: copy, after: snapshot, directory, options) }
@@ -55,19 +52,23 @@ extension Recovery {
     }
 
     static func newestIntactSnapshot(
-        _ directory: DataDirectory<IO>
+        _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> (WALSnapshotRecord, LoadedSnapshot?) {
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
-        let newest = snapshots.newestIntact(among: names)
-        return (newest?.record ?? .none, newest?.loaded)
+        for name in names {
+            if let loaded = try snapshots.loadIfIntact(name, within: options.memory) {
+                return (WALSnapshotRecord(index: name.index, term: name.term), loaded)
+            }
+        }
+        return (.none, nil)
     }
 
     /// Frees the snapshot's state before the log is read.
     private static func newestSnapshotAndCluster(
-        _ directory: DataDirectory<IO>
+        _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> (WALSnapshotRecord, ClusterID?) {
-        let (snapshot, loaded) = try newestIntactSnapshot(directory)
+        let (snapshot, loaded) = try newestIntactSnapshot(directory, options)
         return (snapshot, loaded?.header?.cluster)
     }
 

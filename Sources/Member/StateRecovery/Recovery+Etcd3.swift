@@ -17,7 +17,7 @@ extension EtcdImport {
     /// Returns whether v3 data were imported into `state`, which is that of a `StartingPoint`.
     static func run(
         into state: MemberState, isSnapshotOwn: Bool, _ directory: DataDirectory<some FileStorage>,
-        _ logger: Logger
+        within memory: MemoryCeiling, _ logger: Logger
     ) throws(RecoveryError) -> Bool {
         guard isOpen(for: state),
             let source = try EtcdImport(
@@ -29,7 +29,9 @@ extension EtcdImport {
         try source.checkIsOwn(directory)
         logger.notice("importing the v3 data of \(source.databasePath)")
         var pace = ProgressPace()
-        try source.load(into: state, storage: directory.storage) { read, total in
+        try source.load(into: state, storage: directory.storage) {
+            read, total throws(MemoryShortage) in
+            try memory.require()
             if pace.isDue() { logger.info("importing: \(read >> 20) of up to \(total >> 20) MB") }
         }
         return true

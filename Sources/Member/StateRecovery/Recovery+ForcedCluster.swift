@@ -69,9 +69,12 @@ extension Recovery {
         }
         (isRejoining, needsStateTransfer) = (false, false)
     }
+}
 
+extension StartingPoint {
     /// Logs what an etcd left, at the first start on its data dir.
     func describeEtcd(_ logger: Logger) {
+        let log = verified.log
         let version = state.clusterVersion.map { " of cluster version \($0.majorMinor)" }
         let family = log.report.writer == .etcd3 ? "etcd 3" : "etcd 2"
         let entryCount = log.lastIndex - self.snapshot.index

@@ -6,15 +6,12 @@ import Storage
 import StorageIO
 
 extension Recovery {
-    /// Loads the `StartingPoint`, and opens its log for appending.
+    /// Loads the `StartingPoint`, replays its log, and then opens that log for appending.
     static func load(
         _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> Recovery {
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
-        let names = try RecoveryError.disk { () throws(StorageError) in
-            try snapshots.removeTemporaries()
-            return try snapshots.list()
-        }
+        let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
         let point = try StartingPoint<IO>.find(among: names, in: directory, options) {
             name, problem throws(RecoveryError) in
             // The new name is etcd's. No later start reads the file.
@@ -22,10 +19,22 @@ extension Recovery {
                 "snapshot \(name) is damaged and set aside as \(name).broken: \(problem)")
             try RecoveryError.disk { () throws(StorageError) in try snapshots.markBroken(name) }
         }
+        if point.verified.log.report.writer != .kvd { point.describeEtcd(options.logger) }
+        let isVoid = try RecoveryError.disk { () throws(StorageError) in
+            try directory.has(.stateIsVoid)
+        }
+        // The engine applies nothing to a damaged state, and would miss the members in the tail.
+        // A forced cluster notes the revision at which it begins.
+        let (replay, isImport) = try point.replay(
+            directory, options, appliesAll: isVoid || options.forcesNewCluster)
+        try RecoveryError.disk { () throws(StorageError) in try snapshots.removeTemporaries() }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in
             try WAL.open(point.verified, in: directory, options: options.wal)
         }
-        return try Recovery(point, wal, log, directory)
+        var recovery = try Recovery(point, wal, log, directory)
+        (recovery.needsStateTransfer, recovery.isImport) = (isVoid, isImport)
+        recovery.take(replay, options)
+        return recovery
     }
 
     private init(
@@ -38,9 +47,6 @@ extension Recovery {
         (self.wal, self.log) = (wal, log)
         claim = HistoryClaim(of: log.metadata.memberID, .settled, in: .inherited)
         let storage = directory.storage
-        needsStateTransfer = try RecoveryError.disk { () throws(StorageError) in
-            try directory.has(.stateIsVoid)
-        }
         (vote, isRejoining, isFounding) = try RecoveryError.disk { () throws(StorageError) in
             let isJoining = try directory.has(.joining)
             if isJoining, log.lastIndex > 0 { try directory.remove(.joining) }

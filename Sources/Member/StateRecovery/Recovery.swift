@@ -1,6 +1,6 @@
 package import Cluster
 package import Logging
-import Platform
+package import Platform
 package import RaftModel
 package import StateMachine
 package import Storage
@@ -8,9 +8,10 @@ package import StorageIO
 
 /// The state of a member that starts, as read from its data dir.
 ///
-///     StartingPoint: a snapshot and the log after it ─▶ are applied entries missing?
+///     StartingPoint: a snapshot and the log after it
+///       ─▶ StreamedReplay: the committed entries; once, before them, the import from an etcd 3
+///       ─▶ the log is opened for writing ─▶ are applied entries missing?
 ///       ─▶ only if damaged and with --rejoin: Salvage, and once more from the beginning
-///       ─▶ StreamedReplay: the committed entries; once, around it, the import from an etcd 3
 ///       ─▶ the history ─▶ a new cluster's first entries ─▶ --force-new-cluster ─▶ the vote record
 package struct Recovery<IO: FileStorage> {
     package let state: MemberState
@@ -26,7 +27,7 @@ package struct Recovery<IO: FileStorage> {
     /// Whether the log lost entries that the member has not got back yet.
     package internal(set) var isRejoining: Bool
     /// Whether the state differs from the other members', and has to be replaced by theirs.
-    package internal(set) var needsStateTransfer: Bool
+    package internal(set) var needsStateTransfer = false
     /// Whether this start writes the first entries of a new cluster.
     package let isFounding: Bool
     /// Whether the snapshot is one of kvd's.
@@ -35,6 +36,8 @@ package struct Recovery<IO: FileStorage> {
     package internal(set) var claim: HistoryClaim
     /// The snapshots that are newer than `snapshot`, and that the log does not contain.
     let passedOver: [SnapshotName]
+    /// Whether the state has the v3 data of an etcd 3, which no snapshot has yet.
+    var isImport = false
 
     /// Whether etcd wrote the data dir.
     package var isEtcds: Bool {
@@ -53,6 +56,7 @@ package struct Recovery<IO: FileStorage> {
         /// The last change of the log's files before this start, in Unix nanoseconds.
         package var logWrittenAt: Int64?
         package var keptTail = KeptTail()
+        package var memory = MemoryCeiling.unlimited
         /// `--rejoin`
         package var rejoins = false
         /// `--force-new-cluster`
@@ -136,17 +140,8 @@ package struct Recovery<IO: FileStorage> {
         // The log can reach their index and term by other entries, if it is an earlier copy.
         try SnapshotDirectory(directory.snapPath, storage: directory.storage)
             .setAside(passedOver, because: "the log does not contain it", options.logger)
-        if log.report.writer != .kvd { describeEtcd(options.logger) }
-        let isImporting = try EtcdImport.run(
-            into: state, isSnapshotOwn: hasOwnSnapshot, directory, options.logger)
-        try recallSharedLog(directory)
-        // The engine applies nothing to a damaged state, and would miss the members in the tail.
-        // A forced cluster notes the revision at which it begins.
-        let appliesAll = isImporting || needsStateTransfer || options.forcesNewCluster
-        let tail = appliesAll ? KeptTail(entryCount: 0) : options.keptTail
-        try replay(directory.storage, keeping: tail, options)
         try recallHistory(restored: restored, directory, options)
-        if isImporting { try saveImport(directory, options) }
+        if isImport { try saveImport(directory, options) }
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
@@ -155,23 +150,7 @@ package struct Recovery<IO: FileStorage> {
         recallVote()
     }
 
-    /// A snapshot's release goes first, because the entries after it were applied by its rules.
-    private func recallSharedLog(_ directory: DataDirectory<IO>) throws(RecoveryError) {
-        guard state.etcdRelease == nil, state.awaitsAdoption || EtcdImport.isOpen(for: state)
-        else { return }
-        let file = SharedLogFile(in: directory.memberPath, storage: directory.storage)
-        if let release = try file.read() { state.shareLog(with: release) }
-    }
-
-    private mutating func replay(
-        _ storage: IO, keeping tail: KeptTail, _ options: Options
-    ) throws(RecoveryError) {
-        let replay = StreamedReplay(
-            replayed, state, monotonic: options.monotonic,
-            wall: options.unixSeconds &* 1_000_000_000, options.logger)
-        try RecoveryError.log { [log] () throws(WALError) in
-            try replay.run(log, keeping: tail, storage: storage)
-        }
+    mutating func take(_ replay: StreamedReplay, _ options: Options) {
         (replayed, log.entries, log.storedEntries) = (replay.replayed, replay.kept, nil)
         guard replayed.entryCount > 0 else { return }
         options.logger.info(

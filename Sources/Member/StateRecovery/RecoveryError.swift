@@ -1,3 +1,4 @@
+import Platform
 package import Storage
 package import StorageIO
 
@@ -10,6 +11,14 @@ package struct RecoveryError: Error, CustomStringConvertible {
     package let storage: StorageError?
     /// Whether `--rejoin` can replace the log.
     let isDamage: Bool
+    /// Whether the data exceed `Recovery.Options.memory`. `MemoryNeed` tells by how much.
+    package private(set) var isMemoryShortage = false
+
+    static var memoryShortage: RecoveryError {
+        var error = RecoveryError("etcdmain", "\(MemoryShortage())")
+        error.isMemoryShortage = true
+        return error
+    }
 
     package init(
         _ label: String, _ description: String, storage: StorageError? = nil, isDamage: Bool = false

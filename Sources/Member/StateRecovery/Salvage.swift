@@ -1,5 +1,6 @@
 import Cluster
 import Logging
+import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -92,7 +93,7 @@ struct Salvage<IO: FileStorage> {
     }
 
     private func newestSnapshot() throws(RecoveryError) -> (WALSnapshotRecord, MemberState) {
-        let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory)
+        let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory, options)
         let state = MemberState(options: options.store)
         if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
         return (snapshot, state)
@@ -107,7 +108,12 @@ struct Salvage<IO: FileStorage> {
         after snapshot: WALSnapshotRecord
     ) throws(RecoveryError) -> ([Entry], commit: UInt64) {
         var log = CommittedLog(after: snapshot)
-        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { log.take($0) == nil }
+        var fits = true
+        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
+            fits = (try? options.memory.advance(record.frameBytes)) != nil
+            return fits && log.take(record) == nil
+        }
+        guard fits else { throw .memoryShortage }
         let kept = log.replay.entries.filter { $0.index <= log.commit || options.forcesNewCluster }
         return (kept, log.commit)
     }

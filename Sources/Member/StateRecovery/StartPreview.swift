@@ -1,7 +1,8 @@
 package import Cluster
 import Logging
+package import Platform
 import RaftModel
-import StateMachine
+package import StateMachine
 package import Storage
 package import StorageIO
 
@@ -22,22 +23,27 @@ package struct StartPreview {
     /// - Parameter importsEtcdData: if false, the dir of an etcd 3 yields only its v2 state.
     package init(
         _ dataDirectory: String, walPath: String, importsEtcdData: Bool = true,
+        store: StateOptions = StateOptions(), within memory: MemoryCeiling = .unlimited,
         storage: some FileStorage
     ) throws(RecoveryError) {
         let directory = DataDirectory.unlocked(dataDirectory, storage: storage, walPath: walPath)
         self = try LiveFiles.read(
             walPath, snapshots: { () throws(RecoveryError) in try Self.snapshots(in: directory) },
             failure: { RecoveryError("etcdmain", $0) }
-        ) { names throws(RecoveryError) in try StartPreview(directory, names, importsEtcdData) }
+        ) { names throws(RecoveryError) in
+            try StartPreview(directory, names, importsEtcdData, store, memory)
+        }
     }
 
     private init<IO: FileStorage>(
-        _ directory: DataDirectory<IO>, _ snapshots: [SnapshotName], _ importsEtcdData: Bool
+        _ directory: DataDirectory<IO>, _ snapshots: [SnapshotName], _ importsEtcdData: Bool,
+        _ store: StateOptions, _ memory: MemoryCeiling
     ) throws(RecoveryError) {
         let (storage, walPath) = (directory.storage, directory.walPath)
         let silent = Logger(label: "etcdserver") { (_: String) in SwiftLogNoOpLogHandler() }
-        let options = Recovery<IO>.Options(
-            store: StateOptions(), wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
+        var options = Recovery<IO>.Options(
+            store: store, wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
+        options.memory = memory
         // Before the log, which then contains what a running server has applied.
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: storage)
@@ -50,29 +56,17 @@ package struct StartPreview {
                 damaged.append(" Passed over: \(problem)")
             }
         } catch {
+            guard !error.isMemoryShortage else { throw error }
             // A start logs these before it refuses.
             throw RecoveryError(error.label, error.description + damaged.joined())
         }
         let (state, log) = (point.state, point.verified.log)
         let member = log.metadata.memberID
-        if importsEtcdData {
-            _ = try EtcdImport.run(
-                into: state, isSnapshotOwn: point.hasOwnSnapshot, directory, silent)
-        }
-        let replay = StreamedReplay(
-            ReplayedLog(after: point.snapshot, state, member: member), state, monotonic: 0, wall: 0,
-            silent)
-        try RecoveryError.log { () throws(WALError) in
-            try replay.run(log, keeping: KeptTail(entryCount: 0), storage: storage)
-        }
+        let (replay, _) = try point.replay(
+            directory, options, appliesAll: true, importsEtcdData: importsEtcdData)
         // The engine would apply these.
-        var replayed = replay.replayed
-        for entry in replay.kept {
-            guard state.knowsCommitted(entry, savedBy: member, mark: mark),
-                replayed.apply(entry, to: state, monotonic: 0, wall: 0)
-            else { break }
-        }
-        if let problem = replayed.problem {
+        try replay.applyKept { state.knowsCommitted($0, savedBy: member, mark: mark) }
+        if let problem = replay.replayed.problem {
             throw RecoveryError("etcdserver", "\(walPath): \(problem).")
         }
         (identity, membership) = (log.metadata, state.membership)

@@ -38,11 +38,17 @@ struct StartingPoint<IO: FileStorage> {
         for name in names {
             let verification = LogVerification(
                 of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
-                snapshotBytes: fileBytes(of: name, snapshots), options.logger)
+                snapshotBytes: snapshots.fileBytes(of: name), options.logger)
             // A snapshot that this member never applied may not fit into its memory.
             if name.index > mark?.values.commit ?? 0, passesOver(name, verification) { continue }
             let loaded: LoadedSnapshot
-            do throws(SnapshotLoadError) { loaded = try snapshots.load(name) } catch {
+            do throws(SnapshotLoadError) {
+                loaded = try snapshots.load(name, within: options.memory)
+            } catch {
+                if case .memoryShortage = error {
+                    if passesOver(name, verification) { continue }
+                    throw .memoryShortage
+                }
                 guard case .damaged(let problem) = error else {
                     throw RecoveryError("etcdserver", "\(error)")
                 }
@@ -136,11 +142,5 @@ struct StartingPoint<IO: FileStorage> {
             !verified.log.snapshots.contains(where: { $0.index == name.index })
         else { return }
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
-    }
-
-    /// Returns 0 for a file that cannot be read. Its load reports why.
-    private static func fileBytes(of name: SnapshotName, _ snapshots: SnapshotDirectory<IO>) -> Int
-    {
-        (try? snapshots.storage.open(snapshots.path(of: name), for: .reading).sizeBytes()) ?? 0
     }
 }

@@ -33,10 +33,10 @@ struct StateLoad: ~Copyable {
         min(processorCount - 1, stateBytes / bytesPerThreadMin, threadCountMax)
     }
 
-    /// See `LoadedSnapshot.read` for the closures.
+    /// See `LoadedSnapshot.read` for `progress`.
     static func run(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView?, threadCount: Int,
-        progress: (Int) -> Void, while canContinue: () -> Bool = { true }
+        progress: LoadProgress
     ) throws(SnapshotLoadError) -> StateImage {
         let pool = WorkerPool(named: "kvd-load", threadCount: threadCount)
         var load = StateLoad(reader, pool, sharing: earlier)
@@ -49,12 +49,11 @@ struct StateLoad: ~Copyable {
                 throw SnapshotLoadError(error)
             }
         } consume: { block throws(SnapshotLoadError) in
-            guard canContinue() else { throw .unreadable("\(reader.path) was not read to its end") }
             if let oldest = load.start(&block, of: reader.path) {
-                progress(try load.decode(oldest))
+                try load.decode(oldest, progress)
             }
         }
-        while let oldest = load.decompressions.next() { progress(try load.decode(oldest)) }
+        while let oldest = load.decompressions.next() { try load.decode(oldest, progress) }
         return try load.finish(reader)
     }
 
@@ -76,8 +75,9 @@ struct StateLoad: ~Copyable {
         return decompressions.start(decompression)
     }
 
-    /// Returns the number of bytes that it has decoded.
-    private mutating func decode(_ block: BlockDecompression) throws(SnapshotLoadError) -> Int {
+    private mutating func decode(
+        _ block: BlockDecompression, _ progress: LoadProgress
+    ) throws(SnapshotLoadError) {
         let bytes: UnsafeRawBufferPointer
         do throws(SnapshotError) { bytes = try block.output() } catch {
             throw SnapshotLoadError(error)
@@ -88,7 +88,7 @@ struct StateLoad: ~Copyable {
         }
         used.append(block)
         stateBytes += bytes.count
-        return bytes.count
+        do { try progress(bytes.count) } catch { throw .memoryShortage }
     }
 
     private consuming func finish(

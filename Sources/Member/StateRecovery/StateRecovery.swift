@@ -3,6 +3,7 @@
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
 ///     data dir ─▶ StartPreview                  the same without a write or a lock, for --check
 ///     snapshots, log ─▶ StartingPoint           what both go on from
+///     data above the memory limit ─▶ MemoryNeed how much they need
 ///     files copied into it ─▶ MixedFiles        one history, or a refusal; `RunNote` shows a copy
 ///     segments ─▶ StreamedReplay ─▶ state       its committed entries, without holding them
 ///     records ─▶ CommittedLog                   the same in one pass, for Salvage and the tools

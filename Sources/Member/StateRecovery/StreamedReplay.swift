@@ -30,44 +30,80 @@ final class StreamedReplay {
     private let monotonic: Int64
     private let wall: Int64
     private let logger: Logger
+    private let memory: MemoryCeiling
     private var pace = ProgressPace()
 
     init(
         _ replayed: ReplayedLog, _ state: MemberState, monotonic: Int64, wall: Int64,
-        _ logger: Logger
+        within memory: MemoryCeiling, _ logger: Logger
     ) {
         (self.replayed, self.state, self.logger) = (replayed, state, logger)
-        (self.monotonic, self.wall) = (monotonic, wall)
+        (self.monotonic, self.wall, self.memory) = (monotonic, wall, memory)
     }
 
     func run(
         _ log: RecoveredLog, keeping tail: KeptTail, storage: some FileStorage
-    ) throws(WALError) {
+    ) throws(RecoveryError) {
         guard let stored = log.storedEntries else { return }
         let (commit, lastIndex) = (log.hardState.commit, log.lastIndex)
         let prefaulter = HeapPrefaulter(
             inputBytes: stored.sizeBytes, on: WorkerPool(named: "kvd-load", threadCount: 1))
         try ReadAhead.run(inputBytes: stored.sizeBytes, blank: EntryPiece()) {
-            deliver throws(WALError) in
-            var piece = EntryPiece()
-            try stored.read(from: storage) { entry in
-                let isInTail =
-                    lastIndex - entry.index < tail.entryCount && entry.bytesToEnd <= tail.bytes
-                piece.append(entry, isKept: isInTail || entry.index > commit)
-                guard piece.isFull || entry.index == lastIndex else { return }
-                _ = deliver(&piece)
-                piece.removeAll()
+            deliver throws(RecoveryError) in
+            var (piece, isWanted) = (EntryPiece(), true)
+            try RecoveryError.log { () throws(WALError) in
+                try stored.read(from: storage) { entry in
+                    guard isWanted else { return }
+                    let isInTail =
+                        lastIndex - entry.index < tail.entryCount && entry.bytesToEnd <= tail.bytes
+                    piece.append(entry, isKept: isInTail || entry.index > commit)
+                    guard piece.isFull || entry.index == lastIndex else { return }
+                    isWanted = deliver(&piece)
+                    piece.removeAll()
+                }
             }
-        } consume: { piece throws(WALError) in
+        } consume: { piece throws(RecoveryError) in
             prefaulter?.advance()
-            self.apply(piece)
+            try self.apply(piece)
             self.report(lastIndex: lastIndex)
+        }
+        // The engine would apply the tail without a check.
+        if memory.roomBytes() < keptBytes * MemoryCeiling.growthMax + state.deletionBytesMax {
+            try applyKept { $0.index <= commit }
         }
     }
 
-    private func apply(_ piece: EntryPiece) {
-        var replayed = replayed
+    var keptBytes: Int { kept.reduce(0) { $0 + $1.data.count } }
+
+    /// Applies the first of the `kept` entries.
+    func applyKept(while isCommitted: (Entry) -> Bool) throws(RecoveryError) {
+        var count = 0
+        defer { kept.removeFirst(count) }
+        while count < kept.count, isCommitted(kept[count]) {
+            guard fits(kept[count]) else { throw .memoryShortage }
+            guard replayed.apply(kept[count], to: state, monotonic: monotonic, wall: wall) else {
+                return
+            }
+            kept[count].data = []
+            count += 1
+        }
+    }
+
+    /// A short entry can delete all keys, and each deletion takes memory.
+    private func fits(_ entry: Entry) -> Bool {
+        let bytes = state.deletionBytes(of: entry)
+        guard bytes <= EntryPiece.fullBytes else { return (try? memory.require(bytes)) != nil }
+        return (try? memory.advance(bytes + entry.data.count)) != nil
+    }
+
+    private func apply(_ piece: EntryPiece) throws(RecoveryError) {
+        let pieceBytesMax = piece.sizeBytes * MemoryCeiling.growthMax
+        let isTight = memory.roomBytes() < pieceBytesMax + state.deletionBytesMax
+        var (replayed, isShort) = (replayed, false)
+        if isTight, (try? memory.require()) == nil { throw .memoryShortage }
         piece.forEach(preparing: state) { entry, isKept in
+            isShort = isShort || (isTight && !fits(entry))
+            guard !isShort else { return }
             if isKept || !replayed.apply(entry, to: state, monotonic: monotonic, wall: wall) {
                 // A copy of its own size, because the piece reuses the entry's memory.
                 let data = entry.data.withUnsafeBytes { [UInt8]($0) }
@@ -75,6 +111,7 @@ final class StreamedReplay {
                     Entry(kind: entry.kind, term: entry.term, index: entry.index, data: data))
             }
         }
+        guard !isShort else { throw .memoryShortage }
         self.replayed = replayed
         _ = state.collectGarbage()
     }
@@ -96,12 +133,13 @@ private struct EntryPiece: Sendable {
         var dataEnd: Int
     }
 
-    private static let fullBytes = 256 << 10
+    static let fullBytes = 256 << 10
     private static let fullCount = 2048
 
     private var heads: [Head] = []
     private var data: [UInt8] = []
 
+    var sizeBytes: Int { data.count }
     var isFull: Bool { data.count >= Self.fullBytes || heads.count >= Self.fullCount }
 
     mutating func append(_ entry: StoredEntries.Visited, isKept: Bool) {

@@ -14,6 +14,9 @@ extension Budget {
     /// One for the process, as its memory limit is.
     package static let requestMemory = Budget(limit: bytesWithoutLimit)
 
+    /// The kernel's memory for responses of HTTP/1, which is not resident. See `SendQueues`.
+    static let sendQueues = Budget(limit: .max)
+
     package static var isMemberFull: Bool { isFull.load(ordering: .relaxed) }
 
     static var isMemoryAtEnd: Bool { isAtEnd.load(ordering: .relaxed) }
@@ -25,6 +28,11 @@ extension Budget {
         isAtEnd.store(
             use.map { $0.usedBytes >= $0.bytes(percent: lastPercent) } ?? false, ordering: .relaxed)
         requestMemory.limit = share?.bytes ?? bytesWithoutLimit
+        sendQueues.limit = use.map(sendQueueShare) ?? .max
+    }
+
+    private static func sendQueueShare(at use: MemoryUse) -> Int {
+        max(use.limitBytes / 64, min(use.limitBytes / 4, (use.limitBytes - use.residentBytes) / 2))
     }
 
     /// A request takes up to twice its size while its buffer grows, and it may fit into none of the

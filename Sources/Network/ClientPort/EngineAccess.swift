@@ -241,8 +241,15 @@ package final class EngineAccess {
                 advancedAt = now
                 engine.advance(by: clock)
             }
-            engine.recordClientRequest()
-        case .remote(let remote): remote.beginRequest()
+        case .remote(let remote): remote.refresh()
+        }
+    }
+
+    /// See `Engine.recordClientRequest`.
+    package func recordClientRequest() {
+        switch location {
+        case .local(let engine): engine.recordClientRequest()
+        case .remote(let remote): remote.recordClientRequest()
         }
     }
 

@@ -1,4 +1,5 @@
 package import ClientPort
+internal import HTTPServer
 package import NIOCore
 internal import RouteServer
 
@@ -30,11 +31,7 @@ package final class GRPCService {
             .recvAllocator,
             value: AdaptiveRecvByteBufferAllocator(
                 minimum: 512, initial: 2048, maximum: Self.readBytesMax))
-        if channel.localAddress?.port != nil {
-            // The option only shortens delays, and sandboxed kernels lack it.
-            try? channel.syncOptions?.setOption(
-                .tcpOption(.unsentLowWater), value: Self.kernelUnsentBytesMax)
-        }
+        channel.limitUnsentBytes(to: Self.kernelUnsentBytesMax)
         let routes = choice == .grpc ? nil : loop.service(RouteService.self)
         let session = GRPCSession(
             choice == .routes ? MethodTable(refusing: .portWithoutGRPC) : methods, settings, memory,
@@ -57,9 +54,4 @@ package final class GRPCService {
 
     /// Must be called about once a second.
     package func releaseUnusedMemory() { memory.releaseSpares() }
-}
-
-extension NIOBSDSocket.Option {
-    /// Linux's `TCP_NOTSENT_LOWAT`.
-    fileprivate static let unsentLowWater = NIOBSDSocket.Option(rawValue: 25)
 }

@@ -1,7 +1,7 @@
 internal import CNghttp2
 internal import Glibc
 
-/// The options of libnghttp2, from its release 1.52 on.
+/// The options of libnghttp2, from its release 1.43 on.
 ///
 /// Its own limits end a whole connection, with its watches, for things that clients do in good
 /// faith. `GRPCSession` bounds the same work and memory for each stream.
@@ -9,7 +9,9 @@ enum HTTP2Options {
     private typealias SetRate = @convention(c) (OpaquePointer?, UInt64, UInt64) -> Void
     private typealias SetSize = @convention(c) (OpaquePointer?, Int) -> Void
 
-    // The library at run time may be newer than the headers, so these are found by their names.
+    // The library at run time may be older or newer than the headers, so these are found by name.
+    private static let setResetRate = find(
+        "nghttp2_option_set_stream_reset_rate_limit", SetRate.self)
     private static let setGlitchRate = find("nghttp2_option_set_glitch_rate_limit", SetRate.self)
     private static let setQueueSize = find(
         "nghttp2_option_set_max_outbound_queue_size", SetSize.self)
@@ -24,7 +26,7 @@ enum HTTP2Options {
         nghttp2_option_set_max_settings(options, 100)
         // The library's own limit starts calls that its GOAWAY then declares as never started, and
         // clients repeat those. `GRPCSession` has a limit without that fault.
-        nghttp2_option_set_stream_reset_rate_limit(options, 1 << 40, 1 << 30)
+        setResetRate?(options, 1 << 40, 1 << 30)
         // From 1.67 on, the library counts the frames that it ignores. Those are the rest of each
         // refused request, and cost no more than their bytes.
         setGlitchRate?(options, 1 << 40, 1 << 30)

@@ -13,7 +13,18 @@ extension Channel {
 
     /// Bytes that the other side has not acknowledged, in this process or in the kernel. A reset
     /// drops them.
-    package var undeliveredBytes: Int { queuedBytes + (kernelBytes(in: TIOCOUTQ) ?? 0) }
+    package var undeliveredBytes: Int { queuedBytes + sendQueueBytes }
+
+    /// The part of `undeliveredBytes` that the kernel holds.
+    package var sendQueueBytes: Int { kernelBytes(in: TIOCOUTQ) ?? 0 }
+
+    /// Limits the bytes that the kernel takes before it can send them. Bytes in flight do not
+    /// count, so the connection keeps its bandwidth. 0 restores the system's default.
+    package func limitUnsentBytes(to bytes: Int) {
+        guard localAddress?.port != nil else { return }
+        // This is Linux's `TCP_NOTSENT_LOWAT`. Sandboxed kernels lack it.
+        try? syncOptions?.setOption(.tcpOption(.init(rawValue: 25)), value: .init(bytes))
+    }
 
     /// Whether input waits in the kernel. A close resets such a connection.
     var hasUnreadInput: Bool { (kernelBytes(in: FIONREAD) ?? 0) > 0 }
@@ -22,7 +33,7 @@ extension Channel {
     var hasSocket: Bool { descriptor != nil }
 
     /// Makes the close send a reset instead of the orderly end of the stream.
-    func resetOnClose() {
+    package func resetOnClose() {
         _ = (self as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
     }
 

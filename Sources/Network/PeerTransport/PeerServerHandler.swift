@@ -26,6 +26,8 @@ final class PeerServerHandler: ChannelInboundHandler {
     private var requestSince: NIODeadline?
     /// Size of the incomplete body in memory.
     private var postBytes = 0
+    /// Size of the whole body, until it was compared with the free memory.
+    private var announcedBytes = 0
     private var hasInputEnded = false
     private var isDecoding = false
     /// The delegate has not answered an `EtcdCall` yet.
@@ -87,17 +89,24 @@ final class PeerServerHandler: ChannelInboundHandler {
 
     /// Returns whether there is memory for this part. Refuses the request if not.
     private func admits(_ part: HTTPServerRequestPart, _ context: ChannelHandlerContext) -> Bool {
+        if case .head(let head) = part {
+            announcedBytes = head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0
+        }
         guard case .body(let bytes) = part, reception == nil else { return true }
+        let smallBytesMax = transport.configuration.bounds.smallPostBytesMax
         postBytes += bytes.readableBytes
-        if drain.isOpen || postBytes <= transport.configuration.bounds.smallPostBytesMax
-            || transport.admitsLongPost(on: self)
-        {
-            return true
+        guard !drain.isOpen, postBytes > smallBytesMax else { return true }
+        var refusal = "another long message is being received; send it again later"
+        if transport.admitsLongPost(on: self) {
+            let shortage = transport.configuration.memoryRefusal(
+                messageBytes: exchange(&announcedBytes, with: 0), receivedBytes: postBytes)
+            guard let shortage else { return true }
+            transport.logger.warning("refused a snapshot: \(shortage)")
+            refusal = shortage
         }
         releaseBody()
-        let busy = PeerResponse.error(
-            .serviceUnavailable, "another long message is being received; send it again later")
-        send(PeerServerConnection.Answer(response: busy, closes: true), context)
+        let response = PeerResponse.error(.serviceUnavailable, refusal)
+        send(PeerServerConnection.Answer(response: response, closes: true), context)
         return false
     }
 

@@ -27,6 +27,7 @@ final class SnapshotReception {
     private var peer: MemberID?
     private var hasEnded = false
     private var isCutOff = false
+    private var isMemoryChecked = false
     private let answer: (PeerResponse) -> Void
     private let reads: (Bool) -> Void
     private var isReading = true
@@ -77,6 +78,11 @@ final class SnapshotReception {
         let sizeMax = request.isOfEtcd3 ? bounds.postBytesMax : SnapshotTransfer.messageBytesMax
         guard size <= UInt64(sizeMax) else {
             return refuse(.badRequest, "the message in front of the snapshot is too long")
+        }
+        if !exchange(&isMemoryChecked, with: true),
+            let shortage = transport.configuration.memoryRefusal(messageBytes: Int(size))
+        {
+            return refuse(.serviceUnavailable, shortage)
         }
         guard let bytes = rest.readSlice(length: Int(size)) else { return }
         let decoded = bytes.withUnsafeReadableBytes { try? Message.decode($0) }

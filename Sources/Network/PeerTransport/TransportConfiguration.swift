@@ -20,6 +20,8 @@ package struct TransportConfiguration: Sendable {
     package var timing: Timing
     package var bounds = Bounds()
     package var tls = TransportSecurity()
+    /// Measures the memory that is left below the limit.
+    package var memoryRoomBytes: @Sendable () -> Int = { .max }
 
     /// - Parameter electionTimeout: lengthens the dial timeout, as in etcd.
     package init(

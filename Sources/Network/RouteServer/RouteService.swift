@@ -53,14 +53,18 @@ package final class RouteService: LoopService {
         let leftover = DecoderLeftover()
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         try Self.setReadSize(of: channel, isSmall: false)
-        let high = settings.writableBytesMax
-        try channel.syncOptions?.setOption(
-            .writeBufferWaterMark, value: .init(low: max(1, high / 2), high: high))
+        try Self.setQueueSize(of: channel, to: settings.writableBytesMax)
         let connection = ClientConnection(self, leftover, isSecure: isSecure)
         let reader = RequestReader(
             limits, formBytesMax: settings.formBytesMax, leftover, receiver: .connection(connection)
         )
         try channel.pipeline.syncOperations.addHandlers([reader, connection])
+    }
+
+    /// Sets the unsent bytes above which a channel is not writable.
+    static func setQueueSize(of channel: any Channel, to bytes: Int) throws {
+        try channel.syncOptions?.setOption(
+            .writeBufferWaterMark, value: .init(low: max(1, bytes / 2), high: bytes))
     }
 
     /// Sets the most that is read from a connection at once. A channel keeps its largest buffer.

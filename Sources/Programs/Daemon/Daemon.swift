@@ -17,12 +17,14 @@
 ///     RunningMember, ServerIO   run a member's `MemberDriver` on an event loop
 ///     Archive/                   `--wal-archive`, and the command that sends its files away
 ///     LiveTraffic                joins the members' figures for `kvctl top`
+///     PlaceholderKeeper          creates `member/snap/db`, for which start scripts look
 ///     TimesFile                  keeps the times of revisions across restarts
 ///     OutputChecks               checks the places outside the data dir that a member writes to
 ///     ServerSecurity             certificates of both ports
 ///     StopSignals                SIGTERM, SIGINT and SIGHUP
 ///     ServiceManager,            report to systemd
 ///     ServiceReport
+///     StartMemory                refuses a data dir that does not fit into the memory limit
 ///     MemoryWatcher              measures the memory against its limit
 ///     MemoryTrimmer              returns freed memory to the system
 ///
@@ -43,13 +45,15 @@ package enum Daemon {
     /// Runs the server until a signal, its removal from the cluster or a fault ends it.
     package static func main() {
         StopSignals.block()
+        InheritedState.resetChildSignal()
         Heap.tune(processorCount: Processors.usableCount)
         // A lookup of a name can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
         let arguments = commandLine()
-        let machine = HostEnvironment.system { dataDirectory, walDirectory in
+        var machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
         }
+        machine.image = ImageLayout.enter(environment: environment())
         let result = Configuration.read(
             arguments: arguments, environment: environment(), machine: machine)
         switch result {
@@ -58,6 +62,7 @@ package enum Daemon {
             if !configuration.isCheckOnly, canBeReadAgain(configuration) {
                 Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
             }
+            InheritedState.probePriorities()
             run(configuration, machine)
         }
     }
@@ -101,6 +106,7 @@ package enum Daemon {
         var reservation: StartupReservation?
         if findings.faults.isEmpty, !configuration.isCheckOnly {
             reservation = reserve(configuration, isProxy: reason != nil)
+            configuration.dropURLs(reservation?.ports.closedURLs ?? [], machine)
         }
         // The reservation has waited for an etcd that is ending.
         if let etcd3 { findings.add(etcd3.findings) }

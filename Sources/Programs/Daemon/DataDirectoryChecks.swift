@@ -32,7 +32,7 @@ struct DataDirectoryChecks {
     var findings: ConfigurationProblems {
         var findings = isProxy ? ConfigurationProblems() : misplacedFiles
         if findings.faults.isEmpty { findings.add(layout) }
-        if findings.faults.isEmpty, !isProxy, !hasLog { findings.add(lostLog) }
+        if findings.faults.isEmpty, !isProxy { findings.add(hasLog ? lostDatabase : lostLog) }
         guard findings.faults.isEmpty, configuration.isCheckOnly else { return findings }
         findings.add(permissions)
         if !isProxy, hasLog { findings.add(damage) }
@@ -120,6 +120,17 @@ struct DataDirectoryChecks {
         return findings
     }
 
+    private var lostDatabase: ConfigurationProblems {
+        var findings = ConfigurationProblems()
+        do throws(RecoveryError) {
+            try CopiedPlaceholder.check(
+                memberPath: "\(path)/member", walPath: configuration.walPath, storage)
+        } catch {
+            findings.refuse("\(error)")
+        }
+        return findings
+    }
+
     // MARK: For --check
 
     /// A missing data dir is only a warning, because a service manager may make it.
@@ -149,15 +160,18 @@ struct DataDirectoryChecks {
     private var damage: ConfigurationProblems {
         var findings = ConfigurationProblems()
         let note = "\(path)/member/\(DataDirectoryNote.rejoining.rawValue)"
-        guard !configuration.rejoins, access(note, F_OK) != 0 else { return findings }
-        if MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+        let memory = StartMemory(configuration)
+        let rejoins = configuration.rejoins || access(note, F_OK) == 0
+        if rejoins || MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+            if memory.isExceeded { findings.refuse(memory.refusal) }
+            if rejoins { return findings }
             findings.warn(
                 "\(path) has a restored log, or an earlier copy over its files. A start sorts "
                     + "them out or refuses them, so they are not checked")
             return findings
         }
         do throws(RecoveryError) {
-            let preview = try StartPreview(path, walPath: configuration.walPath, storage: storage)
+            let preview = try memory.preview()
             if let index = preview.lostIndex, !configuration.forcesNewCluster {
                 findings.refuse(
                     "the log in \(configuration.walPath) ends before index \(index), which this "
@@ -165,7 +179,7 @@ struct DataDirectoryChecks {
                     advice: "Start it with --rejoin, or restore the data dir from a backup.")
             }
         } catch {
-            findings.refuse("\(error)")
+            findings.refuse(error.isMemoryShortage ? memory.refusal : "\(error)")
         }
         return findings
     }

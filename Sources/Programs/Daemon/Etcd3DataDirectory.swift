@@ -21,7 +21,7 @@ struct Etcd3DataDirectory {
     init?(_ configuration: ServerConfiguration) {
         databasePath = EtcdDatabaseName.etcdsPath(in: configuration.dataDirectory)
         self.configuration = configuration
-        guard (try? storage.kind(of: databasePath)) == .file else { return nil }
+        guard EtcdDatabaseName.current.exists(in: snapPath, storage) else { return nil }
     }
 
     /// Returns the file that shows that an etcd 3 has used the data dir, or nil.
@@ -97,15 +97,11 @@ struct Etcd3DataDirectory {
     }
 
     /// The other members, or none if the log cannot be read, which the start reports. Blocks.
-    var peers: [Member] { preview?.peers ?? [] }
+    func peers() throws(StartError) -> [Member] {
+        try StartMemory(configuration).previewMembers()?.peers ?? []
+    }
 
     private var snapPath: String { parentPath(of: databasePath) }
-
-    private var preview: StartPreview? {
-        try? StartPreview(
-            configuration.dataDirectory, walPath: configuration.walPath, importsEtcdData: false,
-            storage: storage)
-    }
 
     private var newestSnapshot: (EtcdImport.Base, hasV3: Bool) {
         let snapshots = SnapshotDirectory(snapPath, storage: storage)

@@ -34,9 +34,9 @@ struct ForcedStart {
     private var isNoted: Bool { (try? storage.open(notePath, for: .reading).readAll()) == place }
 
     /// Logs why the flag has no effect. Blocks.
-    func takesEffect(asking client: PeerClient) -> Bool {
+    func takesEffect(asking client: PeerClient) throws(StartError) -> Bool {
         guard configuration.forcesNewCluster else { return false }
-        guard let objection = objection(client) else { return true }
+        guard let objection = try objection(client) else { return true }
         Logger(label: "etcdmain").error(
             """
             --force-new-cluster has no effect: \(objection). Remove the flag. To drop the other \
@@ -59,10 +59,8 @@ struct ForcedStart {
         try storage.syncDirectory(parentPath(of: notePath))
     }
 
-    private func objection(_ client: PeerClient) -> String? {
-        let preview = try? StartPreview(
-            configuration.dataDirectory, walPath: configuration.walPath, importsEtcdData: false,
-            storage: storage)
+    private func objection(_ client: PeerClient) throws(StartError) -> String? {
+        let preview = try StartMemory(configuration).previewMembers()
         guard preview?.peers.isEmpty != true else { return nil }
         if isNoted { return "the last start had it, too" }
         guard let preview,

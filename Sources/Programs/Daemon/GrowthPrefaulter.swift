@@ -20,8 +20,7 @@ struct GrowthPrefaulter {
         bytesUntilStep = Self.stepBytes
         if let use = memory(), use.residentBytes >= use.bytes(percent: 50) { return }
         if prefaulter == nil {
-            prefaulter = HeapPrefaulter(
-                inputBytes: .max, on: WorkerPool(named: "kvd-pages", threadCount: 1))
+            prefaulter = HeapPrefaulter(on: WorkerPool(named: "kvd-pages", threadCount: 1))
         }
         prefaulter?.advance(fillsHoles: false)
     }

@@ -33,11 +33,22 @@ struct MemberStartup {
         _ reservation: DataDirectoryReservation<PosixStorage>,
         _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
     ) throws(StartError) -> Result {
+        let memory = StartMemory(configuration)
+        try memory.checkBeforeChanges()
+        do { return try start(reservation, configuration, inquiry) } catch {
+            throw error.isMemoryShortage ? StartError("etcdmain", memory.refusal) : error
+        }
+    }
+
+    private static func start(
+        _ reservation: DataDirectoryReservation<PosixStorage>,
+        _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
+    ) throws(StartError) -> Result {
         var etcd: EtcdRelease?
         if let etcd3 = Etcd3DataDirectory(configuration), etcd3.isUntouched,
             !configuration.forcesNewCluster
         {
-            etcd = try inquiry.runningEtcd3(among: etcd3.peers)
+            etcd = try inquiry.runningEtcd3(among: etcd3.peers())
         }
         let directory = try StartError.catching { () throws(DataDirectoryError) in
             try reservation.open()
@@ -51,7 +62,7 @@ struct MemberStartup {
             try MixedFiles(directory, options).settle()
         }
         let forced = ForcedStart(configuration)
-        options.forcesNewCluster = forced.takesEffect(asking: inquiry.client)
+        options.forcesNewCluster = try forced.takesEffect(asking: inquiry.client)
         var startup = MemberStartup(
             configuration: configuration, directory: directory, inquiry: inquiry)
         let start = try MemberStart.run(directory, options, &startup)

@@ -16,11 +16,13 @@ import StorageIO
 /// of peers are closed, because a member that starts at the same time does not need an answer to go
 /// on.
 struct ReservedPorts: Sendable {
-    let peers: [ReservedPort]
-    let clients: [ReservedPort]
+    private(set) var peers: [ReservedPort]
+    private(set) var clients: [ReservedPort]
     let metrics: [ReservedPort]
     /// The ports that serve only gRPC. See `PortSettings.grpcURLs`.
-    let grpc: [ReservedPort]
+    private(set) var grpc: [ReservedPort]
+    /// The optional URLs that could not be bound.
+    private(set) var closedURLs: [EndpointURL] = []
 
     /// - Parameters:
     ///   - clients: serves the connections of clients; nil for `loop`.
@@ -40,10 +42,15 @@ struct ReservedPorts: Sendable {
                     until: deadline)
             }
         }
-        let peerURLs = configuration.listenPeerURLs.map { [$0] }
-        peers = isProxy ? [] : try bind(peerURLs, loop, holdsClients: false)
-        self.clients = try bind(configuration.listenClientURLs.byAddress, clients ?? loop)
-        grpc = isProxy ? [] : try bind(settings.grpcURLs.byAddress, clients ?? loop)
+        let (optionalPeer, optionalClient) = configuration.optionalURLs
+        let peerURLs = configuration.listenPeerURLs.filter { $0 != optionalPeer }
+        let clientURLs = configuration.listenClientURLs.filter {
+            $0 != optionalClient || !settings.grpcURLs.isEmpty
+        }
+        let grpcURLs = settings.grpcURLs.filter { $0 != optionalClient }
+        peers = isProxy ? [] : try bind(peerURLs.map { [$0] }, loop, holdsClients: false)
+        self.clients = try bind(clientURLs.byAddress, clients ?? loop)
+        grpc = isProxy ? [] : try bind(grpcURLs.byAddress, clients ?? loop)
         var metrics: [ReservedPort] = []
         for urls in settings.metricsURLs.byAddress where !isProxy {
             do throws(StartError) { metrics += try bind([urls], loop) } catch {
@@ -53,6 +60,22 @@ struct ReservedPorts: Sendable {
             }
         }
         self.metrics = metrics
+        // These come last, because a flag may give their number to another port.
+        for case let url? in [isProxy ? nil : optionalPeer, optionalClient] {
+            do throws(StartError) {
+                if url == optionalPeer {
+                    peers += try bind([[url]], loop, holdsClients: false)
+                } else if settings.grpcURLs.isEmpty {
+                    self.clients += try bind([[url]], clients ?? loop)
+                } else if !isProxy {
+                    grpc += try bind([[url]], clients ?? loop)
+                }
+            } catch {
+                closedURLs.append(url)
+                let reason = error.notes.first?.text ?? "\(url)"
+                Daemon.write([.unusedSetting("a default port of etcd 2 stays closed: \(reason)")])
+            }
+        }
     }
 
     /// Returns when other processes can bind the ports that a proxy does not have.

@@ -21,6 +21,7 @@ final class RunningMember {
     private var scrubTicker: RepeatedTask?
     private var archiveTicker: RepeatedTask?
     private var whenPublished: (() -> Void)?
+    private var placeholder = PlaceholderKeeper()
     private let report: ServiceReport?
     private let onStop: @Sendable (StopReason) -> Void
 
@@ -54,6 +55,7 @@ final class RunningMember {
             !(peers?.statistics(of: $0)?.isMissing(for: patience) ?? true)
         }
         driver.begin()
+        placeholder.update(driver, files.directory)
         parts.peers.join(hosts)
         let interval = TimeAmount(configuration.heartbeatInterval)
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
@@ -72,6 +74,7 @@ final class RunningMember {
         io.parts?.etcds.tick()
         io.parts?.monitor.tick()
         io.parts?.clients.tick()
+        placeholder.update(driver, files.directory)
         report?.update()
         reportPublication()
     }
@@ -113,6 +116,7 @@ final class RunningMember {
 
     /// Succeeds when this member can stop, and after some seconds in any case.
     func retire() -> EventLoopFuture<Void> {
+        placeholder.update(driver, files.directory)
         let promise = eventLoop.makePromise(of: Void.self)
         driver.retire { [io] in
             guard let clients = io.parts?.clients else { return promise.succeed() }

@@ -149,9 +149,12 @@ final class Server: Sendable {
     ) throws -> NIOLoopBound<Running> {
         let (configuration, start, ended) = (seed.configuration, seed.start, seed.ended)
         let engine = start.makeEngine(engineConfiguration(configuration, start), .now)
+        let report = seed.manager.map {
+            ServiceReport($0, engine, start, isJoining: !seed.hosts.isEmpty, loop)
+        }
         let node = RunningMember(
             start, engine, snapshotFilesMax: configuration.snapshotFilesMax, workers: seed.workers,
-            eventLoop: loop, report: seed.manager.map { ServiceReport($0, engine, loop) }
+            eventLoop: loop, report: report
         ) { reason in
             switch reason {
             case .removedFromCluster: ended.set(.removed)
@@ -267,6 +270,9 @@ final class Server: Sendable {
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
         transport.mode = configuration.mode.record
+        transport.memoryRoomBytes = { [flag = configuration.memoryBytesMax] in
+            MemoryCeiling.ofProcess(limitBytes: flag ?? ControlGroup().memoryLimit()).roomBytes()
+        }
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)

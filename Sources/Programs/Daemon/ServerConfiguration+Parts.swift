@@ -39,7 +39,7 @@ extension ServerConfiguration {
     /// The memory limit at this moment, or nil.
     var memoryLimit: Int? { memoryBytesMax ?? ControlGroup().memoryLimit() }
 
-    /// Nothing measures the memory during a start, so its history has to fit beside a full store.
+    /// Nothing shortens the history during a start, so it has to fit beside a full store.
     private var storeOptionsOfStart: StateOptions {
         var options = storeOptions
         options.historyBytesMax = min(options.historyBytesMax, (memoryLimit ?? .max) / 16 + 1)
@@ -95,9 +95,11 @@ extension ServerConfiguration {
     }
 
     var recoveryOptions: Recovery<PosixStorage>.Options {
-        Recovery.Options(
+        var options = Recovery<PosixStorage>.Options(
             store: storeOptionsOfStart, wal: walOptions,
             monotonic: MachineClock.sinceBootNanoseconds,
             unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
+        options.memory = .ofProcess(limitBytes: memoryLimit)
+        return options
     }
 }

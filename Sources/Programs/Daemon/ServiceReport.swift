@@ -1,28 +1,43 @@
 import Cluster
+import MemberDriver
 import MemberEngine
 import NIOCore
 import RaftModel
+import StateMachine
+import Storage
+import StorageIO
 
 /// Reports this member's state for `systemctl status`.
 final class ServiceReport {
     private let manager: ServiceManager
     private let engine: Engine
+    private let delaysReadiness: Bool
     private var saidReady = false
     private var said = ""
     private var watchdog: RepeatedTask?
 
-    init(_ manager: ServiceManager, _ engine: Engine, _ eventLoop: any EventLoop) {
+    /// - Parameter isJoining: the member is new in a running cluster.
+    init(
+        _ manager: ServiceManager, _ engine: Engine, _ start: MemberStart<PosixStorage>,
+        isJoining: Bool, _ eventLoop: any EventLoop
+    ) {
         (self.manager, self.engine) = (manager, engine)
+        // After a kill, the first v3 write may not be known as committed.
+        let usesV3 = start.usesV3 || start.log.entries.contains { LogCommand($0.data).isV3Switch }
+        // etcd feeds no watchdog, so its units have none.
+        delaysReadiness = engine.configuration.mode.delaysReadiness(
+            usesV3: usesV3, isJoining: isJoining,
+            hasOwnUnit: manager.watchdogNanoseconds != nil)
         watchdog = manager.prove(eventLoop)
     }
 
     /// Reports changes. To be called at each tick.
     ///
-    /// The first tick comes when the ports are served, and reports `READY=1` as etcd does. It does
-    /// not wait for a quorum, because the next machine's unit may start after this one.
+    /// The first tick comes when the ports are served, which is when etcd 2 reports `READY=1`.
+    /// etcd 3 waits until it has joined, so that a rolling restart stops at a broken member.
     func update() {
         let status = status
-        if !saidReady {
+        if !saidReady, !delaysReadiness || hasJoined {
             saidReady = manager.tell("READY=1", "STATUS=\(status)")
             if saidReady { said = status }
         } else if status != said, manager.tell("STATUS=\(status)") {
@@ -33,6 +48,11 @@ final class ServiceReport {
     func stopping() {
         watchdog?.cancel()
         manager.tell("STOPPING=1", "STATUS=Stopping")
+    }
+
+    /// A member with a full disk cannot publish itself, but must keep running to free the disk.
+    private var hasJoined: Bool {
+        engine.isPublished || (engine.isDiskFull && engine.standing == .caughtUp)
     }
 
     private var trouble: String {

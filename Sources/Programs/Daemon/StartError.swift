@@ -7,6 +7,8 @@ struct StartError: Error {
     let notes: [ConfigurationNote]
     /// If set, start a proxy for the cluster with these peer URLs instead.
     let fallback: [EndpointURL]?
+    /// See `RecoveryError.isMemoryShortage`.
+    private(set) var isMemoryShortage = false
 
     init(notes: [ConfigurationNote]) {
         precondition(!notes.isEmpty, "a failure has a reason")
@@ -25,13 +27,19 @@ struct StartError: Error {
         self.init(notes: [ConfigurationNote(.critical, package, text)])
     }
 
-    init(_ error: RecoveryError) { self.init(error.label, error.description) }
+    init(_ error: RecoveryError) {
+        self.init(error.label, error.description)
+        isMemoryShortage = error.isMemoryShortage
+    }
 
     /// Runs `body`. The description of its error becomes the line.
     static func catching<Result: ~Copyable, Failure: Error>(
         _ body: () throws(Failure) -> Result
     ) throws(StartError) -> Result {
         do throws(Failure) { return try body() } catch {
+            if let error = error as? RecoveryError, error.isMemoryShortage {
+                throw StartError(error)
+            }
             throw StartError("etcdmain", "\(error)")
         }
     }

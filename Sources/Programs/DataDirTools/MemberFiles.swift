@@ -111,9 +111,10 @@ package struct MemberFiles: Equatable, Sendable {
 
     /// Returns nil unless an etcd 3 has left its database.
     func databasePath(_ storage: some FileStorage) -> String? {
-        snapPath.map(EtcdDatabaseName.current.path).flatMap {
-            (try? storage.kind(of: $0)) == .file ? $0 : nil
+        guard let snapPath, EtcdDatabaseName.current.exists(in: snapPath, storage) else {
+            return nil
         }
+        return EtcdDatabaseName.current.path(in: snapPath)
     }
 
     /// The size of all segments of the log.

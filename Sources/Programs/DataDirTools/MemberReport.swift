@@ -44,6 +44,7 @@ package struct MemberReport {
             }
             if let path = files.snapPath, try storage.kind(of: path) == .directory {
                 others = try storage.list(path).filter { SnapshotName($0) == nil }
+                    .filter { !DatabasePlaceholder.exists(at: "\(path)/\($0)", storage) }
             }
         } catch {
             throw DumpError("\(error)")

@@ -28,6 +28,9 @@ extension Progress {
         if (try? storage.open(path, for: .reading).read(count: 2, at: 0)) == [0x1f, 0x8b] {
             throw DumpError("\(path): it is compressed with gzip. Unpack it with gunzip first.")
         }
+        if DatabasePlaceholder.exists(at: path, storage) {
+            throw DumpError(DatabasePlaceholder.refusal(of: path))
+        }
         // `etcdctl snapshot save` gives a file any name.
         if DatabaseContents.recognizes(path, storage: storage) {
             return try readDatabase(path, storage)
@@ -56,6 +59,11 @@ extension Progress {
         from snapshot: LoadedSnapshot?, _ files: MemberFiles, importsEtcdData: Bool,
         for target: RestorePoint = .end, _ storage: some FileStorage
     ) throws(DumpError) -> MemberState {
+        if importsEtcdData, let member = files.memberPath {
+            try DumpError.catching { () throws(RecoveryError) in
+                try CopiedPlaceholder.check(memberPath: member, walPath: files.walPath, storage)
+            }
+        }
         let state = MemberState()
         state.acceptsAnyVersion = true
         if let snapshot { state.restore(snapshot.image, monotonic: 0) }

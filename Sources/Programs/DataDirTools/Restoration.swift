@@ -47,6 +47,8 @@ package struct Restoration {
     package var archive: String?
     package var restorePoint = RestorePoint.end
     package var target = ""
+    /// The directory of the new log; nil for `member/wal` in the target.
+    package var targetWAL: String?
     package var name = ""
     package var initialCluster = ""
     package var token = Cluster.defaultToken
@@ -73,7 +75,8 @@ package struct Restoration {
     ) throws(DumpError) -> Bool {
         _ = try newMembers()
         try checkRevisionFlags()
-        try checkTarget(storage)
+        try checkIsEmpty(target, option: "--to", storage)
+        if let targetWAL { try checkIsEmpty(targetWAL, option: "--wal-dir", storage) }
         let start = try raisedStart(storage, progress)
         let summary = try write(start, storage, progress)
         progress.end()
@@ -165,14 +168,16 @@ package struct Restoration {
         return (members, own)
     }
 
-    private func checkTarget(_ storage: some FileStorage) throws(DumpError) {
+    private func checkIsEmpty(
+        _ target: String, option: String, _ storage: some FileStorage
+    ) throws(DumpError) {
         let names = try DumpError.catching { () throws(StorageError) in
             try storage.kind(of: target) == nil ? [] : try storage.list(target)
         }.filter { !FileSystemNames.contains($0) }
         guard names.isEmpty else {
             throw DumpError(
-                "\(target) is not empty (\(names.prefix(3).joined(separator: ", "))). Give --to a "
-                    + "directory that is not there yet.")
+                "\(target) is not empty (\(names.prefix(3).joined(separator: ", "))). Give "
+                    + "\(option) a directory that is not there yet.")
         }
     }
 
@@ -287,7 +292,7 @@ package struct Restoration {
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) {
         let directory = try DumpError.catching { () throws(DataDirectoryError) in
-            try DataDirectory.open(target, storage: storage)
+            try DataDirectory.open(target, storage: storage, walPath: targetWAL)
         }
         // A server may have started there while the source was read.
         let isTaken = try DumpError.catching { () throws(DataDirectoryError) in
@@ -303,6 +308,12 @@ package struct Restoration {
         }
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)
+        // A start script may look at the dir before the first start.
+        if mode.hasV3 || mode.rules > .etcd2 {
+            try DumpError.catching { () throws(StorageError) in
+                try DatabasePlaceholder.create(in: directory)
+            }
+        }
         let metadata = WALMetadata(memberID: header.member, clusterID: header.cluster)
         do throws(WALError) {
             let log = try WAL.create(

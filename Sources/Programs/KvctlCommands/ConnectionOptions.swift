@@ -120,7 +120,9 @@ struct ConnectionOptions: ParsableArguments {
         let text = givenEndpoints ?? "http://127.0.0.1:2379"
         let (files, isOfEtcdctl3) = etcdctl3.filling(
             TLSFiles(trustedAuthorities: caFile, certificate: certFile, key: keyFile),
-            mayUseTLS: Self.urls(text, scheme: "https").contains { $0.hasPrefix("https") })
+            mayUseTLS: Self.urls(text, scheme: "https").contains {
+                $0.hasPrefix("https") || $0.hasPrefix("unixs")
+            })
         // With certificates, etcdctl 3 uses TLS for an endpoint without a scheme.
         var configuration = KVClient.Configuration(
             endpoints: Self.urls(text, scheme: isOfEtcdctl3 ? "https" : "http"), tls: files)

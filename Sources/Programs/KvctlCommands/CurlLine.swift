@@ -34,7 +34,8 @@ struct CurlLine: Sendable {
     private func destination(_ url: String) -> [String] {
         for socket in sockets {
             guard let target = socket.target(of: url) else { continue }
-            return ["--unix-socket", socket.path, "http://localhost" + target]
+            let scheme = socket.isSecure ? "https" : "http"
+            return ["--unix-socket", socket.path, "\(scheme)://localhost" + target]
         }
         return [url]
     }

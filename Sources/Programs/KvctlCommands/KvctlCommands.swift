@@ -2,7 +2,7 @@ import Glibc
 import NIOCore
 import Platform
 
-/// Implements the program `kvctl`, which is etcdctl when it is called by that name.
+/// Implements the program `kvctl`, which is etcdctl or etcdutl when it is called by that name.
 ///
 ///     Kvctl        the root command, and the exit codes
 ///     Commands/    the subcommands, by topic
@@ -14,18 +14,21 @@ import Platform
 ///     Status/      the state of members and cluster
 ///     Shell/       the interactive shell and its line editor
 ///     Mirror/      `kvctl mirror`, which copies keys to another cluster and follows their changes
-///     Etcdctl/     the two dialects of etcdctl, which share no syntax or output with the above
+///     Etcdctl/     etcdctl 2 and 3, and etcdutl, which share no syntax or output with the above
 ///     Support/     what all dialects share: streams, prompts, the choice of v2 or v3, and locks
 package enum KvctlCommands {
     package static func main() async {
         // `write` reports a closed pipe with EPIPE.
         Console.ignoreBrokenPipes()
+        InheritedState.resetChildSignal()
         NIOSingletons.groupLoopCountSuggestion = Processors.usableCount
         let program = arguments.first?.text ?? "kvctl"
         let words = Array(arguments.dropFirst())
         let code =
-            if EtcdctlCommands.isSelected(byProgram: program) {
+            if Etcdctl3Tool.etcdctl.isSelected(byProgram: program) {
                 await EtcdctlCommands.run(words, program: program)
+            } else if Etcdctl3Tool.etcdutl.isSelected(byProgram: program) {
+                await Etcdctl3App(words, as: .etcdutl).run()
             } else {
                 await Kvctl.run(texts(of: words))
             }

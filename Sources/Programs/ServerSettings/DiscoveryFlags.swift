@@ -50,7 +50,7 @@ enum DiscoveryFlags {
         return faults
     }
 
-    private static func tokenFault(_ text: String) -> ConfigurationError? {
+    static func tokenFault(_ text: String) -> ConfigurationError? {
         guard !text.isEmpty else { return nil }
         let url: ServiceURL
         do throws(EndpointURLError) { url = try ServiceURL(text) } catch {

@@ -92,10 +92,12 @@ extension FlagTable {
         return flags(names, isBoolean: false) + flags(booleans, isBoolean: true)
     }
 
+    static let noV3Discovery = "kvd has no discovery by the v3 API"
+
     /// Ignoring these would weaken access control, or show clients an empty store.
     static let refused: [FlagDefinition] =
         refuse(
-            "discovery-endpoints", "kvd has no discovery by the v3 API",
+            "discovery-endpoints", noV3Discovery,
             advice: "Use -discovery, or name the members with -initial-cluster.")
         + refuse(
             "experimental-enable-v2v3", "kvd cannot read v2 keys that etcd keeps in its v3 store",

@@ -68,6 +68,8 @@ struct FlagValues: Sendable {
         return path.isEmpty ? nil : FilePlaces(path: path, lines: lines)
     }
 
+    var dataDirectory: String { self.dataDir.isEmpty ? "\(self.name).etcd" : self.dataDir }
+
     mutating func unset(_ name: String) { values[name] = nil }
 
     var setNames: Set<String> { Set(values.keys.filter(isSet)) }

@@ -20,6 +20,9 @@ package struct HostEnvironment: Sendable {
             _, _ in .failure(ReadError(reason: "No such file or directory"))
         }
 
+    /// nil outside the container image.
+    package var image: ImageLayout?
+
     package struct ReadError: Error {
         let reason: String
     }

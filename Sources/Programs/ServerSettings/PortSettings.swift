@@ -9,12 +9,15 @@ package struct PortSettings: Equatable, Sendable {
     package var grpcURLs: [EndpointURL] = []
     /// `--socket-reuse-port`
     package var reusesPort = false
+    /// See `ServerConfiguration.legacyURLs`.
+    var legacyURLs: [EndpointURL] = []
 }
 
 extension ServerConfiguration {
     mutating func readPorts(_ values: FlagValues) {
         ports.metricsURLs = values.listenMetricsUrls
         ports.reusesPort = values.socketReusePort
+        ports.legacyURLs = Self.legacyURLs(values)
         // The proxy of etcd ignores the flag.
         guard !values.listenClientHttpUrls.isEmpty, proxy.mode == .off else { return }
         (ports.grpcURLs, listenClientURLs) = (listenClientURLs, values.listenClientHttpUrls)

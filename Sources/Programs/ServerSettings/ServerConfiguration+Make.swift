@@ -29,7 +29,7 @@ extension ServerConfiguration {
         isCheckOnly = values.check
         name = values.name
         isDataDirectoryDefault = values.dataDir.isEmpty
-        dataDirectory = values.dataDir.isEmpty ? "\(values.name).etcd" : values.dataDir
+        dataDirectory = values.dataDirectory
         walDirectory = values.walDir
         snapshotEntryCount =
             values.snapshotCount == 0 ? Defaults.snapshotEntryCount : values.snapshotCount

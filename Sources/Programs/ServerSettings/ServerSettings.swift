@@ -62,6 +62,8 @@ package enum Configuration {
         var (values, faults) = (values, faults)
         let machine = addresses.machine
         DiscoveryFlags.addDefaults(to: &values)
+        machine.image?.chooseDataDirectory(in: &values)
+        FirstStartFlags.ignoreUnusable(in: &values, &faults, machine)
         Etcd3Defaults.add(to: &values, addresses)
         faults += ConflictChecks.faults(in: &values, doubtful: doubtful(faults))
         let configuration = ServerConfiguration.make(from: values, addresses, faults: &faults)

@@ -82,6 +82,23 @@ package struct EtcdMode: Equatable, Sendable {
     /// Whether an unusable value of a flag that kvd 0.1 ignored is only a warning.
     package var isLenient: Bool { !start.hasConfigurationFile }
 
+    // MARK: The host
+
+    /// Whether the host and its scripts may be set up for etcd 3.
+    package var replacesEtcd3: Bool { followsEtcd3 || versionForm(usesV3: false) == .etcd3 }
+
+    /// Whether systemd's `READY=1` waits until the member has joined its cluster, as in etcd 3.
+    ///
+    /// - Parameters:
+    ///   - isJoining: the member is new in a running cluster.
+    ///   - hasOwnUnit: the unit was written for kvd. Scripts start those one after the other to
+    ///     found a cluster, whatever the flags.
+    package func delaysReadiness(usesV3: Bool, isJoining: Bool, hasOwnUnit: Bool) -> Bool {
+        guard start.setting != .etcd2 else { return false }
+        if usesV3 || (isJoining && replacesEtcd3) { return true }
+        return (followsEtcd3 || start.setting == .etcd3) && !hasOwnUnit
+    }
+
     // MARK: For the start's log
 
     package func summaryOfVersion(usesV3: Bool) -> String {

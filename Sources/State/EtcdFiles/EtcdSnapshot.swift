@@ -1,3 +1,4 @@
+package import Platform
 package import StateMachine
 import StorageIO
 package import V2Store
@@ -15,27 +16,44 @@ package import RaftModel
 /// Source: `reference/disk-format.md` §3.
 package enum EtcdSnapshot {
     /// Reads a whole `.snap` file.
-    package static func decode(_ file: [UInt8]) throws(EtcdSnapshotError) -> StateImage {
+    package static func decode(
+        _ file: [UInt8], progress: LoadProgress = { _ in }
+    ) throws(EtcdSnapshotError) -> StateImage {
         try file.withUnsafeBufferPointer { bytes throws(EtcdSnapshotError) in
-            try decode(UnsafeRawBufferPointer(bytes))
+            try decode(UnsafeRawBufferPointer(bytes), progress)
         }
     }
 
     private static func decode(
-        _ file: UnsafeRawBufferPointer
+        _ file: UnsafeRawBufferPointer, _ progress: LoadProgress
     ) throws(EtcdSnapshotError) -> StateImage {
         let (crc, data) = try parts(file)
         let found = CRC32C.of(data)
         guard UInt64(found) == crc else {
             throw EtcdSnapshotError(.checksum(expected: crc, found: found))
         }
-        let snapshot: Snapshot
-        do throws(WireError) { snapshot = try Snapshot.decode(data) } catch {
+        let (json, metadata) = try content(data)
+        return try decodeStore(json, metadata, progress: progress)
+    }
+
+    /// Reads a `Snapshot` without a copy of its data, which can be a large part of the memory.
+    private static func content(
+        _ snapshot: UnsafeRawBufferPointer
+    ) throws(EtcdSnapshotError) -> (json: UnsafeRawBufferPointer, SnapshotMetadata) {
+        var (json, metadata) = (UnsafeRawBufferPointer(start: nil, count: 0), SnapshotMetadata())
+        do throws(WireError) {
+            var reader = WireReader(snapshot)
+            while let field = try reader.nextField() {
+                switch field.number {
+                case 1: json = try reader.bytes(of: field)
+                case 2: metadata = try SnapshotMetadata.decode(try reader.bytes(of: field))
+                default: try reader.skip(field)
+                }
+            }
+        } catch {
             throw EtcdSnapshotError(.notASnapshot, offsetBytes: error.offset)
         }
-        return try snapshot.data.withUnsafeBufferPointer { json throws(EtcdSnapshotError) in
-            try decodeStore(UnsafeRawBufferPointer(json), snapshot.metadata)
-        }
+        return (json, metadata)
     }
 
     private static func parts(
@@ -61,14 +79,15 @@ package enum EtcdSnapshot {
 
     /// Reads only the store's JSON.
     package static func decodeStore(
-        _ json: UnsafeRawBufferPointer, _ metadata: SnapshotMetadata
+        _ json: UnsafeRawBufferPointer, _ metadata: SnapshotMetadata,
+        progress: LoadProgress = { _ in }
     ) throws(EtcdSnapshotError) -> StateImage {
         // Leaves room for later terms and indices.
         guard max(metadata.term, metadata.index) <= UInt64(Int64.max) else {
             throw EtcdSnapshotError(.notASnapshot)
         }
         var reader = EtcdStoreReader(json)
-        let store = try reader.read()
+        let store = try reader.read(progress)
         return StateImage(
             store: store, term: metadata.term, index: metadata.index,
             confState: metadata.confState, clusterTime: 0)
@@ -107,6 +126,7 @@ package struct EtcdSnapshotError: Error, Equatable, Sendable, CustomStringConver
         case json(expected: String)
         case time(String)
         case store(StoreImageError)
+        case memoryShortage
     }
 
     package let code: Code
@@ -126,6 +146,7 @@ package struct EtcdSnapshotError: Error, Equatable, Sendable, CustomStringConver
         case .json(let expected): "byte \(offsetBytes) of its JSON is not \(expected)"
         case .time(let text): "\(text) is no time (byte \(offsetBytes) of its JSON)"
         case .store(let error): "\(error)"
+        case .memoryShortage: "\(MemoryShortage())"
         }
     }
 }

@@ -1,4 +1,5 @@
 import Cluster
+import Platform
 import V2Store
 import TextFormats
 
@@ -11,6 +12,7 @@ struct EtcdStoreReader: ~Copyable {
     private var statistics = StoreStatistics()
     private var name: [UInt8] = []
     private var text: [UInt8] = []
+    private var reportedOffset = 0
 
     init(_ bytes: UnsafeRawBufferPointer) { json = JSONPull(bytes) }
 
@@ -40,20 +42,20 @@ struct EtcdStoreReader: ~Copyable {
         var expiration: Int64 = 0
     }
 
-    mutating func read() throws(EtcdSnapshotError) -> StoreImage {
+    mutating func read(_ progress: LoadProgress) throws(EtcdSnapshotError) -> StoreImage {
         builder = StoreImageBuilder()
         json.expect("{", "an object")
         while json.nextField(&name) {
             switch String(decoding: name, as: UTF8.self) {
-            case "Root": try readTree()
-            case "WatcherHub": try readHub()
+            case "Root": try readTree(progress)
+            case "WatcherHub": try readHub(progress)
             case "CurrentIndex": currentIndex = json.unsigned()
             case "Stats": readStatistics()
             default: json.skip()
             }
         }
         try check()
-        return try finish()
+        return try finish(progress)
     }
 
     private func check() throws(EtcdSnapshotError) {
@@ -62,15 +64,23 @@ struct EtcdStoreReader: ~Copyable {
             .json(expected: "\(fault.expected)"), offsetBytes: fault.offset)
     }
 
+    private mutating func report(to progress: LoadProgress) throws(EtcdSnapshotError) {
+        let offset = json.offset
+        do { try progress(offset - exchange(&reportedOffset, with: offset)) } catch {
+            throw EtcdSnapshotError(.memoryShortage)
+        }
+    }
+
     // MARK: The tree
 
     /// Avoids recursion, because the tree may have any depth.
-    private mutating func readTree() throws(EtcdSnapshotError) {
+    private mutating func readTree(_ progress: LoadProgress) throws(EtcdSnapshotError) {
         var depth = 0
         var child: [UInt8] = []
         if try readNode(child, isRoot: true) { depth = 1 }
         while depth > 0 {
             try check()
+            try report(to: progress)
             if json.nextField(&child) {
                 if try readNode(child, isRoot: false) { depth += 1 }
             } else {
@@ -154,7 +164,7 @@ struct EtcdStoreReader: ~Copyable {
 
     // MARK: The history and the statistics
 
-    private mutating func readHub() throws(EtcdSnapshotError) {
+    private mutating func readHub(_ progress: LoadProgress) throws(EtcdSnapshotError) {
         if json.takeNull() { return }
         json.expect("{", "an object")
         while json.nextField(&name) {
@@ -168,12 +178,12 @@ struct EtcdStoreReader: ~Copyable {
                     json.skip()
                     continue
                 }
-                try readQueue()
+                try readQueue(progress)
             }
         }
     }
 
-    private mutating func readQueue() throws(EtcdSnapshotError) {
+    private mutating func readQueue(_ progress: LoadProgress) throws(EtcdSnapshotError) {
         json.expect("{", "an object")
         while json.nextField(&name) {
             guard name.elementsEqual("Events".utf8), json.peek() == 0x5b else {
@@ -185,6 +195,7 @@ struct EtcdStoreReader: ~Copyable {
                 _ = json.take(",")
                 if json.takeNull() { continue }
                 if let event = try readEvent() { events.append(event) }
+                try report(to: progress)
             }
         }
     }
@@ -243,14 +254,21 @@ struct EtcdStoreReader: ~Copyable {
 
     // MARK: Building the image
 
-    private mutating func finish() throws(EtcdSnapshotError) -> StoreImage {
+    private mutating func finish(_ progress: LoadProgress) throws(EtcdSnapshotError) -> StoreImage {
         guard var builder = builder.take() else { preconditionFailure("made at the start") }
-        do throws(StoreImageError) {
+        do {
             try builder.endTree()
-            for event in usableEvents() { try Self.add(event, to: &builder) }
+            // Each event is freed when the image has its copy.
+            events = usableEvents().reversed()
+            while let event = events.popLast() {
+                try Self.add(event, to: &builder)
+                try progress(event.node.value.count + (event.previous?.value.count ?? 0))
+            }
             return try builder.finish(currentIndex: currentIndex, statistics: statistics)
-        } catch {
+        } catch let error as StoreImageError {
             throw EtcdSnapshotError(.store(error), offsetBytes: json.offset)
+        } catch {
+            throw EtcdSnapshotError(.memoryShortage)
         }
     }
 

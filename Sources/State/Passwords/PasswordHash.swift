@@ -90,7 +90,7 @@ package enum PasswordHash {
         setting[2] = UInt8(ascii: "b")
         let phrase = (password.prefix(passwordBytesMax) + [0]).map(CChar.init(bitPattern:))
         let text = (setting + [0]).map(CChar.init(bitPattern:))
-        guard let result = crypt_rn(phrase, text, memory, CInt(memoryBytes)) else { return nil }
+        guard let result = kvd_crypt(phrase, text, memory, CInt(memoryBytes)) else { return nil }
         var hash = String(cString: result).utf8.map { $0 }
         guard hash.count == bytesCount else { return nil }
         hash[2] = version

@@ -55,6 +55,7 @@ package final class MemberState {
 
     /// Whether anything waits for the cluster's time to pass.
     package var hasExpirations: Bool { v2Store.hasExpiringNodes }
+    package var hasLeases: Bool { v3.store.leaseCount > 0 }
 
     /// Returns the time up to which about `count` keys expire, or nil if no more are due at `time`.
     package func expiryStepEnd(count: Int, at time: Int64) -> Int64? {

@@ -13,6 +13,7 @@
 ///     MemberState.image ─▶ StateImage ─▶ StateEncoder ─▶ bytes of a snapshot      any thread
 ///     bytes ─▶ StateDecoder ─▶ StateImage ─▶ MemberState.restore
 ///                └─ DecodingJob        the values of one piece, for the threads of a pool
+///     bytes ─▶ StateSurvey ─▶ MemoryEstimate ◀─ entries      for a state that is too large
 ///
 /// Only this target and the APIs know a store. Engine, driver and daemon use the types in `Seam`:
 ///

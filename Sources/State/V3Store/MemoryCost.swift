@@ -4,6 +4,8 @@ package import V3Model
 package enum MemoryCost {
     /// A version's object, its change in the history, and its share of a leaf that is half full.
     package static let put = 80 + MemoryLayout<Change>.stride + leafShare
+    /// A change in the history, which is the least that a deletion takes.
+    package static let change = MemoryLayout<Change>.stride
     /// A lease, or a key's place in the index of its lease.
     package static let lease = 96
     /// A snapshot, a backup or a hash sorts the compacted keys by their revisions.

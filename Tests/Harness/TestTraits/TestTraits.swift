@@ -1,10 +1,23 @@
 import Foundation
+import TestSupport
 package import Testing
 
 extension Trait where Self == ConditionTrait {
     /// Marks a test or a suite that the quick `Scripts/test` leaves out. CI runs it.
     package static var long: Self {
         .disabled(if: ProcessInfo.processInfo.environment["KVD_QUICK"] == "1", "long")
+    }
+
+    /// Marks a test or a suite that needs a `SmallDisk` on tmpfs.
+    package static var mountsTmpfs: Self {
+        .enabled(if: SmallDisk.Kind.mountable.contains(.tmpfs), "needs the right to mount")
+    }
+
+    /// Marks a test or a suite that needs a `SmallDisk` of each kind.
+    package static var mountsDisks: Self {
+        .enabled(
+            if: SmallDisk.Kind.mountable == SmallDisk.Kind.allCases,
+            "needs root, loop devices, and the drivers and tools of ext4, XFS and btrfs")
     }
 
     /// Marks a test or a suite that limits or measures resident memory. A sanitizer multiplies it.

@@ -34,7 +34,7 @@ struct TestClient {
     ) async throws -> String {
         let certificates = try LoadedCertificates(.init(trustedAuthorities: files.trustedCAs.first))
         var pools = PoolSelector(certificates, connectTimeout: .seconds(60))
-        let pool = pools.pool(for: host)
+        let pool = pools.pool(for: .host(host))
         defer { withExtendedLifetime(pool) {} }
         do {
             let request = HTTPClientRequest(url: "\(server.url)/")

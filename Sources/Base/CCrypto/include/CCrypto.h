@@ -8,6 +8,9 @@
 // The memory that `crypt_rn` works in; the struct itself is too large for Swift to see.
 enum { kvd_crypt_memory_bytes = sizeof(struct crypt_data) };
 
+// libcrypt's `crypt_rn`.
+char *kvd_crypt(const char *phrase, const char *setting, void *memory, int memory_bytes);
+
 // SHA-1 of `count` bytes. Cannot fail.
 void kvd_sha1(const uint8_t *bytes, long count, uint8_t digest[20]);
 

@@ -29,6 +29,16 @@ int kvd_crc32c_is_accelerated(void);
 // A file system that cannot allocate ahead only gets the size. After an error the file is as it was.
 int kvd_preallocate(int fd, int64_t size);
 
+// Gives an empty file on btrfs the attribute of `chattr +C`. Has no effect elsewhere.
+void kvd_disable_copy_on_write(int fd);
+
+// Whether a write over the file's blocks needs new ones: always on ZFS and bcachefs, on btrfs
+// without that attribute, and on btrfs and XFS while a copy or a snapshot shares a block.
+bool kvd_copies_on_write(int fd);
+
+// O_DIRECT, which Swift does not import.
+extern const int kvd_open_direct;
+
 // Locks the whole file in both ways that servers lock a log: with flock, as etcd 2.x does, and with an
 // open-file-description lock (F_OFD_SETLK), as etcd 3.x does. The two do not see each other. Does not wait.
 // EWOULDBLOCK: another open file holds one of them; then this one holds neither. A file that is open for
@@ -46,6 +56,13 @@ int64_t kvd_monotonic_nanoseconds(void);
 
 // Names the calling thread, as top and gdb show it: 15 bytes at most.
 void kvd_name_thread(const char *name);
+
+// Whether a call that sets a priority is safe. A seccomp filter may kill the process for it, as
+// systemd's SystemCallFilter=~@resources does. So under a filter it is safe only after the probe.
+int kvd_may_set_priorities(void);
+
+// Under a seccomp filter, tries these calls in a child. Call this before other threads exist.
+void kvd_probe_priorities(void);
 
 // Lets every other thread go first, on the processor and at the disk. Best effort: where the
 // system does not let it, nothing changes.

@@ -84,7 +84,8 @@ extension KVClient.V3 {
         _ call: V3Call, at endpoint: String,
         _ receive: (V3Response) async throws(V3ClientError) -> Value
     ) async throws(V3ClientError) -> Value {
-        if let token = client.configuration.credentials == nil ? "" : client.v3Token.value {
+        let given = client.configuration.v3Token
+        if let token = client.configuration.credentials == nil ? given : client.v3Token.value {
             do {
                 return try await receive(open(call, at: endpoint, token: token))
             } catch {

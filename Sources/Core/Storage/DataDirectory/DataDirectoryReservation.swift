@@ -28,7 +28,10 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
         do throws(StorageError) {
             lock = try Self.open("\(path)/member/LOCK", for: .updating, storage)
             if let lock { try storage.lockUnchanged(lock) }
-            database = try Self.open(EtcdDatabaseName.etcdsPath(in: path), for: .reading, storage)
+            let etcds = EtcdDatabaseName.etcdsPath(in: path)
+            // No etcd runs on a placeholder, and NFS cannot lock a file that is open for reading.
+            let isPlaceholder = DatabasePlaceholder.exists(at: etcds, storage)
+            database = isPlaceholder ? nil : try Self.open(etcds, for: .reading, storage)
             try database?.lockExclusively()
             logLock = LogLock(try Self.lockLog(self.walPath, storage))
         } catch {
@@ -89,7 +92,11 @@ package struct DataDirectoryReservation<IO: FileStorage>: Sendable {
     /// Detects a read-only file system at the start, as etcd does.
     private func probe(_ directory: String) throws(StorageError) {
         let path = "\(directory)/.touch"
-        _ = try storage.open(path, for: .replacing)
-        try storage.remove(path)
+        do throws(StorageError) {
+            _ = try storage.open(path, for: .replacing)
+            try storage.remove(path)
+        } catch  where error.isOutOfSpace {
+            // A full XFS creates no file, not even an empty one. The member can still serve reads.
+        }
     }
 }

@@ -5,8 +5,8 @@ package import StorageIO
 ///     db ─┬─ the cluster continues its data ─▶ db.imported ─ the volume is short ─▶ db.emptied…
 ///         └─ v3 begins without them ─────────▶ db.unused
 ///
-/// The file loses etcd's name before the first v3 write, because etcd's guides restore from it. The
-/// first releases of kvd also skip entries that they do not know while `db` exists.
+/// The file loses etcd's name before the first v3 write, because etcd's guides restore from it. A
+/// `DatabasePlaceholder` then takes the name.
 package enum EtcdDatabaseName: String, CaseIterable, Sendable {
     case current = "db"
     case imported = "db.imported"
@@ -18,7 +18,14 @@ package enum EtcdDatabaseName: String, CaseIterable, Sendable {
 
     /// Returns the names that exist, in the order of the cases.
     package static func all(in snapPath: String, _ storage: some FileStorage) -> [Self] {
-        allCases.filter { (try? storage.kind(of: $0.path(in: snapPath))) == .file }
+        allCases.filter { $0.exists(in: snapPath, storage) }
+    }
+
+    /// A placeholder does not count.
+    package func exists(in snapPath: String, _ storage: some FileStorage) -> Bool {
+        let path = path(in: snapPath)
+        return (try? storage.kind(of: path)) == .file
+            && !DatabasePlaceholder.exists(at: path, storage)
     }
 
     /// Returns the path at which an etcd 3 has its database.

@@ -34,6 +34,7 @@ public struct VoteRecord<IO: FileStorage>: Sendable {
         let missing = 2 * format.slotBytes - bytes.count
         if missing > 0 {
             // Allocates both slots, so that later writes need no new blocks.
+            if bytes.isEmpty { file.disableCopyOnWrite() }
             try file.write([UInt8](repeating: 0, count: missing), at: bytes.count)
             try file.sync()
             try storage.syncDirectory(parentPath(of: path))
@@ -54,14 +55,16 @@ public struct VoteRecord<IO: FileStorage>: Sendable {
         return VoteRecordContents(bytes.withUnsafeBytes { format.decode($0) }, bytes)
     }
 
-    /// Makes a term and a vote durable. After an error the record must not be used again.
+    /// Makes a term and a vote durable. A call whose write has failed can be repeated. After a
+    /// failed sync the record must not be used again.
     public mutating func store(term: UInt64, vote: MemberID) throws(StorageError) {
-        number &+= 1
+        // A repeated write must go to the same slot, because the other one has the last vote.
+        let number = number &+ 1
         let record = TwoSlotFormat.Record(
             number: number, fields: [term, vote.rawValue, memberID.rawValue])
         try file.write(Self.format.encode(record), at: Self.format.offset(of: number))
         try file.sync()
-        recalled = (term, vote)
+        (self.number, recalled) = (number, (term, vote))
     }
 }
 

@@ -61,8 +61,8 @@ package final class GroupCommit<IO: FileStorage> {
     }
 
     private func store(_ term: UInt64, _ vote: MemberID) throws(WALError) {
-        do throws(StorageError) { try voteRecord?.store(term: term, vote: vote) } catch {
-            throw wal.close(error)
+        try wal.attempt(waitingForSpace: true) { () throws(StorageError) -> Void in
+            try voteRecord?.store(term: term, vote: vote)
         }
     }
 }

@@ -9,6 +9,8 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
         case fresh(writesZeros: Bool)
         /// A released segment, whose contents stay.
         case recycled
+        /// A new file whose blocks can be freed piece by piece.
+        case reserve
     }
 
     let storage: IO
@@ -24,6 +26,7 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
         do throws(StorageError) {
             switch source {
             case .recycled: return try reuse()
+            case .reserve: return try make(writesZeros: false)
             case .fresh(let writesZeros): return try make(writesZeros: writesZeros)
             }
         } catch {
@@ -38,8 +41,14 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
             throw StorageError(.preallocate, path, code: ENOSPC)
         }
         let file = try storage.open(path, for: .replacing)
-        try file.preallocate(sizeBytes: sizeBytes)
-        if writesZeros { try fillWithZeros(file, sizeBytes: sizeBytes) }
+        file.disableCopyOnWrite()
+        if case .reserve = source {
+            try file.preallocateInPieces(from: 0, to: sizeBytes)
+        } else {
+            try file.preallocate(sizeBytes: sizeBytes)
+        }
+        // Under copy-on-write, zeros would use up the reserved blocks and speed up no sync.
+        if writesZeros, !file.copiesOnWrite { try fillWithZeros(file, sizeBytes: sizeBytes) }
         try file.sync()
         return PreparedSegment(file: file, path: path, sizeBytes: sizeBytes, oldDataEnd: 0)
     }
@@ -57,6 +66,8 @@ public struct SegmentPreparation<IO: FileStorage>: Sendable {
 
     private func reuse() throws(StorageError) -> PreparedSegment<IO> {
         let file = try storage.open(path, for: .updating)
+        // A copy of the data dir may have come to share the blocks since their release.
+        guard !file.copiesOnWrite else { return try make(writesZeros: false) }
         let oldBytes = try file.sizeBytes()
         var sizeBytes = size.fullBytes
         if oldBytes > sizeBytes {

@@ -54,8 +54,10 @@ public struct SegmentRelease<IO: FileStorage>: Sendable {
 
     static var recycledSuffix: String { ".recycled.tmp" }
 
-    /// A short file has too few blocks to be worth reusing.
+    /// A short file has too few blocks to be worth reusing, and blocks that are copied on write
+    /// reserve no space.
     private func isWorthIt(_ path: String) throws(StorageError) -> Bool {
-        try storage.open(path, for: .reading).sizeBytes() >= segmentBytes / 2
+        let file = try storage.open(path, for: .reading)
+        return try file.sizeBytes() >= segmentBytes / 2 && !file.copiesOnWrite
     }
 }

@@ -84,13 +84,17 @@ extension WAL {
         let (log, tail) = (verified.log, verified.tail)
         let path = "\(directory)/\(tail.position.segment)"
         let file = locked.file
+        var uncleared: Range<Int>?
         let (hasReserve, sizeBytes) = try rethrowing(path) { () throws(StorageError) in
             // A server that ignores the locks has written to the log.
             guard locked.name == tail.position.segment else {
                 throw StorageError(.lock, path, code: EWOULDBLOCK)
             }
             try rewrite(tail.syncedBytes..<tail.position.endBytes, of: file)
-            try clear(tail.position.endBytes..<tail.junkEndBytes, of: file)
+            let junk = tail.position.endBytes..<tail.junkEndBytes
+            do throws(StorageError) { try clear(junk, of: file) } catch  where error.isOutOfSpace {
+                uncleared = junk
+            }
             // The cleanup precedes the extension, because it frees space.
             let hasReserve = try removeTemporaries(
                 directory, storage, log.report.ignoredNames, options)
@@ -107,6 +111,7 @@ extension WAL {
             lastIndex: max(log.lastIndex, log.snapshots.map(\.index).max() ?? 0),
             hardState: log.hardState)
         wal.setCapacity(sizeBytes)
+        wal.uncleared = uncleared
         if hasReserve { wal.reserve = .ready }
         return (wal, log)
     }
@@ -118,7 +123,15 @@ extension WAL {
         var offset = range.lowerBound
         while offset < range.upperBound {
             let piece = try file.read(count: min(1 << 20, range.upperBound - offset), at: offset)
-            try file.write(piece, at: offset)
+            do throws(StorageError) {
+                try file.write(piece, at: offset)
+            } catch  where error.isOutOfSpace {
+                // Under copy-on-write a full disk takes no write. The bytes need none if they have
+                // reached the device.
+                try file.sync()
+                guard file.isOnDevice(range) else { throw error }
+                return
+            }
             offset += piece.count
         }
     }
@@ -131,6 +144,16 @@ extension WAL {
         }
         guard !range.isEmpty else { return }
         try file.write([UInt8](repeating: 0, count: range.count), at: range.lowerBound)
+    }
+
+    /// Clears `uncleared`, durably.
+    func clearLate(_ range: Range<Int>) throws(WALError) {
+        let file = try file.get()
+        try attempt(waitingForSpace: true) { () throws(StorageError) in
+            try Self.clear(range, of: file)
+            try file.sync()
+        }
+        uncleared = nil
     }
 
     private static func extend(
@@ -155,13 +178,25 @@ extension WAL {
         for name in names where name.hasTemporarySuffix {
             let path = "\(directory)/\(name)"
             if name == reserveName, options.keepsReserve {
-                let size = try storage.open(path, for: .reading).sizeBytes()
-                hasReserve = size >= SegmentSize.reserve(options.segmentBytes).leastBytes
+                let file = try storage.open(path, for: .reading)
+                hasReserve = try isWorthKeeping(
+                    file, free: storage.freeBytes(in: directory), options)
                 if hasReserve { continue }
             }
             try storage.remove(path)
         }
         return hasReserve
+    }
+
+    /// A reserve that has lent most of its space, or that is copied on write, stays only if a
+    /// better one may not fit.
+    private static func isWorthKeeping(
+        _ reserve: IO.File, free: Int?, _ options: WALOptions
+    ) throws(StorageError) -> Bool {
+        let (size, bytes) = (SegmentSize.reserve(options.segmentBytes), try reserve.sizeBytes())
+        guard bytes >= size.leastBytes else { return false }
+        let newBytes = size.bytes(free: free) ?? 0
+        return newBytes <= (reserve.copiesOnWrite ? bytes / 2 : bytes * 2)
     }
 }
 

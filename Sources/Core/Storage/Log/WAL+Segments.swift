@@ -38,7 +38,7 @@ extension WAL {
     func cut() throws(WALError) {
         precondition(buffer.isEmpty, "a batch cannot span segments")
         let file = try file.get()
-        try attempt { () throws(StorageError) in
+        try attempt(waitingForSpace: true) { () throws(StorageError) in
             // A segment that ends with its data needs no end mark.
             try file.truncate(sizeBytes: writtenBytes)
             try file.sync()

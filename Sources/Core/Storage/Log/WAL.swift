@@ -6,7 +6,7 @@ public struct WALOptions: Sendable {
     public var segmentBytes = StorageDefaults.segmentBytes
     /// Whether new segments are filled with zeros before use. A sync of blocks that were written
     /// before is up to 40 % faster than a sync of preallocated blocks. A log that grows
-    /// beyond its first segment in large batches gets no zeros.
+    /// beyond its first segment in large batches gets no zeros, nor does one under copy-on-write.
     public var writesZerosAhead = true
     /// How many released segments are kept for reuse. Their blocks are allocated and written
     /// already.
@@ -81,6 +81,10 @@ public final class WAL<IO: FileStorage> {
     var isArchiveFailing = false
 
     var reserve = ReserveState.missing
+    /// The space that the reserve has freed for writes, and has not got back.
+    var lentBytes = 0
+    /// A torn write that the recovery had no space to clear. It is cleared before the next batch.
+    var uncleared: Range<Int>?
     /// Called when a call fails on a full disk and the log stays open.
     package var noteOutOfSpace: ((StorageError) -> Void)?
     /// Called when the disk is full and the reserve is used up. It waits, and returns whether to
@@ -214,6 +218,7 @@ public final class WAL<IO: FileStorage> {
 
     /// Begins a batch if there is none, in a new segment if this one has too little room.
     private func begin(roomFor size: Int) throws(WALError) {
+        if let uncleared { try clearLate(uncleared) }
         let frames = size + WALFormat.overheadBytesMax * 2 + WALMarker.sizeBytes + 64
         let end = writtenBytes + buffer.count + frames
         if end > capacityBytes, writtenBytes > WALFormat.pageBytes / 2 {
@@ -247,7 +252,7 @@ public final class WAL<IO: FileStorage> {
         else { return false }
         guard let waitForSpace else { return false }
         noteOutOfSpace?(error)
-        return waitForSpace()
+        return lendFromReserve() || waitForSpace()
     }
 
     func close(_ error: StorageError) -> WALError {

@@ -10,7 +10,7 @@ package import StateMachine
 /// The result has every write up to the time, and none from more than `tolerance` after it.
 package struct TimeSearch {
     static let tolerance: Int64 = 1_000_000_000
-    /// An idle leader writes a SYNC this often.
+    /// A write follows the last SYNC before it within this time.
     private static let idleSync: Int64 = 10_000_000_000
 
     private let time: Int64

@@ -123,13 +123,13 @@ extension MemberDriver {
         }
         let (files, createdAt) = (files, io.clocks.wall)
         let clusterTime = engine.state.clock.synced ?? 0
-        let job: SnapshotLoad = { hasRoom in
+        let job: SnapshotLoad = { memory in
             try files.importEtcdSnapshot(
                 snapshot, v3: (database, release), createdAt: createdAt, clusterTime: clusterTime,
-                while: hasRoom)
+                within: memory)
         }
         let fits = database.sizeBytes * Self.memoryPerDatabaseByte <= engine.roomForSnapshot ?? .max
         guard fits else { return reload(snapshot.metadata, of: message, by: job) }
-        importSnapshot(of: message) { try job { true } }
+        loadBesideKeys(snapshot, of: message, by: job)
     }
 }

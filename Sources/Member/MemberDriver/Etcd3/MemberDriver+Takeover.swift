@@ -23,8 +23,11 @@ struct EtcdTakeover {
 }
 
 extension MemberDriver {
-    /// Renames the database before the v3 state can leave it behind. Blocks for one sync, once in
-    /// the life of a data dir, because neither the log nor an answer may come first.
+    /// Whether etcd's database still has etcd's name.
+    package var isTakingOver: Bool { takeover != nil }
+
+    /// Renames the database before the v3 state can leave it behind. Blocks for a few syncs, once
+    /// in the life of a data dir, because neither the log nor an answer may come first.
     func continueTakeover(before batches: [Raft.PersistBatch]) {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
         let isGrowing = batches.contains { !$0.entries.isEmpty || $0.snapshot != nil }
@@ -37,6 +40,8 @@ extension MemberDriver {
         let path = name.path(in: files.directory.snapPath)
         do throws(StorageError) {
             try files.directory.renameEtcdDatabase(.current, to: name)
+            // The server reports a failure when it tries again.
+            try? DatabasePlaceholder.create(in: files.directory)
             log.notice("etcd's database gets no further writes, and is now \(path)")
         } catch {
             log.warning(

@@ -27,7 +27,7 @@ struct DiskHealth {
 
     mutating func became(full isFull: Bool, _ raft: inout Raft) {
         guard isFull != self.isFull else { return }
-        self.isFull = isFull
+        (self.isFull, raft.isDiskFull) = (isFull, isFull)
         guard isFull else { return log.notice("the disk has space again: writes are taken") }
         log.error(
             """

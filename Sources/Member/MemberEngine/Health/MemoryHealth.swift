@@ -17,6 +17,7 @@ import StateMachine
 ///
 /// No report can stop the writes that are committed already, nor those of an etcd. A member that
 /// does not vote declines them at the level `.exhausted`. It falls behind, and stops no writes.
+/// A voter does so only at the end of its memory, and only while it is behind: see `limitCatchUp`.
 package struct MemoryHealth {
     /// nil if this member has no limit.
     package private(set) var use: MemoryUse?
@@ -27,6 +28,8 @@ package struct MemoryHealth {
     /// The leader's snapshots that did not fit, since the last one that did.
     package private(set) var oversizedSnapshotCount = 0
     private var room: MemoryRoom
+    /// Whether this member lacks committed entries for which it has no memory.
+    private var isHeldBack = false
     /// The other members that are full.
     private var reports: [MemberID: (level: MemoryLevel, at: Int64)] = [:]
     /// The last measurement that called for `level`.
@@ -41,6 +44,8 @@ package struct MemoryHealth {
     private static let hold: Int64 = 1_000_000_000
     /// The store's reserve may take this share of the limit above the level `.full`.
     private static let sparePercent = 10
+    /// A member that catches up leaves this much for messages and for saving a snapshot.
+    private static let marginBytes = 16 << 20
 
     init(_ configuration: EngineConfiguration) {
         (member, log) = (configuration.member, configuration.serverLog)
@@ -50,6 +55,9 @@ package struct MemoryHealth {
     }
 
     package var isFull: Bool { level >= .full }
+
+    /// Whether the cluster must refuse growth for this member's sake.
+    var stopsGrowth: Bool { isFull && !declinesEntries }
 
     /// Whether the cluster's state is too large for this member, which therefore stays behind.
     package var isTooSmall: Bool { declinesEntries || oversizedSnapshotCount > 0 }
@@ -119,15 +127,31 @@ package struct MemoryHealth {
         return min(historyBytesMax, max(use.limitBytes / 128, room / 2))
     }
 
-    /// Decides on `declinesEntries` after a measurement.
-    mutating func limitEntries(mayFallBehind: Bool) {
-        let declined = exchange(&declinesEntries, with: mayFallBehind && level == .exhausted)
+    /// Returns `Raft.catchUpBytesMax` after a measurement.
+    ///
+    /// - Parameter orderingBytes: see `MemberState.orderingBytes`.
+    mutating func limitCatchUp(hasDeclined: Bool, orderingBytes: Int) -> Int {
+        let wasHeldBack = exchange(&isHeldBack, with: false)
+        guard let use else { return .max }
+        let margin = max(use.bytes(percent: 5), min(use.bytes(percent: 10), Self.marginBytes))
+        let room = use.limitBytes - margin - orderingBytes - use.residentBytes
+        // The buffers of declined messages come and go, which must not end the state.
+        isHeldBack = hasDeclined && room <= (wasHeldBack ? margin / 2 : 0)
+        return isHeldBack || room <= 0 ? 0 : room / MemoryCeiling.growthMax + 1
+    }
+
+    /// Decides on `declinesEntries` after `limitCatchUp`.
+    ///
+    /// - Parameter declinesAll: whether this member takes no entry at all.
+    mutating func limitEntries(declinesAll: Bool) {
+        let declined = exchange(&declinesEntries, with: declinesAll || isHeldBack)
         guard declinesEntries != declined else { return }
         guard declinesEntries else { return log.notice("this member takes entries again") }
         log.error(
             """
-            the cluster's keys do not fit into the memory limit: this member takes no more \
-            entries, and falls behind. Raise its limit
+            the cluster's keys do not fit into the memory limit (\(use?.summary ?? "")): this \
+            member takes no more entries, and falls behind. Raise its limit to 1.6 times the \
+            memory that `kvctl status` shows for the leader
             """)
     }
 
@@ -169,7 +193,7 @@ package struct MemoryHealth {
             let report: (member: MemberID, level: MemoryLevel)? =
                 switch messages[i].kind {
                 case .heartbeat: worst(except: messages[i].to)
-                case .heartbeatResponse where isFull && !declinesEntries: (member, level)
+                case .heartbeatResponse where stopsGrowth: (member, level)
                 default: nil
                 }
             guard let report, isKvd(messages[i].to) else { continue }

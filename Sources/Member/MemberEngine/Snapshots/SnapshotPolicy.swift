@@ -31,6 +31,7 @@ struct SnapshotPolicy: Equatable, Sendable {
     static let entryOverheadBytes = 64
     /// Writes get this much room beside a snapshot even on a full volume.
     private static let roomBytesMin = 1 << 20
+    private static let shrinkageBytesMin = 4 << 20
 
     /// `--snapshot-count`.
     var entriesMin = Defaults.snapshotEntryCount
@@ -38,7 +39,11 @@ struct SnapshotPolicy: Equatable, Sendable {
     var logBytesMax = Defaults.snapshotLogBytes
     var slackBytes = 256 << 20
     /// The current `MemberState.keyBytes`.
-    var keyBytes = 0
+    var keyBytes = 0 {
+        didSet { if leastKeyBytes == nil { leastKeyBytes = keyBytes } }
+    }
+    /// The least `keyBytes` of this start and of the snapshots since.
+    private var leastKeyBytes: Int?
 
     /// Entries since the last snapshot, or since the one that this member started from.
     private(set) var entries: UInt64 = 0
@@ -68,6 +73,13 @@ struct SnapshotPolicy: Equatable, Sendable {
     var isDue: Bool {
         let isLogLong = entries >= entriesMin || logBytes >= logBytesMax
         return (isLogLong && logBytes >= min(stateBytes, 2 * lastStateBytes)) || isVolumeFilling
+            || hasShrunk
+    }
+
+    /// An operator who starts a member to compact it wants the next start to need less memory. Each
+    /// such snapshot lowers `leastKeyBytes`, so a run makes only a few of them.
+    private var hasShrunk: Bool {
+        leastKeyBytes.map { $0 - keyBytes >= max($0 / 4, Self.shrinkageBytesMin) } ?? false
     }
 
     private var isVolumeFilling: Bool {
@@ -86,6 +98,7 @@ struct SnapshotPolicy: Equatable, Sendable {
     /// A snapshot was begun, and later entries count for the next one.
     mutating func begin() -> Begun {
         logBytesFitting = logBytesFitting.map { [logBytes] in $0 - logBytes }
+        leastKeyBytes = leastKeyBytes.map { min($0, keyBytes) }
         defer { (entries, logBytes) = (0, 0) }
         return Begun(entries: entries, logBytes: logBytes, keyBytes: keyBytes)
     }
@@ -116,6 +129,7 @@ struct SnapshotPolicy: Equatable, Sendable {
     /// The state was replaced by a leader's snapshot.
     mutating func restarted(stateBytes: Int, keyBytes: Int) {
         (entries, logBytes, self.keyBytes) = (0, 0, keyBytes)
+        leastKeyBytes = keyBytes
         saved(stateBytes: stateBytes, keyBytes: keyBytes)
     }
 }

@@ -20,6 +20,8 @@ struct FollowerClock {
 
     private let timeouts: Timeouts
     private var attempts: LeaderTime
+    /// The last time at which a SYNC or an answer corrected the clock.
+    private var correctedAt = Int64.min / 2
 
     init(_ timeouts: Timeouts, now: Int64) {
         (self.timeouts, attempts) = (timeouts, LeaderTime(startedAt: now))
@@ -30,6 +32,14 @@ struct FollowerClock {
 
     /// This member was paused until `now`, and there may be another leader.
     mutating func forget(now: Int64) { attempts.forget(now: now) }
+
+    /// Whether the leader has stopped writing SYNCs.
+    func isLeaderIdle(now: Int64) -> Bool { now - correctedAt > Timeouts.idleSync + Timeouts.sync }
+
+    /// Clocks drift apart while the leader is idle, so a time to live needs a new question.
+    mutating func forgetIfStale(now: Int64) {
+        if knownTerm != 0, isLeaderIdle(now: now) { forget(now: now) }
+    }
 
     // MARK: By a question
 
@@ -52,7 +62,7 @@ struct FollowerClock {
     /// Returns the time of the question that a message answers, or nil if the question is not one
     /// since the last start or pause.
     func askedAt(answeredBy answer: Message, now: Int64) -> Int64? {
-        guard let askedAt = Raft.number(from: answer.context).flatMap(TimeQuestion.askedAt),
+        guard let askedAt = TimeQuestion.askedAt(in: answer),
             askedAt >= attempts.notBefore, askedAt <= now
         else { return nil }
         return askedAt
@@ -103,6 +113,7 @@ struct FollowerClock {
 
     /// Sets `clock` by an applied SYNC, if it follows a mark.
     mutating func synced(_ time: Int64, _ clock: inout ClusterClock, term: UInt64, now: Int64) {
+        correctedAt = now
         guard let mark = attempts.mark, mark.appliedAt != nil else { return }
         // The SYNC can be younger than the question by this much, and keys would live too long.
         guard now - mark.askedAt <= syncWait else { return attempts.dropMark() }
@@ -114,5 +125,6 @@ struct FollowerClock {
     ) {
         clock.heardLeader(time, since: since)
         attempts.learnt(term: term)
+        correctedAt = max(correctedAt, since)
     }
 }

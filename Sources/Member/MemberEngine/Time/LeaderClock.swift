@@ -11,7 +11,10 @@ struct LeaderClock {
     private var lastSyncAt: Int64
     private var wallClocks = WallClocks()
     private(set) var lastSyncTerm: UInt64 = 0
-    /// The time of the last client request here or, as far as a leader knows, on other members.
+    /// The end of the log after the last SYNC was proposed.
+    var lastSyncIndex: UInt64 = 0
+    /// The time of the last write or v2 request here or, as far as a leader knows, on other
+    /// members.
     private(set) var clientSeenAt = Int64.min / 2
 
     init(_ timeouts: Timeouts, now: Int64) { (self.timeouts, lastSyncAt) = (timeouts, now) }
@@ -32,17 +35,29 @@ struct LeaderClock {
     }
 
     /// Old versions of etcdctl judge a cluster's health by its log's growth, so SYNCs are frequent
-    /// while there are clients. Otherwise they only carry the clock over changes of leader.
+    /// while there are clients. Otherwise they only date the entries around them.
     ///
-    /// - Parameter isNeeded: whether the state or another member needs frequent SYNCs.
-    func isSyncDue(term: UInt64, isNeeded: Bool, now: Int64) -> Bool {
+    /// - Parameters:
+    ///   - isNeeded: whether the state or another member needs frequent SYNCs.
+    ///   - isIdle: whether there is nothing to date.
+    func isSyncDue(term: UInt64, isNeeded: Bool, isIdle: Bool, now: Int64) -> Bool {
         guard term == lastSyncTerm else { return true }
         let isFrequent =
             isNeeded || now - clientSeenAt < Self.clientPresence
             || lastJump.map { $0.at >= lastSyncAt } ?? false
         // A tick that comes slightly early must not delay the SYNC to the next tick.
         let frequent = Timeouts.sync - min(timeouts.heartbeat, Timeouts.sync) / 2
-        return now - lastSyncAt >= (isFrequent ? frequent : Timeouts.idleSync)
+        return isFrequent ? now - lastSyncAt >= frequent : !isIdle && isSyncOld(now: now)
+    }
+
+    /// Whether the last SYNC is too old to date an entry. A restore to a time relies on this limit.
+    func isSyncOld(now: Int64) -> Bool { now - lastSyncAt >= Timeouts.idleSync }
+
+    /// Whether the voters' wall clocks have moved away from the time that clients are told.
+    func isOffsetStale(_ clock: ClusterClock, voters: [MemberID], now: Int64, wall: Int64) -> Bool {
+        let time = clock.asLeader(monotonic: now, wall: wall)
+        let poll = wallClocks.poll(of: voters, ownWall: wall, now: now)
+        return poll.stamp(time: time, offset: clock.wallOffset).offset != clock.wallOffset
     }
 
     /// Returns the SYNC to propose, and sets `clock` to lead.

@@ -1,3 +1,6 @@
+import Raft
+import RaftModel
+
 /// The way in which members ask each other for the time.
 ///
 ///     follower   ── readIndex ───────────▶ leader      asked at a
@@ -15,8 +18,9 @@ enum TimeQuestion {
 
     static func context(askedAt time: Int64) -> UInt64 { UInt64(bitPattern: time) | flag }
 
-    /// Returns nil for the context of a read.
-    static func askedAt(context: UInt64) -> Int64? {
-        context >= flag ? Int64(bitPattern: context & ~flag) : nil
+    /// Returns nil if the request or response belongs to a read.
+    static func askedAt(in message: Message) -> Int64? {
+        guard let context = Raft.number(from: message.context), context >= flag else { return nil }
+        return Int64(bitPattern: context & ~flag)
     }
 }

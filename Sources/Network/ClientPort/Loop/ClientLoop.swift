@@ -10,6 +10,7 @@ package final class ClientLoop {
     package let engine: EngineAccess
     package let eventLoop: any EventLoop
     package let counts: ConnectionCounts
+    package let sendQueues: SendQueues
     /// The time of the last tick or request, in monotonic nanoseconds.
     package private(set) var now: Int64
     package private(set) var isStopping = false
@@ -34,6 +35,7 @@ package final class ClientLoop {
         (self.limits, self.counts, now) = (limits, counts, engine.clock.monotonic)
         (slots, watchIDs) = (ConnectionSlots(thread: thread), WatchIDs(thread: thread))
         yielded = YieldedTasks(on: eventLoop)
+        sendQueues = SendQueues(counts, eventLoop)
     }
 
     /// The first call on the event loop.
@@ -115,6 +117,7 @@ package final class ClientLoop {
     ///
     /// - Parameter next: the first ticket that the connection has not used.
     package func remove(next: Ticket) {
+        sendQueues.remove(slot: next.connection)
         if slots.remove(next: next).isCounted { counts.countClosed() }
     }
 
@@ -226,6 +229,7 @@ package final class ClientLoop {
         receive()
         guard now - idleCheckedAt >= 1_000_000_000 else { return }
         idleCheckedAt = now
+        sendQueues.measure()
         slots.forEach { $0.checkTimeouts(now: idleCheckedAt) }
         for service in services { service.releaseUnusedMemory() }
         flush()

@@ -103,7 +103,6 @@ final class ClientThreads {
     private func runRequests() {
         let batches = requests.takeAll()
         engine.advance()
-        engine.recordClientRequest()
         for batch in batches {
             for request in batch.requests { run(request, of: batch) }
         }

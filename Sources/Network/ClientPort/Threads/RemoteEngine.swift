@@ -35,10 +35,7 @@ final class RemoteEngine {
     /// Loads the newest state. Costs one atomic load if the state is unchanged.
     func refresh() { publication.refresh(&copy) }
 
-    func beginRequest() {
-        refresh()
-        requestsCount.increment()
-    }
+    func recordClientRequest() { requestsCount.increment() }
 
     func propose(_ proposal: Proposal, _ ticket: Ticket) {
         enqueue(.write(proposals.add(proposal)), ticket)

@@ -34,6 +34,29 @@ extension ClientConnection {
         if held.chargedBytes > 0 { fitBuffers() }
     }
 
+    /// Called before bytes go to the socket or the channel.
+    @inline(__always)
+    func willSend(_ bytes: Int) {
+        held.unreportedBytes += bytes
+        guard held.unreportedBytes > held.unreportedBytesMax, isOpen else { return }
+        let unreported = exchange(&held.unreportedBytes, with: 0)
+        held.unreportedBytesMax = loop.sendQueues.charge(unreported, to: self)
+    }
+
+    static var shortQueueBytes: Int { 4 << 10 }
+
+    /// Holds a response of the mounted API back early while others use much of the budget. Its
+    /// chunks are not shared, and a stalled watcher keeps them for any time.
+    func fitQueue() {
+        let budget = service.settings.requestMemory
+        let isShort = mounted != nil && budget.used > budget.limit / 4
+        guard isShort != hasShortQueue, let channel = context?.channel else { return }
+        hasShortQueue = isShort
+        // It fails only on a closed channel.
+        try? RouteService.setQueueSize(
+            of: channel, to: isShort ? Self.shortQueueBytes : service.settings.writableBytesMax)
+    }
+
     /// Keeps the buffers of the connection small while the member is short of memory.
     func fitBuffers() {
         let isShort = Budget.isMemberFull || service.settings.requestMemory.isExceeded

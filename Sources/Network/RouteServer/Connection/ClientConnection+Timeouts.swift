@@ -15,6 +15,7 @@ extension ClientConnection {
     package func checkTimeouts(now: Int64) {
         chargeMemory()
         fitBuffers()
+        if hasShortQueue, outgoing.readableBytes == 0 { fitQueue() }
         // A channel that closes has a limit of its own.
         guard stream != nil || (context != nil && !isClosing) else { return }
         if !isClosing, timeouts.isRequestTooSlow(service.limits, now: now) {

@@ -44,6 +44,8 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
     var share = FairnessQuota()
     var held = HeldMemory()
     var hasSmallBuffers = false
+    /// See `fitQueue`.
+    var hasShortQueue = false
     /// The channel wanted to read, and has to wait.
     private var isReadHeld = false
     /// Parts of requests in the current read.
@@ -206,7 +208,8 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
 
     /// Whether more answers may be made. Answers stay in memory until the client reads them.
     var hasRoom: Bool {
-        isWritable && outgoing.readableBytes < service.settings.pipelinedBytesMax
+        let bytesMax = hasShortQueue ? Self.shortQueueBytes : service.settings.pipelinedBytesMax
+        return isWritable && outgoing.readableBytes < bytesMax
     }
 
     /// Reading pauses while too much is in flight.
@@ -428,7 +431,9 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
 
     /// Sends what the socket takes at once, and leaves the rest in `bytes`.
     package func sendPastChannel(_ bytes: inout ByteBuffer) {
-        if let context { socket.send(&bytes, on: context.channel) }
+        guard let context else { return }
+        willSend(bytes.readableBytes)
+        socket.send(&bytes, on: context.channel)
     }
 
     /// - Parameter done: called with true when the transport has taken all bytes, or with false.
@@ -438,6 +443,7 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             return queue(bytes)
         }
         guard let context else { return done(false) }
+        willSend(bytes.readableBytes)
         socket.noteQueued()
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { result in
             if case .success = result { done(true) } else { done(false) }
@@ -455,6 +461,7 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             stream.send(bytes)
             if stream.unsentBytes > service.settings.writableBytesMax { isWritable = false }
         } else {
+            willSend(bytes.readableBytes)
             socket.noteQueued()
             context?.write(wrapOutboundOut(bytes), promise: nil)
         }
@@ -476,12 +483,13 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
             chargeMemory()
             return waitForTurn()
         }
+        if !isSecure { willSend(outgoing.readableBytes) }
         socket.send(&outgoing, on: context.channel)
         if outgoing.readableBytes > 0 { queueOutgoing() }
         if socket.mayHaveQueued { context.flush() }
         // If the socket took everything, the memory is not shared any more and is used again.
         if outgoing.readableBytes == 0 {
-            if outgoing.storageCapacity <= keptBytesMax {
+            if outgoing.storageCapacity <= keptBytesMax, !hasShortQueue {
                 outgoing.clear()
             } else {
                 outgoing = ByteBuffer()

@@ -53,6 +53,9 @@ package final class MountedResponse {
         }
         connection.outgoing.writeBytes(bytes)
         if !framing.isUnchunked { connection.outgoing.writeStaticString("\r\n") }
+        connection.fitQueue()
+        // The responder counts the chunks that fill the connection.
+        if connection.hasRoom { connection.held.answerBytes += bytes.count }
         connection.wantFlush()
         if !connection.hasRoom { isWaitingForRoom = true }
     }

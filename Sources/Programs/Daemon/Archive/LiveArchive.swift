@@ -49,6 +49,7 @@ final class LiveArchive {
         (self.engine, self.log, interval) = (engine, log, settings.interval.inNanoseconds)
         rules = (engine.state.v3.sharedLog, 0)
         identity = WALMetadata(memberID: engine.memberID, clusterID: engine.clusterID)
+        engine.wantsIdleSyncs = true
         archiver = Archiver(settings, walPath: walPath, of: identity)
     }
 

@@ -41,6 +41,8 @@ struct DialectChoice {
         guard v3.isComplete, !context.own.bool("help"), !Self.hasVariablesOfV2 else {
             return await v2.run()
         }
+        // etcdctl 2 cannot call a socket.
+        if v3.callsOnlySockets { return await runV3(command) }
         return await runShared(command, context)
     }
 

@@ -11,12 +11,6 @@ import KVClient
 /// Its commands send their requests through `ClusterClient`, which fails over as etcd's Go client
 /// does. `Etcdctl3App` does the same for version 3, whose commands use `KVClient.V3`.
 enum EtcdctlCommands {
-    /// Whether a program with this path behaves as etcdctl.
-    static func isSelected(byProgram path: String) -> Bool {
-        guard let name = path.split(separator: "/").last else { return false }
-        return name == "etcdctl" || name.hasPrefix("etcdctl-")
-    }
-
     /// Runs a command line without the program's name, and returns the exit code.
     static func run(_ words: [CommandWord], program: String) async -> Int32 {
         switch givenVersion {

@@ -76,7 +76,8 @@ struct ChildProcess: Sendable {
 
     /// Waits for the child to exit, and returns the status that `waitpid` reports.
     func waitForStatus() -> Int32 {
-        var status: Int32 = 0
+        // An unknown status counts as a failure.
+        var status: Int32 = 1 << 8
         while waitpid(id, &status, 0) < 0, errno == EINTR {}
         return status
     }

@@ -1,10 +1,14 @@
 package import Cluster
+import Platform
 package import StorageIO
 import V3Model
 package import V3Store
 
 /// The v3 state in etcd 3's database, or in a file of `etcdctl snapshot save`.
 package struct DatabaseContents: Sendable {
+    /// Gets the bytes of the records that were read so far, and an upper bound of them.
+    package typealias Progress = (Int, Int) throws(MemoryShortage) -> Void
+
     package var keys = RevisionView()
     package var users = UserTable()
     /// The last log entry that the file contains.
@@ -17,6 +21,7 @@ package struct DatabaseContents: Sendable {
     package private(set) var downgradeTarget: SemanticVersion?
 
     private static let stepBytes = 256 << 10
+    private static let stepLeaseCount = 8192
 
     /// Whether the file at `path` is meant to be a database, even if it is damaged.
     package static func recognizes(_ path: String, storage: some FileStorage) -> Bool {
@@ -25,13 +30,9 @@ package struct DatabaseContents: Sendable {
 
     /// Reads the file as a stream. A file without bytes is an empty database, as for etcd.
     ///
-    /// - Parameters:
-    ///   - progress: is called with the bytes of the records that were read so far, and with an
-    ///     upper bound of them.
-    ///   - canContinue: is asked every `stepBytes`. The read throws `.stopped` if it returns false.
+    /// - Parameter progress: is called every `stepBytes`.
     package init(
-        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void = { _, _ in },
-        while canContinue: () -> Bool = { true }
+        _ path: String, storage: some FileStorage, progress: Progress = { _, _ in }
     ) throws(EtcdDatabaseError) {
         let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in
             let file = try storage.open(path, for: .reading)
@@ -40,14 +41,13 @@ package struct DatabaseContents: Sendable {
         guard sizeBytes > 0 else { return }
         let hasChecksum = try Self.verifyChecksum(of: file, sizeBytes: sizeBytes)
         self = try BoltFile.readConsistently(file) { database throws(EtcdDatabaseError) in
-            try DatabaseContents(database, progress, canContinue)
+            try DatabaseContents(database, progress)
         }
         (self.hasChecksum, fileBytes) = (hasChecksum, sizeBytes)
     }
 
     private init(
-        _ database: BoltFile<some StorageFile>, _ progress: (Int, Int) -> Void,
-        _ canContinue: () -> Bool
+        _ database: BoltFile<some StorageFile>, _ progress: Progress
     ) throws(EtcdDatabaseError) {
         let settings = try DatabaseSettings(database)
         consistentIndex = settings.consistentIndex
@@ -68,11 +68,14 @@ package struct DatabaseContents: Sendable {
         var builder = RevisionBuilder(compactRevision: settings.compactRevision)
         let leases: [StoredLease] = try database.messages(in: DatabaseFormat.leases)
         let alarms: [AlarmMember] = try database.messages(in: DatabaseFormat.alarms, areKeys: true)
-        for lease in leases {
+        for (number, lease) in leases.enumerated() {
+            if number % Self.stepLeaseCount == 0 {
+                do { try progress(0, database.usedBytes) } catch { throw .memoryShortage }
+            }
             builder.add(Lease(id: lease.id, ttl: lease.ttl, remainingTTL: lease.remainingTTL))
         }
         for alarm in alarms { builder.add(alarm) }
-        try Self.addRecords(of: database, to: &builder, progress, canContinue)
+        try Self.addRecords(of: database, to: &builder, progress)
         do { keys = try builder.finish(revision: builder.leastRevision) } catch {
             throw database.damage("\(error)")
         }
@@ -80,7 +83,7 @@ package struct DatabaseContents: Sendable {
 
     private static func addRecords(
         of database: BoltFile<some StorageFile>, to builder: inout RevisionBuilder,
-        _ progress: (Int, Int) -> Void, _ canContinue: () -> Bool
+        _ progress: Progress
     ) throws(EtcdDatabaseError) {
         var (last, readBytes, askedBytes) = (Int64(0), 0, 0)
         try database.forEach(in: DatabaseFormat.keys) { key, value throws(EtcdDatabaseError) in
@@ -88,9 +91,8 @@ package struct DatabaseContents: Sendable {
             else { throw database.damage("the record after revision \(last) is unreadable") }
             last = revision.main
             readBytes += BoltFormat.elementBytes + key.count + value.count
-            progress(readBytes, database.usedBytes)
             if readBytes - askedBytes >= stepBytes {
-                guard canContinue() else { throw .stopped }
+                do { try progress(readBytes, database.usedBytes) } catch { throw .memoryShortage }
                 askedBytes = readBytes
             }
             // `etcdutl snapshot restore --bump-revision` leaves an empty record.

@@ -1,3 +1,4 @@
+import Platform
 package import StorageIO
 
 /// Why the database or a snapshot of an etcd 3 cannot be read.
@@ -6,8 +7,7 @@ package enum EtcdDatabaseError: Error, CustomStringConvertible {
     case damaged(file: String, String)
     /// A running etcd has changed the file during each attempt.
     case changing(file: String)
-    /// The caller has ended the read.
-    case stopped
+    case memoryShortage
 
     package var description: String {
         switch self {
@@ -16,7 +16,7 @@ package enum EtcdDatabaseError: Error, CustomStringConvertible {
         case .changing(let file):
             "\(file) changes faster than it can be read. Stop etcd, or take a copy with "
                 + "`etcdctl snapshot save`"
-        case .stopped: "the database was not read to its end"
+        case .memoryShortage: "\(MemoryShortage())"
         }
     }
 
@@ -37,6 +37,7 @@ extension BoltFile {
         for _ in 0..<attemptsMax {
             let database = try BoltFile(file)
             let result = Result { () throws(EtcdDatabaseError) in try body(database) }
+            if case .failure(.memoryShortage) = result { throw .memoryShortage }
             if !database.hasChanged { return try result.get() }
         }
         throw .changing(file: file.path)

@@ -1,4 +1,4 @@
-import RaftModel
+package import RaftModel
 import V2Store
 import V3Model
 import V3Store
@@ -30,6 +30,25 @@ extension MemberState {
     /// keys, and this member's election.
     package var reservedBytes: Int {
         v3.store.keyCount * MemoryCost.deletion + v3.store.leaseCount * Self.deadlineBytes
+    }
+
+    /// The memory in which a snapshot sorts the keys of a compacted store.
+    package var orderingBytes: Int {
+        max(0, v3.store.keyCount - v3.store.view.eventCount) * MemoryCost.ordering
+    }
+
+    /// The most that `deletionBytes` returns.
+    package var deletionBytesMax: Int { v3.store.keyCount * MemoryCost.change }
+
+    /// Returns the memory that the deletions of an entry take while no reader keeps the old keys.
+    package func deletionBytes(of entry: Entry) -> Int {
+        guard entry.kind == .normal, entry.index > v3.skipsThrough, LogCommand(entry.data) == .v3,
+            let command = try? V3Entry.decode(entry.data).command
+        else { return 0 }
+        if case .leaseRevoke(let request) = command {
+            return v3.store.view.keyCount(ofLease: request.id) * MemoryCost.change
+        }
+        return CommandCost(command, in: v3.store).deletedCount * MemoryCost.change
     }
 
     package func demand(of proposal: Proposal) -> MemoryDemand {

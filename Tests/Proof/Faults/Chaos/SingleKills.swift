@@ -2,6 +2,7 @@ import Foundation
 import Platform
 import ProcessSupport
 import StorageIO
+import TestSupport
 
 /// Kills a single member under load with `kill -9`, again and again. All acknowledged writes must
 /// be there after each start, and at the end.
@@ -15,7 +16,8 @@ package enum SingleKills {
         }
     }
 
-    package static func run(count: Int, seed: UInt64) throws -> Report {
+    /// - Parameter volume: the folder for the data dir; nil for a temporary one.
+    package static func run(count: Int, seed: UInt64, volume: String? = nil) throws -> Report {
         var random = SplitMix64(seed: seed, purpose: Chaos.Purpose.kills)
         // The member takes snapshots most of the time.
         let cluster = try KvdCluster(
@@ -24,6 +26,7 @@ package enum SingleKills {
                 "--heartbeat-interval", "20", "--election-timeout", "200", "--snapshot-count",
                 "200", "--max-snapshots", "2",
             ])
+        if let volume { cluster.setups[0].dataDirectory = "\(volume)/m1.etcd" }
         let writes = AcknowledgedWrites()
         let port = cluster.clientPorts[0]
         try cluster.start(0)

@@ -78,7 +78,9 @@ extension Host {
             !state.awaitsAdoption || state.appliedIndex > process.lastIndexAtStart
         else { return }
         process.hasTakenOver = true
-        guard (try? storage.kind(of: Self.databasePath)) == .file else { return }
+        guard EtcdDatabaseName.current.exists(in: parentPath(of: Self.databasePath), storage) else {
+            return
+        }
         throw Violation("etcd's database loses its name", "\(id) takes v3 writes beside it")
     }
 

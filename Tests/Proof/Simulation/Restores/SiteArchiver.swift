@@ -26,6 +26,7 @@ final class SiteArchiver {
     private var site: Site { member.site }
 
     func tick() {
+        member.engine.wantsIdleSyncs = true
         if site.random.chance(percent: 20), let job = job.take() {
             rounds.finish(job, bytes: try? job.write())
         }

@@ -79,7 +79,6 @@ final class SiteMember {
     func propose(_ write: Write) {
         let ticket = Ticket(connection: UInt32(write.number), request: 0)
         driver?.advance()
-        engine.recordClientRequest()
         if !write.isV3 {
             Request(method: .put, path: write.key, value: write.value)
                 .withView { engine.propose(Proposal(.v2($0)), ticket: ticket) }

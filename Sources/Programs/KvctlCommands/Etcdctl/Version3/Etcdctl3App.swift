@@ -2,17 +2,18 @@ import Foundation
 import KVClient
 import TextFormats
 
-/// The command line of etcdctl 3.5: a command of one or two words, and flags in any position.
+/// The command line of etcdctl 3 and etcdutl: a command of one or two words, and flags anywhere.
 struct Etcdctl3App {
     static let version = "3.5"
 
+    private let tool: Etcdctl3Tool
     private let words: [CommandWord]
     /// The positions of the first two words that are not flags or their values.
     private let positions: [Int]
 
-    init(_ words: [CommandWord]) {
-        self.words = words
-        let flags = Etcdctl3Command.globalFlags + Etcdctl3Command.all.flatMap(\.flags)
+    init(_ words: [CommandWord], as tool: Etcdctl3Tool = .etcdctl) {
+        (self.words, self.tool) = (words, tool)
+        let flags = tool.globalFlags + tool.commands.flatMap(\.flags)
         positions = Array(PosixFlags.argumentPositions(in: words, flags).prefix(2))
     }
 
@@ -20,8 +21,8 @@ struct Etcdctl3App {
 
     /// nil if the line names no command, or only a group.
     var command: Etcdctl3Command? {
-        let path = Etcdctl3Command.expand(names)
-        return Etcdctl3Command.all.first { path.starts(with: $0.path) }
+        let path = tool.expand(names)
+        return tool.commands.first { path.starts(with: $0.path) }
     }
 
     /// The words that name the command, as they were typed.
@@ -32,8 +33,8 @@ struct Etcdctl3App {
 
     /// Whether `topic` is a command or a group.
     var isKnown: Bool {
-        let first = Etcdctl3Command.expand(topic).first
-        return Etcdctl3Command.all.contains { $0.path.first == first }
+        let first = tool.expand(topic).first
+        return tool.commands.contains { $0.path.first == first }
     }
 
     /// Whether the line has a command, and only flags of that command.
@@ -47,6 +48,11 @@ struct Etcdctl3App {
 
     /// Whether a flag or a variable names a user.
     var hasUser: Bool { settings?.isSet("user") == true }
+
+    var callsOnlySockets: Bool {
+        guard let endpoints = settings?.list("endpoints"), !endpoints.isEmpty else { return false }
+        return endpoints.allSatisfy { SocketEndpoint($0) != nil }
+    }
 
     /// The endpoints and certificates, for `KeySpaceSurvey`; nil if they are invalid.
     var surveyConfiguration: KVClient.Configuration? {
@@ -73,38 +79,43 @@ struct Etcdctl3App {
         for position in positions.prefix(command.path.count).reversed() {
             rest.remove(at: position)
         }
-        return try PosixFlags(Etcdctl3Command.globalFlags + command.flags, parsing: rest)
+        return try PosixFlags(tool.globalFlags + command.flags, parsing: rest)
     }
 
     /// Returns the flags, with the variables of those that are not set.
     private func settings(of command: Etcdctl3Command) throws -> PosixFlags {
         var flags = try flags(of: command)
-        try flags.fill(Etcdctl3Command.globalFlags, from: ProcessInfo.processInfo.environment)
+        guard tool.readsVariables else { return flags }
+        try flags.fill(tool.globalFlags, from: ProcessInfo.processInfo.environment)
         return flags
     }
 
     private func run(_ command: Etcdctl3Command) async throws {
         guard try !flags(of: command).bool("help") else {
-            return Console.print(command.help, terminator: "")
+            return Console.print(tool.help(for: command), terminator: "")
         }
         let flags = try settings(of: command)
-        try command.check(argumentsCount: flags.arguments.count)
+        try command.check(argumentsCount: flags.arguments.count, of: tool.name)
         try await command.action(Etcdctl3Context(flags))
     }
 
     /// Lists all commands or those of a group. Throws if a word is unknown.
     private func showHelp() throws {
-        let flags = try PosixFlags(Etcdctl3Command.globalFlags, parsing: words)
+        if let name = names.first, let reason = tool.refusals[name] {
+            throw Etcdctl3Error("\(tool.name) \(name) is not supported: \(reason)")
+        }
+        let flags = try PosixFlags(tool.globalFlags, parsing: words)
         var topic = flags.arguments.map(\.text)
         if topic.first == "help" { topic.removeFirst() }
-        topic = Etcdctl3Command.expand(topic)
-        let matches = Etcdctl3Command.all.filter { $0.path.starts(with: topic) }
+        topic = tool.expand(topic)
+        let matches = tool.commands.filter { $0.path.starts(with: topic) }
         guard let first = matches.first else {
             let name = GoText.quoted(topic.prefix(2).joined(separator: " "))
-            throw Etcdctl3Error("unknown command \(name) for \"etcdctl\". See 'etcdctl help'.")
+            throw Etcdctl3Error(
+                "unknown command \(name) for \"\(tool.name)\". See '\(tool.name) help'.")
         }
         Console.print(
-            first.path == topic ? first.help : Etcdctl3Command.help(listing: matches),
+            first.path == topic ? tool.help(for: first) : tool.help(listing: matches),
             terminator: "")
     }
 }

@@ -18,32 +18,11 @@ struct Etcdctl3Command: Sendable {
         (self.usage, self.flags, self.action) = (usage, flags, action)
     }
 
-    static let all: [Etcdctl3Command] =
-        Key3Commands.all + [Txn3Command.command, Watch3Command.command] + Lease3Commands.all
-        + Endpoint3Commands.all + Member3Commands.all + Snapshot3Commands.all + User3Commands.all
-        + Role3Commands.all + Lock3Commands.all + [version]
-
-    /// The other commands of etcdctl 3.5. They make the same abbreviations ambiguous as there.
-    private static let absent = [["check"], ["completion"], ["help"], ["make-mirror"]]
-
-    /// Replaces each word that begins exactly one command or group by its whole name.
-    static func expand(_ words: [String]) -> [String] {
-        var (paths, expanded) = (all.map(\.path) + absent, words)
-        for (level, word) in words.prefix(2).enumerated() {
-            let names = Set(paths.filter { $0.count > level }.map { $0[level] })
-            let matches = names.contains(word) ? [word] : names.filter { $0.hasPrefix(word) }
-            guard let name = matches.first, matches.count == 1, !word.isEmpty else { break }
-            expanded[level] = name
-            paths = paths.filter { $0.count > level && $0[level] == name }
+    static func version(of tool: String) -> Etcdctl3Command {
+        Etcdctl3Command("version", "prints the version of \(tool) that this follows") { _ in
+            Console.print(
+                "\(tool) version: \(Etcdctl3App.version).16\nAPI version: \(Etcdctl3App.version)")
         }
-        return expanded
-    }
-
-    private static let version = Etcdctl3Command(
-        "version", "prints the version of etcdctl that this follows"
-    ) { _ in
-        Console.print(
-            "etcdctl version: \(Etcdctl3App.version).16\nAPI version: \(Etcdctl3App.version)")
     }
 
     static let globalFlags: [GoFlag] = [
@@ -63,9 +42,10 @@ struct Etcdctl3Command: Sendable {
         GoFlag(
             "user", kind: .text(""), usage: "NAME:PASSWORD, or NAME to be asked for the password"),
         GoFlag("password", kind: .text(""), usage: "the password, if --user has only the name"),
-        GoFlag(
-            "write-out", "w", kind: .text("simple"),
-            usage: "simple, json, table, fields or protobuf"),
+        GoFlag("auth-jwt-token", kind: .text(""), usage: "a token to send in place of a user"),
+        GoFlag("max-request-bytes", kind: .number("0"), usage: "refuses a larger request"),
+        GoFlag("max-recv-bytes", kind: .number("0"), usage: "refuses a larger response"),
+        Etcdctl3Output.flag,
         GoFlag("hex", usage: "prints keys and values in hexadecimal"),
         GoFlag(
             "command-timeout", kind: .duration("5s"),
@@ -76,32 +56,13 @@ struct Etcdctl3Command: Sendable {
         GoFlag("debug", usage: "prints the URL of each request"), .help,
     ]
 
-    private var form: String { (path + arguments).joined(separator: " ") }
+    var form: String { (path + arguments).joined(separator: " ") }
 
-    func check(argumentsCount count: Int) throws(Etcdctl3Error) {
+    func check(argumentsCount count: Int, of tool: String = "etcdctl") throws(Etcdctl3Error) {
         let needed = arguments.prefix { !$0.hasPrefix("[") }.count
         let isOpen = arguments.last?.contains("...") == true
         guard count < needed || count > arguments.count && !isOpen else { return }
         throw .usage(
-            "too \(count < needed ? "few" : "many") arguments. The command is: etcdctl \(form)")
-    }
-
-    var help: String {
-        let own = flags.isEmpty ? "" : "\nOPTIONS:\n" + Self.lines(flags)
-        return "USAGE:\n  etcdctl \(form)\n\nIt \(usage).\n\(own)\nGLOBAL OPTIONS:\n"
-            + Self.lines(Self.globalFlags)
-    }
-
-    static func help(listing commands: [Etcdctl3Command]) -> String {
-        let list = TabbedText.align(
-            commands.map { "  \($0.path.joined(separator: " "))\t\($0.usage)\n" }.joined())
-        return
-            "USAGE:\n  etcdctl COMMAND [OPTIONS] [ARGUMENTS]\n\n"
-            + "COMMANDS:\n\(list)\nGLOBAL OPTIONS:\n"
-            + lines(globalFlags)
-    }
-
-    private static func lines(_ flags: [GoFlag]) -> String {
-        TabbedText.align(flags.map { "  \($0.summary)\t\($0.usage)\n" }.joined())
+            "too \(count < needed ? "few" : "many") arguments. The command is: \(tool) \(form)")
     }
 }

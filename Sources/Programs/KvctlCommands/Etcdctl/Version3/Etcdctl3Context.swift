@@ -48,12 +48,11 @@ struct Etcdctl3Cluster: Sendable {
         let isSecure =
             tls.trustedAuthorities != nil || tls.certificate != nil
             || !flags.bool("insecure-transport", default: true)
-        let urls = endpoints.map {
-            $0.contains("://") ? $0 : (isSecure ? "https://" : "http://") + $0
-        }
+        let urls = endpoints.map { Self.url(of: $0, isSecure: isSecure) }
         var configuration = KVClient.Configuration(
             endpoints: urls, credentials: credentials, tls: tls)
         configuration.learnsMembers = false
+        configuration.v3Token = flags.text("auth-jwt-token")
         configuration.connectTimeout = flags.duration("dial-timeout")
         configuration.answerTimeout = flags.duration("command-timeout")
         if flags.bool("debug") {
@@ -69,13 +68,31 @@ struct Etcdctl3Cluster: Sendable {
     func read<Response: WireMessage>(_ path: String, _ request: some WireMessage) async throws
         -> Response
     {
-        try await patiently { try await client.read(path, request) }
+        try await limited(request) { try await client.read(path, request) }
     }
 
     func write<Response: WireMessage>(_ path: String, _ request: some WireMessage) async throws
         -> Response
     {
-        try await patiently { try await client.write(path, request) }
+        try await limited(request) { try await client.write(path, request) }
+    }
+
+    private func limited<Response: WireMessage>(
+        _ request: some WireMessage, _ call: () async throws -> Response
+    ) async throws -> Response {
+        try checkSize(of: request, "max-request-bytes", "trying to send")
+        let response = try await patiently(call)
+        if !flags.bool("stream") { try checkSize(of: response, "max-recv-bytes", "grpc: received") }
+        return response
+    }
+
+    /// Measures the message as gRPC would carry it, and fails in the words of etcdctl.
+    private func checkSize(of message: some WireMessage, _ flag: String, _ verb: String) throws {
+        let limit = flags.integer(flag)
+        guard limit > 0, case let size = message.encoded().count, size > limit else { return }
+        throw Etcdctl3Error(
+            "rpc error: code = ResourceExhausted desc = \(verb) message larger than max "
+                + "(\(size) vs. \(limit)). Raise --\(flag).")
     }
 
     /// Repeats `call` while no member can serve it, so that a script may run right after a server's
@@ -115,6 +132,16 @@ struct Etcdctl3Cluster: Sendable {
             .filter { flags.bool("insecure-discovery", default: true) || $0.hasPrefix("https") }
     }
 
+    /// etcdctl also takes `HOST:PORT`, `unix:PATH` and `unixs:PATH`.
+    private static func url(of endpoint: String, isSecure: Bool) -> String {
+        guard !endpoint.contains("://") else { return endpoint }
+        let parts = endpoint.split(separator: ":", maxSplits: 1)
+        if parts.count == 2, ["unix", "unixs"].contains(parts[0]), UInt16(parts[1]) == nil {
+            return parts.joined(separator: "://")
+        }
+        return (isSecure ? "https://" : "http://") + endpoint
+    }
+
     private static func tls(_ flags: PosixFlags) throws(Etcdctl3Error) -> TLSFiles {
         func path(_ name: String) throws(Etcdctl3Error) -> String? {
             guard flags.isSet(name) else { return nil }
@@ -132,7 +159,7 @@ struct Etcdctl3Cluster: Sendable {
 
     private static func credentials(_ flags: PosixFlags) -> KVClient.Credentials? {
         let (user, password) = (flags.text("user"), flags.text("password"))
-        guard !user.isEmpty else { return nil }
+        guard !user.isEmpty, flags.text("auth-jwt-token").isEmpty else { return nil }
         guard password.isEmpty else { return KVClient.Credentials(user: user, password: password) }
         return KVClient.Credentials(parsing: user) { Password.askQuietly("Password: ") }
     }

@@ -4,6 +4,9 @@ import V3Model
 struct Etcdctl3Output: Sendable {
     enum Format: String { case simple, json, table, fields, protobuf }
 
+    static let flag = GoFlag(
+        "write-out", "w", kind: .text("simple"), usage: "simple, json, table, fields or protobuf")
+
     let format: Format
     let isHex: Bool
 

@@ -5,6 +5,8 @@ enum Key3Commands {
     static let prefix = GoFlag("prefix", usage: "all keys that begin with KEY")
     static let fromKey = GoFlag("from-key", usage: "all keys from KEY on")
     static let previous = GoFlag("prev-kv", usage: "prints what was there before")
+    static let consistency = GoFlag(
+        "consistency", kind: .text("l"), usage: "l for linearizable, s for serializable")
 
     static let all = [put, get, delete, compaction]
 
@@ -32,8 +34,12 @@ enum Key3Commands {
             GoFlag("rev", kind: .number("0"), usage: "the revision to read"),
             GoFlag("order", kind: .text(""), usage: "ASCEND or DESCEND"),
             GoFlag("sort-by", kind: .text(""), usage: "KEY, VERSION, CREATE, MODIFY or VALUE"),
-            GoFlag(
-                "consistency", kind: .text("l"), usage: "l for linearizable, s for serializable"),
+            consistency,
+            GoFlag("min-mod-rev", kind: .number("0"), usage: "omits keys last written before it"),
+            GoFlag("max-mod-rev", kind: .number("0"), usage: "omits keys last written after it"),
+            GoFlag("min-create-rev", kind: .number("0"), usage: "omits keys created before it"),
+            GoFlag("max-create-rev", kind: .number("0"), usage: "omits keys created after it"),
+            GoFlag("stream", usage: "lifts --max-recv-bytes"),
             GoFlag("keys-only", usage: "leaves the values out"),
             GoFlag("count-only", usage: "only counts the keys, with -w fields"),
             GoFlag("print-value-only", usage: "leaves the keys out"),
@@ -113,12 +119,8 @@ enum Key3Commands {
             throw .usage(
                 "`--keys-only` and `--count-only` cannot be set at the same time, choose one")
         }
-        let (consistency, order, target) = (
-            flags.text("consistency"), flags.text("order"), flags.text("sort-by")
-        )
-        guard consistency == "l" || consistency == "s" else {
-            throw Etcdctl3Error("unknown consistency flag \"\(consistency)\"", .badFeature)
-        }
+        let isSerializable = try isSerializable(flags)
+        let (order, target) = (flags.text("order"), flags.text("sort-by"))
         guard let sortOrder = orders[order.uppercased()] else {
             throw Etcdctl3Error("bad sort order \(order)", .badFeature)
         }
@@ -128,8 +130,20 @@ enum Key3Commands {
         return RangeRequest(
             key: range.key, rangeEnd: range.end, limit: flags.integer("limit"),
             revision: max(0, flags.integer("rev")),
-            sortOrder: sortOrder, sortTarget: sortTarget, serializable: consistency == "s",
-            keysOnly: flags.bool("keys-only"), countOnly: flags.bool("count-only"))
+            sortOrder: sortOrder, sortTarget: sortTarget, serializable: isSerializable,
+            keysOnly: flags.bool("keys-only"), countOnly: flags.bool("count-only"),
+            minModRevision: max(0, flags.integer("min-mod-rev")),
+            maxModRevision: max(0, flags.integer("max-mod-rev")),
+            minCreateRevision: max(0, flags.integer("min-create-rev")),
+            maxCreateRevision: max(0, flags.integer("max-create-rev")))
+    }
+
+    static func isSerializable(_ flags: PosixFlags) throws(Etcdctl3Error) -> Bool {
+        let consistency = flags.text("consistency")
+        guard consistency == "l" || consistency == "s" else {
+            throw Etcdctl3Error("unknown consistency flag \"\(consistency)\"", .badFeature)
+        }
+        return consistency == "s"
     }
 
     private static let orders: [String: RangeRequest.SortOrder] = [

@@ -7,7 +7,8 @@ enum Member3Commands {
         "peer-urls", kind: .text(""), usage: "the member's peer URLs, separated by commas")
 
     static let all = [
-        Etcdctl3Command("member list", "lists the members", list),
+        Etcdctl3Command(
+            "member list", "lists the members", flags: [Key3Commands.consistency], list),
         Etcdctl3Command(
             "member add NAME", "adds a member, and prints the variables for its start",
             flags: [peerURLs, GoFlag("learner", usage: "it gets no vote until it is promoted")], add
@@ -44,7 +45,8 @@ enum Member3Commands {
     }
 
     private static func list(_ context: Etcdctl3Context) async throws {
-        let request = MemberListRequest(linearizable: true)
+        let request = MemberListRequest(
+            linearizable: try !Key3Commands.isSerializable(context.flags))
         let list: MemberListResponse = try await context.cluster().read(
             "cluster/member/list", request)
         guard context.output.format != .protobuf else { return Console.write(list.encoded()) }

@@ -1,19 +1,26 @@
 import DataDirTools
 import EtcdFiles
 import KVClient
+import Storage
 import StorageIO
 
 /// The group `snapshot`.
 enum Snapshot3Commands {
-    static let all = [
-        Etcdctl3Command("snapshot save FILE", "writes one member's v3 data into a file", save),
+    static let all =
+        [Etcdctl3Command("snapshot save FILE", "writes one member's v3 data into a file", save)]
+        + offline
+
+    /// The commands that etcdutl has, too.
+    static let offline = [
         Etcdctl3Command(
-            "snapshot status FILE", "checks such a file, and prints its figures", status),
+            "snapshot status FILE", "checks a snapshot, and prints its figures", status),
         Etcdctl3Command(
-            "snapshot restore FILE", "makes a data dir for kvd from such a file",
+            "snapshot restore FILE", "makes a data dir for kvd from a snapshot",
             flags: [
                 GoFlag(
                     "data-dir", kind: .text(""), usage: "the new data dir; by default NAME.etcd"),
+                GoFlag("wal-dir", kind: .text(""), usage: "a separate directory for the log"),
+                GoFlag("initial-memory-map-size", kind: .number("0"), usage: "has no effect"),
                 GoFlag("name", kind: .text("default"), usage: "the member's name"),
                 GoFlag(
                     "initial-cluster", kind: .text("default=http://localhost:2380"),
@@ -78,7 +85,11 @@ enum Snapshot3Commands {
     }
 
     private static func status(_ context: Etcdctl3Context) async throws {
-        let status = try DatabaseStatus(context.arguments[0].text, storage: PosixStorage())
+        let (path, storage) = (context.arguments[0].text, PosixStorage())
+        if DatabasePlaceholder.exists(at: path, storage) {
+            throw Etcdctl3Error(DatabasePlaceholder.refusal(of: path))
+        }
+        let status = try DatabaseStatus(path, storage: storage)
         let row = [
             String(status.hash, radix: 16), "\(status.revision)", "\(status.recordCount)",
             TextTable.size(Int64(status.usedBytes)),
@@ -108,6 +119,7 @@ enum Snapshot3Commands {
         }
         restoration.target =
             flags.text("data-dir").isEmpty ? restoration.name + ".etcd" : flags.text("data-dir")
+        if !flags.text("wal-dir").isEmpty { restoration.targetWAL = flags.text("wal-dir") }
         (restoration.initialCluster, restoration.token) = (
             flags.text("initial-cluster"), flags.text("initial-cluster-token")
         )

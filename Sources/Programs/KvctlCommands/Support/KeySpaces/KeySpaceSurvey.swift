@@ -34,6 +34,7 @@ struct KeySpaceSurvey: Sendable {
     {
         var configuration = given
         (configuration.credentials, configuration.observer) = (nil, nil)
+        configuration.v3Token = ""
         configuration.learnsMembers = false
         let client = try KVClient(configuration)
         return try await withTaskGroup(of: Result<Self, KVClientError>.self) { group in

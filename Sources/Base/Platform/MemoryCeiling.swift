@@ -1,0 +1,63 @@
+import Synchronization
+
+/// A load has ended because it would exceed the memory limit.
+package struct MemoryShortage: Error, CustomStringConvertible {
+    package init() {}
+
+    package var description: String { "the data do not fit into the memory limit" }
+}
+
+/// Gets the size of each piece that a load has read, and ends the load by throwing.
+package typealias LoadProgress = (_ bytes: Int) throws(MemoryShortage) -> Void
+
+/// Ends a load before the kernel would kill the process. It measures the resident size, so no
+/// estimate can refuse data that fit.
+package final class MemoryCeiling: Sendable {
+    package static let unlimited = MemoryCeiling(bytesMax: .max) { nil }
+    /// The smallest keys take almost this many times as much memory as in a file or an entry.
+    package static let growthMax = 16
+
+    private static let unmeasuredBytesMax = 4 << 20
+
+    private let bytesMax: Int
+    private let residentBytes: @Sendable () -> Int?
+    /// The input that certainly fits, by the last measurement.
+    private let allowedBytes = Atomic(0)
+
+    package init(bytesMax: Int, residentBytes: @escaping @Sendable () -> Int?) {
+        (self.bytesMax, self.residentBytes) = (bytesMax, residentBytes)
+    }
+
+    /// - Parameter limitBytes: nil if this process has no limit.
+    package static func ofProcess(limitBytes: Int?) -> MemoryCeiling {
+        guard let limitBytes else { return unlimited }
+        return MemoryCeiling(bytesMax: limitBytes - marginBytes(of: limitBytes)) {
+            ProcessMemory().residentBytes()
+        }
+    }
+
+    /// The part of a limit that is left for the next piece, the page tables and the program's code.
+    package static func marginBytes(of limitBytes: Int) -> Int { (5 << 20) + limitBytes / 128 }
+
+    package var isLimited: Bool { bytesMax < .max }
+
+    /// Measures the bytes that are left. They are negative above the ceiling.
+    package func roomBytes() -> Int { bytesMax - (residentBytes() ?? 0) }
+
+    /// Throws unless `bytes` more fit.
+    package func require(_ bytes: Int = 0) throws(MemoryShortage) {
+        var room = roomBytes()
+        if room < bytes {
+            Heap.trim()
+            room = roomBytes()
+        }
+        guard room >= bytes else { throw MemoryShortage() }
+        allowedBytes.store(
+            min((room - bytes) / Self.growthMax, Self.unmeasuredBytesMax), ordering: .relaxed)
+    }
+
+    /// A `LoadProgress` that measures more often as the room shrinks.
+    package func advance(_ bytes: Int) throws(MemoryShortage) {
+        if allowedBytes.subtract(bytes, ordering: .relaxed).newValue < 0 { try require() }
+    }
+}

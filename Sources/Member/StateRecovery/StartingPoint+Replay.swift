@@ -1,0 +1,48 @@
+import Cluster
+import Platform
+import RaftModel
+import StateMachine
+import Storage
+import StorageIO
+
+extension StartingPoint {
+    /// A snapshot's buffers for writing and reading back.
+    private static var savingBytes: Int { 2 << 20 }
+
+    /// Adds the v3 data of an etcd 3 and the committed entries to `state`. Changes no file, so a
+    /// dir whose data exceed the memory limit stays as it is.
+    ///
+    /// - Parameter appliesAll: whether no committed entry is left to the engine.
+    func replay(
+        _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options, appliesAll: Bool,
+        importsEtcdData: Bool = true
+    ) throws(RecoveryError) -> (replay: StreamedReplay, isImport: Bool) {
+        let replay = StreamedReplay(
+            ReplayedLog(after: snapshot, state, member: verified.log.metadata.memberID), state,
+            monotonic: options.monotonic, wall: options.unixSeconds &* 1_000_000_000,
+            within: options.memory, options.logger)
+        var isImport = false
+        if importsEtcdData {
+            isImport = try EtcdImport.run(
+                into: state, isSnapshotOwn: hasOwnSnapshot, directory, within: options.memory,
+                options.logger)
+            try recallSharedLog(directory)
+        }
+        let tail = appliesAll || isImport ? KeptTail(entryCount: 0) : options.keptTail
+        try replay.run(verified.log, keeping: tail, storage: directory.storage)
+        // The engine applies the kept entries, and an import is saved at once.
+        let laterBytes = replay.keptBytes + (isImport ? Self.savingBytes + state.orderingBytes : 0)
+        if verified.log.lastIndex > 0 {
+            do { try options.memory.require(laterBytes) } catch { throw .memoryShortage }
+        }
+        return (replay, isImport)
+    }
+
+    /// A snapshot's release goes first, because the entries after it were applied by its rules.
+    private func recallSharedLog(_ directory: DataDirectory<IO>) throws(RecoveryError) {
+        guard state.etcdRelease == nil, state.awaitsAdoption || EtcdImport.isOpen(for: state)
+        else { return }
+        let file = SharedLogFile(in: directory.memberPath, storage: directory.storage)
+        if let release = try file.read() { state.shareLog(with: release) }
+    }
+}

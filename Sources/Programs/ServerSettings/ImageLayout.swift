@@ -1,0 +1,86 @@
+internal import Glibc
+internal import StorageIO
+
+/// Finds the data in kvd's container image, whose volumes may be those of another image.
+///
+///     image               working directory    data without --data-dir
+///     etcd from 3.5.7     /var/lib/etcd        /var/lib/etcd/NAME.etcd
+///     etcd before that    /                    /NAME.etcd
+///     kvd up to 0.4.1     /                    /var/lib/kvd, by ETCD_DATA_DIR
+///
+/// The image has both etcd's working directory and kvd's variable. An entry point cannot choose
+/// between them, because a pod's `command` replaces it.
+package struct ImageLayout: Sendable {
+    private static let workingDirectory = "/var/lib/etcd"
+
+    /// Empty, unless the image's files are unpacked into a folder.
+    private let root: String
+
+    private var etcdVolume: String { root + Self.workingDirectory }
+    private var ownVolume: String { "\(root)/var/lib/kvd" }
+
+    /// Returns nil outside the image. Without a volume of etcd it also returns nil, and changes to
+    /// `/`, where the relative paths of commands for kvd's image begin.
+    package static func enter(environment: [String: String]) -> ImageLayout? {
+        guard let pointer = getcwd(nil, 0) else { return nil }
+        defer { free(pointer) }
+        let path = String(cString: pointer)
+        guard path.hasSuffix(workingDirectory) else { return nil }
+        let image = ImageLayout(root: String(path.dropLast(workingDirectory.count)))
+        guard access(image.ownVolume, F_OK) == 0 else { return nil }
+        guard environment["ETCD_DATA_DIR"] == image.ownVolume, !image.hasEtcdVolume,
+            !hasName(in: "\(image.root)/", where: { $0.hasSuffix(".etcd") })
+        else { return image }
+        return chdir("\(image.root)/") == 0 ? nil : image
+    }
+
+    func chooseDataDirectory(in values: inout FlagValues) {
+        if values.variables["data-dir"] == "ETCD_DATA_DIR", values.dataDir == ownVolume {
+            reconsiderVariable(in: &values)
+        }
+        let path = values.dataDirectory
+        guard !path.hasPrefix("/"), access(path, F_OK) != 0, isInRoot(path) else { return }
+        values.set("data-dir", to: "\(root)/\(path)", by: .derived(from: "data-dir"))
+    }
+
+    private func reconsiderVariable(in values: inout FlagValues) {
+        let name = "\(values.name).etcd"
+        let etcds = ["\(etcdVolume)/\(name)", "\(root)/\(name)"].first(where: Self.mayHoldData)
+        if Self.hasName(in: ownVolume, where: { $0 == "member" || $0 == "proxy" }) {
+            guard let etcds else { return }
+            values.notes.append(
+                .unusedSetting(
+                    "\(etcds) IS NOT SERVED, because \(ownVolume) holds data, too. "
+                        + "Choose one with --data-dir"))
+        } else if etcds != nil || hasEtcdVolume || isInRoot(name) {
+            values.unset("data-dir")
+            values.notes.append(
+                ConfigurationNote(
+                    .notice, "flags", "\(ownVolume) is unused, because etcd's volume is mounted"))
+        }
+    }
+
+    private var hasEtcdVolume: Bool {
+        Self.isWritableMount(etcdVolume) || Self.mayHoldData(etcdVolume)
+            || Self.hasName(in: etcdVolume) { Self.mayHoldData("\(etcdVolume)/\($0)") }
+    }
+
+    private func isInRoot(_ path: String) -> Bool {
+        Self.mayHoldData("\(root)/\(path)") || Self.isWritableMount("\(root)/\(path)")
+    }
+
+    /// etcd's image runs as root, so its dir may be unreadable. The start reports that.
+    private static func mayHoldData(_ path: String) -> Bool {
+        ["member", "proxy"].contains { access("\(path)/\($0)", F_OK) == 0 || errno == EACCES }
+    }
+
+    private static func isWritableMount(_ path: String) -> Bool {
+        var (own, parent) = (stat(), stat())
+        guard stat(path, &own) == 0, stat("\(path)/..", &parent) == 0 else { return false }
+        return own.st_dev != parent.st_dev && (access(path, W_OK) == 0 || errno != EROFS)
+    }
+
+    private static func hasName(in path: String, where matches: (String) -> Bool) -> Bool {
+        (try? PosixStorage().list(path))?.contains(where: matches) == true
+    }
+}

@@ -1,0 +1,173 @@
+package import RaftModel
+package import V3Model
+import V3Store
+
+/// Estimates the memory of a state that is too large to load, from its records and entries in their
+/// order. It takes a few megabytes itself. Its figures are for messages, and decide nothing.
+///
+/// It assumes that each write succeeds, because it lacks the values to compare.
+package struct MemoryEstimate: Sendable {
+    // The usual cost of each, beside names and values. `MemoryCost` has the upper bounds.
+    private static let versionBytes = 72
+    private static let leafBytes = 76
+    private static let nodeBytes = 112
+    private static let marksMax = 4096
+
+    /// The most that the state takes at any time of its load.
+    package private(set) var peakBytes = 0
+    private var v2 = KeySample()
+    private var v3 = KeySample()
+    /// The memory that no later entry is known to free.
+    private var otherBytes = 0
+    /// All versions and changes of v3, and the part of them that compactions have freed.
+    private var (writtenBytes, freedBytes) = (0, 0)
+    private var revision: Int64 = 1
+    /// The `freedBytes` after a compaction at each of some revisions.
+    private var marks: [(revision: Int64, freedBytes: Int)] = []
+    private var markDistance: Int64 = 1
+
+    package init() {}
+
+    /// The memory at the end, without v3's history.
+    package var compactedBytes: Int {
+        otherBytes + v2.totalBytes + v3.totalBytes + v3.keyCount * Self.leafBytes
+    }
+
+    /// See `MemberState.reservedBytes`.
+    package var reservedBytes: Int { v3.keyCount * MemoryCost.deletion }
+
+    // MARK: Snapshots
+
+    /// - Parameter temporaryBytes: are needed only while `bytes` are loaded.
+    package mutating func add(bytes: Int, temporaryBytes: Int = 0) {
+        otherBytes += bytes
+        notePeak(adding: temporaryBytes)
+    }
+
+    package mutating func addLease() { add(bytes: MemoryCost.lease) }
+
+    package mutating func add(
+        _ kv: KeyValue, at main: Int64, isDeletion: Bool, compactRevision: Int64
+    ) {
+        advance(to: main)
+        kv.withFields {
+            if isDeletion { return delete($0.key) }
+            put($0.key, valueBytes: $0.value.count, lease: $0.lease)
+        }
+        if main < compactRevision { freedBytes = writtenBytes - v3.totalBytes }
+        notePeak()
+    }
+
+    mutating func addNode(_ path: [UInt8], valueBytes: Int, expiration: Int64) {
+        let nameBytes = path.count - (path.lastIndex(of: UInt8(ascii: "/")) ?? 0)
+        let bytes = Self.nodeBytes + nameBytes + valueBytes
+        path.withUnsafeBytes { v2.set($0, bytes: bytes, tag: expiration) }
+        notePeak()
+    }
+
+    /// The next changes belong to this revision.
+    package mutating func advance(to next: Int64) {
+        guard next > revision, next <= RevisionBuilder.revisionMax else { return }
+        defer { revision = next }
+        guard revision - (marks.last?.revision ?? 0) >= markDistance else { return }
+        marks.append((revision, writtenBytes - v3.totalBytes))
+        guard marks.count > Self.marksMax else { return }
+        marks = stride(from: 0, to: marks.count, by: 2).map { marks[$0] }
+        markDistance *= 2
+    }
+
+    private mutating func notePeak(adding bytes: Int = 0) {
+        let historyBytes = max(0, writtenBytes - freedBytes - v3.totalBytes)
+        peakBytes = max(peakBytes, compactedBytes + historyBytes + bytes)
+    }
+
+    // MARK: Entries
+
+    /// - Parameter skipsThrough: see `V3View.skipsThrough`.
+    package mutating func add(_ entry: Entry, skipsThrough: UInt64) {
+        guard entry.kind == .normal else { return }
+        switch LogCommand(entry.data) {
+        case .v2:
+            entry.data.withUnsafeBytes { bytes in
+                if let request = try? RequestView.decode(bytes) { add(request, at: entry.index) }
+            }
+        case .v3 where entry.index > skipsThrough:
+            if let command = try? V3Entry.decode(entry.data).command { add(command) }
+        default: break
+        }
+        notePeak()
+    }
+
+    private mutating func add(_ request: RequestView, at index: UInt64) {
+        let path = Array(request.path)
+        switch request.method {
+        case .put where request.refresh != true, .post:
+            let name = request.method == .post ? path + "/\(index)".utf8 : path
+            addNode(name, valueBytes: request.value.count, expiration: request.expiration)
+        case .delete:
+            v2.set(request.path, bytes: 0)
+            if request.recursive { v2.remove(from: path + "/".utf8, to: path + "0".utf8) }
+        case .sync: v2.removeTagged { $0 <= request.time }
+        default: break
+        }
+    }
+
+    private mutating func add(_ command: V3Command) {
+        switch command {
+        case .put(let request): addRevision(.put(request))
+        case .deleteRange(let request): addRevision(.deleteRange(request))
+        case .txn(let request): addRevision(.txn(request))
+        case .leaseGrant: addLease()
+        case .leaseRevoke(let request):
+            otherBytes = max(0, otherBytes - MemoryCost.lease)
+            addDeletions(v3.removeTagged { $0 == request.id })
+        case .compaction(let request) where request.revision >= revision:
+            freedBytes = writtenBytes - v3.totalBytes
+        case .compaction(let request):
+            let mark = marks.last { $0.revision <= request.revision }
+            freedBytes = max(freedBytes, mark?.freedBytes ?? 0)
+        default: break
+        }
+    }
+
+    private mutating func addRevision(_ operation: RequestOp) {
+        advance(to: revision + 1)
+        add(operation)
+    }
+
+    private mutating func add(_ operation: RequestOp) {
+        switch operation {
+        case .put(let request) where !request.ignoreValue:
+            request.key.withUnsafeBytes {
+                put($0, valueBytes: request.value.count, lease: request.lease)
+            }
+        case .deleteRange(let request) where request.range.isSingleKey:
+            request.key.withUnsafeBytes { delete($0) }
+        case .deleteRange(let request):
+            let end = request.range.isOpenEnded ? nil : request.rangeEnd
+            addDeletions(v3.remove(from: request.key, to: end))
+        case .txn(let request):
+            let before = writtenBytes
+            for operation in request.success { add(operation) }
+            if writtenBytes == before { for operation in request.failure { add(operation) } }
+        case .put, .range, .empty: break
+        }
+    }
+
+    private mutating func put(_ key: UnsafeRawBufferPointer, valueBytes: Int, lease: Int64) {
+        let leaseBytes = lease == 0 ? 0 : MemoryCost.lease + key.count
+        let bytes = Self.versionBytes + key.count + valueBytes + leaseBytes
+        v3.set(key, bytes: bytes, tag: lease)
+        writtenBytes += bytes + MemoryCost.change
+    }
+
+    private mutating func delete(_ key: UnsafeRawBufferPointer) {
+        v3.set(key, bytes: 0)
+        addDeletions(1)
+    }
+
+    /// A deleted key keeps its place in a leaf until a compaction.
+    private mutating func addDeletions(_ count: Int) {
+        writtenBytes += count * (MemoryCost.change + Self.leafBytes)
+    }
+}

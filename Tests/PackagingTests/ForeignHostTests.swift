@@ -1,0 +1,65 @@
+import Testing
+
+/// kvd starts under the scripts and units that etcd starts under.
+@Suite(.serialized, .enabled(if: ScriptedHost.isAvailable, "needs user namespaces"))
+struct ForeignHostTests {
+    @Test func aRestartIgnoresTheFlagsOfAFirstStart() throws {
+        try ScriptedHost.expect(
+            """
+            lines=('--initial-cluster default' '--discovery none'
+                '--discovery-endpoints localhost:1'
+                '--initial-cluster default=http://localhost:2380,b= --discovery-srv localhost')
+            for flags in "${lines[@]}"; do refused . kvd --check $flags; done
+            up; etcdctl put k v; down
+            for flags in "${lines[@]}"; do up $flags; has k v; grep 'at a restart' log; down; done
+            refused 'initial cluster' kvd --initial-cluster --debug
+            """)
+    }
+
+    @Test func onlyANamedPortOfEtcd2IsNeeded() throws {
+        try ScriptedHost.expect(
+            """
+            old=http://localhost:4001
+            up --name other --{listen,advertise}-client-urls=$old --listen-peer-urls ${old/4/7}
+            for flag in --advertise-client-urls=$old --listen-peer-urls=$old --compatibility=etcd2
+            do refused 'in use' kvd $flag; done
+            up; etcdctl put k v
+            etcdctl member list | grep 'default, http://localhost:2380, http://localhost:2379, f'
+            """)
+    }
+
+    @Test func aFlagMayGiveAPortOfEtcd2AnotherUse() throws {
+        try ScriptedHost.expect(
+            """
+            up --{listen,advertise}-client-urls=http://localhost:7001
+            etcdctl --endpoints localhost:7001 put k v
+            """)
+    }
+
+    @Test func exitCodesOfChildrenSurviveAnIgnoredSIGCHLD() throws {
+        try ScriptedHost.expect(
+            """
+            wrapper='env --ignore-signal=CHLD'
+            up --wal-archive archive --wal-archive-command "sh -c 'exit 7'"
+            for tool in etcdctl kvctl; do
+                $wrapper $tool lock l -- true
+                code=0; $wrapper $tool lock l -- sh -c 'exit 9' || code=$?; [ $code = 9 ]
+            done
+            until grep 'archive-command ended' log; do sleep 0.1; done
+            grep 'archive-command ended with .*7' log
+            """)
+    }
+
+    /// Hashing a password starts a thread of libdispatch.
+    @Test(arguments: [true, false])
+    func prioritiesAreSetOnlyIfTheFilterAllowsIt(forbids: Bool) throws {
+        try ScriptedHost.expect(
+            """
+            clang "$project/Tests/Shims/seccomp.c" -DFORBIDS=\(forbids ? 1 : 0) -o filtered
+            wrapper=./filtered; up; ./filtered etcdctl user add name:password
+            ./filtered etcdctl put k v; ./filtered kvd-dump verify default.etcd; has k v
+            levels=$(sed 's/.*) //' /proc/$pid/task/*/stat | cut -d' ' -f17 | sort -u | wc -l)
+            ((levels \(forbids ? "==" : ">") 1))
+            """)
+    }
+}

@@ -1,0 +1,139 @@
+import Foundation
+import ProcessSupport
+import TestSupport
+import TestTraits
+import Testing
+
+/// Data that were written without a memory limit meet one. A start refuses them and says what they
+/// need, and a running member stays behind.
+extension LimitedMemberTests {
+    private static let smallMiB = 48
+
+    private func flags(limitMiB: Int) -> [String] { ["--max-memory-bytes=\(limitMiB << 20)"] }
+
+    /// The lock file has the id of the last process.
+    private func hashes(of directory: String) throws -> [String: Int] {
+        var hashes: [String: Int] = [:]
+        for name in try FileManager.default.subpathsOfDirectory(atPath: directory) {
+            var hasher = Hasher()
+            if name != "member/LOCK" {
+                FileManager.default.contents(atPath: "\(directory)/\(name)")?.withUnsafeBytes {
+                    hasher.combine(bytes: $0)
+                }
+            }
+            hashes[name] = hasher.finalize()
+        }
+        return hashes
+    }
+
+    private func wait(
+        for text: String, in member: KvdProcess, belowMiB limit: Int = smallMiB
+    ) throws {
+        var peakBytes = 0
+        try waitUntil("\(text): \(member.log.suffix(2000))", within: .seconds(60)) {
+            peakBytes = max(peakBytes, LimitedCluster.anonymousBytes(of: member.processID))
+            return peakBytes > limit << 20 || member.log.contains(text)
+        }
+        try #require(peakBytes <= limit << 20)
+    }
+
+    /// Returns the MiB that the refusals name, after it has started the member with that limit.
+    private func requireRefusals(
+        of setup: MemberSetup, alsoWith modes: [String] = []
+    ) throws -> (needed: Int, compacted: Int) {
+        let before = try hashes(of: setup.dataDirectory)
+        var figures: [Int] = []
+        for mode in (modes + ["--check"]).map({ [$0] }) + [[]] {
+            try FileManager.default.removeItem(atPath: setup.logPath)
+            let member = try setup.start(adding: flags(limitMiB: Self.smallMiB) + mode)
+            try wait(for: "do not fit into the memory limit of \(Self.smallMiB) MB", in: member)
+            #expect(member.wait() == 1)
+            figures = member.log.components(separatedBy: " about ").dropFirst().compactMap {
+                Int($0.prefix(while: \.isNumber))
+            }
+            try #require(figures.count == 2, "\(member.log)")
+        }
+        #expect(try hashes(of: setup.dataDirectory) == before)
+        let member = try setup.start(adding: flags(limitMiB: figures[0]))
+        try wait(for: "published", in: member, belowMiB: figures[0])
+        member.stop(SIGKILL)
+        return (figures[0], figures[1])
+    }
+
+    @Test(arguments: [true, false])
+    func aDirAboveTheLimitIsRefusedWithItsNeeds(hasSnapshot: Bool) throws {
+        let cluster = try KvdCluster(size: 1, extra: hasSnapshot ? ["--snapshot-count", "5"] : [])
+        try cluster.started()
+        let keys = try KeysClient(cluster, 0)
+        for _ in 0..<4 { try keys.fill("k", count: 1200, valueBytes: 10 << 10) }
+        try waitUntil("a snapshot", within: .seconds(60)) {
+            !hasSnapshot || cluster.lastSnapshotIndex(of: 0) > 15
+        }
+        cluster.killNine(0)
+        let need = try requireRefusals(
+            of: cluster.setups[0], alsoWith: hasSnapshot ? ["--force-new-cluster", "--rejoin"] : [])
+        // Three of the four versions are history.
+        #expect((34...37).contains(need.needed - need.compacted))
+        #expect(need.needed < 75)
+
+        try cluster.startAndWait(0)
+        let again = try KeysClient(cluster, 0)
+        let revision = try again.put("small")
+        try again.compact(revision)
+        try waitUntil("the compacted store's snapshot") {
+            try cluster.setups[0].start(adding: flags(limitMiB: Self.smallMiB) + ["--check"])
+                .wait() == 0
+        }
+    }
+
+    private func fillEtcd(_ cluster: MixedCluster, isV2: Bool) throws {
+        let value = String(repeating: "v", count: 500_000)
+        let client = try HTTPConnection(port: cluster.setups[0].clientPort)
+        for number in 0..<(isV2 ? 30 : 100) {
+            if isV2 {
+                let put = try client.request("PUT", "/v2/keys/\(number)", form: "value=\(value)")
+                try #require(put.status == 201)
+            } else {
+                let key = MixedCluster.bytes("\(number % 10)")
+                try cluster.call("kv/put", ["key": key, "value": MixedCluster.bytes(value)], on: 0)
+            }
+        }
+        // These bring a snapshot with all keys.
+        for _ in 0..<25 { try cluster.put("small", on: 0) }
+    }
+
+    @Test(
+        .enabled(if: MixedCluster.etcd3 != nil, "no etcd in ETCD3_BIN"), arguments: [true, false])
+    func aDirOfEtcdAboveTheLimitIsRefusedUnchanged(isV2: Bool) throws {
+        let cluster = try MixedCluster()
+        cluster.flags += ["--snapshot-count=40"] + (isV2 ? ["--enable-v2"] : [])
+        try cluster.found(count: 1)
+        try fillEtcd(cluster, isV2: isV2)
+        cluster.processes[0]?.stop(SIGTERM)
+        let need = try requireRefusals(of: cluster.setups[0])
+        if !isV2 { #expect((41...45).contains(need.needed - need.compacted)) }
+    }
+
+    @Test func aVoterWithASmallerLimitStaysBehind() throws {
+        let cluster = try KvdCluster(size: 3, extra: ["--election-timeout", "1000"]).started()
+        let keys = try KeysClient(cluster, 0)
+        try keys.put("first")
+        cluster.members[2]?.stop(SIGTERM)
+        try waitUntil("a leader") { (try? keys.put("first")) != nil }
+        try keys.fill("k", count: 5000, valueBytes: 10 << 10)
+        try cluster.start(2, adding: flags(limitMiB: Self.smallMiB))
+        try wait(for: "takes no more entries", in: try #require(cluster.members[2]))
+        try waitUntil("the problem") {
+            try cluster.client(2).request("GET", "/v2/status").text.contains("memory-too-small")
+        }
+        try waitUntil("a new key") {
+            try cluster.client(0).request("PUT", "/v2/keys/new", form: "value=1").status < 300
+        }
+
+        cluster.killNine(2)
+        try cluster.start(2, adding: flags(limitMiB: 128))
+        try waitUntil("the last key", within: .seconds(60)) {
+            (try? cluster.client(2).request("GET", "/v2/keys/new"))?.status == 200
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import Foundation
+import Platform
+import ProcessSupport
+import TestSupport
+import Testing
+
+extension LimitedMemberTests {
+    /// Returns the bytes in the send queues of all sockets on this port.
+    private func sendQueueBytes(port: Int) throws -> Int {
+        try #require(KernelFile.read("/proc/net/tcp")).split(separator: "\n").reduce(0) {
+            let fields = $1.split(separator: " ")
+            guard Int(fields[1].suffix(4), radix: 16) == port else { return $0 }
+            return $0 + (Int(fields[4].prefix(8), radix: 16) ?? 0)
+        }
+    }
+
+    /// Short queues suffice for the fewer watchers, so none of them is closed.
+    @Test(arguments: [40, 400])
+    func stalledWatchersDoNotFillTheKernel(count: Int) throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64)
+        let cluster = limited.cluster
+        let watchers = try (0...count).map { _ in
+            let watcher = try cluster.client(0)
+            try watcher.send("GET", "/v2/keys/k?wait=true&stream=true")
+            _ = try watcher.head()
+            return watcher
+        }
+        let writer = try cluster.client(0)
+        let form = "value=" + String(repeating: "v", count: 20_000)
+        for _ in 0..<50 {
+            try #require(try writer.request("PUT", "/v2/keys/k", form: form).status < 300)
+            try #require(try watchers[0].chunk() != nil)
+        }
+        try waitUntil("short queues") {
+            try sendQueueBytes(port: cluster.clientPorts[0]) <= limited.limitBytes / 4
+        }
+        if count < 100 { #expect(cluster.members[0]?.log.contains("closed conn") == false) }
+        try limited.requireWithinLimit()
+        withExtendedLifetime(watchers) {}
+    }
+
+    @Test func stalledWatchersOfTheGatewayStayWithinTheLimit() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 48)
+        let keys = try limited.keys()
+        try keys.put("k")
+        let body = #"{"create_request":{"key":"aw=="}}"#
+        let watchers = try (0...120).map { _ in
+            let watcher = try limited.cluster.client(0)
+            try watcher.send(
+                "POST /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                    + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+            _ = (try watcher.head(), try watcher.chunk())
+            return watcher
+        }
+        for _ in 0..<30 {
+            try keys.put("k", [UInt8](repeating: 1, count: 15_000))
+            while try #require(try watchers[0].chunk()).last != UInt8(ascii: "\n") {}
+        }
+        let kernelBytes = try sendQueueBytes(port: limited.cluster.clientPorts[0])
+        #expect(limited.peakBytes + kernelBytes <= limited.limitBytes)
+        withExtendedLifetime(watchers) {}
+    }
+}
