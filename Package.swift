@@ -140,6 +140,7 @@ let swiftTargets: [Target] = [
             "Platform", "ProtoWire", "RouteServer", deque, log, nioCore, nioHTTP,
         ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
+    module("Sources/Network/NameLookup", ["TextFormats", nioCore, nioPosix]),
     module(
         "Sources/Network/PeerTransport",
         [
@@ -152,19 +153,21 @@ let swiftTargets: [Target] = [
             "ClientPort", "Cluster", "HTTPServer", "MemberEngine", "Metrics", "Platform",
             "RaftModel", "StateMachine", "TextFormats", log, nioCore, nioHTTP, nioPosix,
         ]),
-    module("Sources/Network/Sockets", ["Addresses", "HTTPServer", nioCore, nioHTTP, nioPosix]),
+    module(
+        "Sources/Network/Sockets",
+        ["Addresses", "HTTPServer", "NameLookup", nioCore, nioHTTP, nioPosix]),
     module(
         "Sources/Network/TLS",
         [
-            "CCrypto", "CertificateRules", "HTTPServer", "LogOutput", "StorageIO", "TextFormats",
-            log, nioCore, nioPosix, nioSSL, nioTLS,
+            "CCrypto", "CertificateRules", "HTTPServer", "LogOutput", "NameLookup", "StorageIO",
+            "TextFormats", log, nioCore, nioPosix, nioSSL, nioTLS,
         ]),
 
     module(
         "Sources/API/Discovery",
         [
-            "Addresses", "Cluster", "LogOutput", "MemberEngine", "Platform", "RaftModel", "Sockets",
-            "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore,
+            "Addresses", "Cluster", "LogOutput", "MemberEngine", "NameLookup", "Platform",
+            "RaftModel", "Sockets", "StateMachine", "TextFormats", "V2API", "V2Store", log, nioCore,
         ]),
     module(
         "Sources/API/Monitoring",
@@ -201,8 +204,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Client/KVClient",
         [
-            "CertificateRules", "Metrics", "TextFormats", "V3Model", httpClient, nioCore, nioHTTP,
-            nioPosix, nioSSL,
+            "CertificateRules", "Metrics", "NameLookup", "TextFormats", "V3Model", httpClient,
+            nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
 
     module(
@@ -210,10 +213,10 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "BackupArchive", "ClientPort", "Cluster", "DataDirTools", "Discovery",
             "EtcdFiles", "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine",
-            "Metrics", "Monitoring", "PeerTransport", "Platform", "Proxy", "RaftModel",
-            "RouteServer", "ServerSettings", "Sockets", "StateMachine", "StateRecovery", "Storage",
-            "StorageIO", "TLS", "TextFormats", "V2API", "V3API", "V3Model", "V3Store", log, nioCore,
-            nioPosix,
+            "Metrics", "Monitoring", "NameLookup", "PeerTransport", "Platform", "Proxy",
+            "RaftModel", "RouteServer", "ServerSettings", "Sockets", "StateMachine",
+            "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats", "V2API", "V3API",
+            "V3Model", "V3Store", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -225,9 +228,9 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/KvctlCommands",
         [
-            "Addresses", "Cluster", "DataDirTools", "EtcdFiles", "KVClient", "Platform",
-            "RaftModel", "ServerSettings", "Sockets", "Storage", "StorageIO", "TextFormats",
-            "V3Model", arguments, nioCore,
+            "Addresses", "Cluster", "DataDirTools", "EtcdFiles", "KVClient", "NameLookup",
+            "Platform", "RaftModel", "ServerSettings", "Sockets", "Storage", "StorageIO",
+            "TextFormats", "V3Model", arguments, nioCore,
         ]),
     module(
         "Sources/Programs/ServerSettings",
@@ -332,7 +335,7 @@ let swiftTargets: [Target] = [
     tests(
         "KvctlTests",
         [
-            "KVClient", "KvctlCommands", "Platform", "ProcessSupport", "Sockets", "TestSupport",
+            "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "TestSupport",
             "TextFormats",
         ]),
     tests(
@@ -346,10 +349,10 @@ let swiftTargets: [Target] = [
         "NetworkTests",
         [
             "Addresses", "CertificateRules", "ClientPort", "Cluster", "Discovery", "GRPCServer",
-            "HTTPServer", "KVClient", "LogOutput", "MemberEngine", "PeerTransport", "Platform",
-            "ProcessSupport", "ProtoWire", "Proxy", "Raft", "RaftModel", "Sockets", "StateMachine",
-            "Storage", "StorageIO", "TLS", "TestSupport", "V3Model", httpClient, log, nioCore,
-            nioHTTP, nioPosix, nioSSL,
+            "HTTPServer", "KVClient", "LogOutput", "MemberEngine", "NameLookup", "PeerTransport",
+            "Platform", "ProcessSupport", "ProtoWire", "Proxy", "Raft", "RaftModel", "Sockets",
+            "StateMachine", "Storage", "StorageIO", "TLS", "TestSupport", "V3Model", httpClient,
+            log, nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
     tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TestSupport", "TextFormats"]),
     tests(

@@ -73,6 +73,7 @@ struct DNSDiscoveryTests {
         let dns = try Dnsmasq([])
         let member = try cluster.process(0, adding: dns.flags)
         #expect(member.wait() == 1)
+        #expect(member.log.contains("waiting up to 30 s for DNS"))
         #expect(
             member.log.contains(
                 "error setting up initial cluster: SRV discovery failed: too many errors querying "

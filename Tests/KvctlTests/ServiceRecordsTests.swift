@@ -1,5 +1,5 @@
 import Foundation
-import Sockets
+import NameLookup
 import TestSupport
 import Testing
 

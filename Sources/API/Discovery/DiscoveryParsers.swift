@@ -1,5 +1,4 @@
-import Addresses
-import Sockets
+import NameLookup
 
 /// Entry points to the parsers of external input, for `Fuzzing`. Each returns a text, so that two
 /// results can be compared, or nil if the input is refused.

@@ -1,9 +1,7 @@
 package import Addresses
 package import Cluster
-import LogOutput
-import Logging
-package import NIOCore
-package import Sockets
+import NIOCore
+package import NameLookup
 import TextFormats
 
 /// `--discovery-srv`: the initial members from a domain's SRV records.
@@ -16,66 +14,88 @@ import TextFormats
 ///
 /// The record with one of this member's peer URLs gets this member's name. The others are numbered
 /// in the order of the records. So names differ between members, but ids do not, because they are
-/// hashes of URLs. Source: `reference/discovery.md` §4.
+/// hashes of URLs. A record also counts if its host has no address yet: otherwise members that start
+/// at different times would form different clusters. Source: `reference/discovery.md` §4.
 package struct SRVDiscovery: Sendable {
     package typealias Target = ServiceTarget
-    package typealias Look = (_ service: String) throws(DNSError) -> [Target]
 
     package struct Found: Sendable {
         package var cluster: InitialCluster
         package var notes: [DiscoveryNote]
     }
 
-    private static let services = [("etcd-server-ssl", "https"), ("etcd-server", "http")]
+    private struct Record {
+        let service: String
+        let scheme: String
+        let target: Target
+    }
+
+    private var records: [Record] = []
+    /// One for each service that has no records.
+    private var failures: [DiscoveryNote] = []
+
+    private static let schemes = ["https", "http"]
+
+    /// Asks for the records. Blocks.
+    ///
+    /// - Parameters:
+    ///   - suffix: `--discovery-srv-name`, or empty.
+    ///   - server: the DNS server, or nil for the system's.
+    package init(domain: String, suffix: String, server: ResolverSettings?) {
+        let system = ResolverSettings.system()
+        let resolver = DNSResolver(server?.searching(as: system) ?? system)
+        self.init(suffix: suffix) { resolver.targets(ofEach: $0.map { "\($0).\(domain)" }) }
+    }
+
+    init(suffix: String = "", look: (_ services: [String]) -> [Result<[Target], DNSError>]) {
+        let services = ["etcd-server-ssl", "etcd-server"].map {
+            suffix.isEmpty ? $0 : "\($0)-\(suffix)"
+        }
+        let answers = look(services.map { "_\($0)._tcp" })
+        for (scheme, (service, answer)) in zip(Self.schemes, zip(services, answers)) {
+            switch answer {
+            case .success(let targets):
+                records += targets.sorted(by: Self.comesFirst).map {
+                    Record(service: service, scheme: scheme, target: $0)
+                }
+            case .failure(let error):
+                let text = "error querying DNS SRV records for _\(service) \(error)"
+                failures.append(DiscoveryNote(.warning, text))
+            }
+        }
+    }
+
+    package var hosts: [String] { records.map(\.target.host) }
 
     /// - Parameters:
     ///   - name: this member's name, or nil for a proxy, which needs no record.
-    ///   - suffix: `--discovery-srv-name`, or empty.
     ///   - resolve: returns a host's first address, or nil.
-    ///   - look: returns the domain's records of a service.
-    package static func cluster(
-        name: String?, advertised: [EndpointURL], suffix: String = "",
-        resolve: HostResolver.Resolve, look: Look
+    package func cluster(
+        name: String?, advertised: [EndpointURL], resolve: HostResolver.Resolve
     ) throws(SRVError) -> Found {
-        let own = name == nil ? [] : try ownAddresses(advertised, resolve)
-        var notes: [DiscoveryNote] = []
+        let own = name == nil ? [] : try Self.ownAddresses(advertised, resolve)
+        var notes = failures
+        guard failures.count < Self.schemes.count else { throw SRVError(.noAnswer, notes: notes) }
         var pairs: [String] = []
-        var failuresCount = 0
-        var number = 0
-        var hasFoundSelf = false
-        for (stem, scheme) in services {
-            let service = suffix.isEmpty ? stem : "\(stem)-\(suffix)"
-            let targets: [Target]
-            do throws(DNSError) { targets = try look("_\(service)._tcp") } catch {
-                notes.append(
-                    DiscoveryNote(
-                        .warning, "error querying DNS SRV records for _\(service) \(error)"))
-                failuresCount += 1
-                continue
+        var othersCount = 0
+        for record in records {
+            let (host, port) = (record.target.host, record.target.port)
+            let url = "\(record.scheme)://\(host):\(port)"
+            if let name, let address = resolve(host), own.contains("\(address):\(port)") {
+                pairs.append("\(name)=\(url)")
+            } else {
+                pairs.append("\(othersCount)=\(url)")
+                othersCount += 1
             }
-            for target in targets.sorted(by: Self.comesFirst) {
-                guard let address = resolve(target.host) else {
-                    notes.append(
-                        DiscoveryNote(
-                            .warning,
-                            "couldn't resolve host \(target.host) during SRV discovery"))
-                    continue
-                }
-                var memberName = "\(number)"
-                if let name, own.contains("\(address):\(target.port)") {
-                    (memberName, hasFoundSelf) = (name, true)
-                } else {
-                    number += 1
-                }
-                let url = "\(scheme)://\(target.host):\(target.port)"
-                pairs.append("\(memberName)=\(url)")
+            if resolve(host) == nil {
                 notes.append(
-                    DiscoveryNote(.notice, "got bootstrap from DNS for \(service) at \(url)"))
+                    DiscoveryNote(.warning, "couldn't resolve host \(host) during SRV discovery"))
             }
+            notes.append(
+                DiscoveryNote(.notice, "got bootstrap from DNS for \(record.service) at \(url)"))
         }
-        guard failuresCount < services.count else { throw SRVError(.noAnswer, notes: notes) }
         let text = pairs.joined(separator: ",")
-        if let name, !hasFoundSelf {
+        if let name, othersCount == records.count {
             throw SRVError(.selfMissing(name: name, advertised, records: text), notes: notes)
         }
         do throws(EndpointURLError) {
@@ -145,45 +165,5 @@ package struct SRVError: Error, CustomStringConvertible {
             "Use a host in --initial-advertise-peer-urls that this machine can look up."
         case .badURL: "Correct the record."
         }
-    }
-}
-
-/// Discovery with real DNS queries.
-extension SRVDiscovery {
-    /// Looks up the records. Blocks.
-    ///
-    /// - Parameter server: the DNS server, or nil for the system's. If given, it also resolves host
-    ///   names, before the system does.
-    package static func run(
-        domain: String, suffix: String = "", name: String?, advertised: [EndpointURL],
-        server: ResolverSettings?,
-        eventLoop: any EventLoop
-    ) throws(SRVError) -> InitialCluster {
-        let log = Logger(label: Discovery.logLabel)
-        let system = ResolverSettings.system()
-        let resolver = DNSResolver(server?.searching(as: system) ?? system, eventLoop: eventLoop)
-        let resolve = Self.resolve(server, eventLoop: eventLoop)
-        do throws(SRVError) {
-            let found = try cluster(
-                name: name, advertised: advertised, suffix: suffix, resolve: resolve
-            ) {
-                service throws(DNSError) in
-                try resolver.targets(of: "\(service).\(domain)")
-            }
-            for note in found.notes { log.log(level: note.level.logLevel, "\(note.text)") }
-            return found.cluster
-        } catch {
-            for note in error.notes { log.log(level: note.level.logLevel, "\(note.text)") }
-            throw error
-        }
-    }
-
-    /// Returns a resolver that asks `server`, if given, and then the system.
-    package static func resolve(
-        _ server: ResolverSettings?, eventLoop: any EventLoop
-    ) -> HostResolver.Resolve {
-        guard let server else { return HostResolver.system }
-        let resolver = DNSResolver(server, eventLoop: eventLoop)
-        return { host in resolver.firstAddress(of: host) ?? HostResolver.system(host) }
     }
 }

@@ -8,10 +8,21 @@ final class ConnectionPool: Sendable {
     typealias Check = @Sendable (NIOSSLCertificate?) throws -> Void
 
     let client: HTTPClient
+    /// Pools with the same settings, for hosts with names.
+    let routes: HostRoutes
 
-    /// - Parameter check: runs after each handshake, before a request is sent.
-    init(_ tls: TLSConfiguration, connectTimeout: TimeAmount, check: Check? = nil) {
+    /// - Parameters:
+    ///   - addresses: the IP addresses to connect to, by host name.
+    ///   - check: runs after each handshake, before a request is sent.
+    init(
+        _ tls: TLSConfiguration, connectTimeout: TimeAmount, addresses: [String: String] = [:],
+        check: Check? = nil
+    ) {
+        routes = HostRoutes(connectTimeout: connectTimeout) {
+            ConnectionPool(tls, connectTimeout: connectTimeout, addresses: $0, check: check)
+        }
         var configuration = HTTPClient.Configuration()
+        configuration.dnsOverride = addresses
         configuration.tlsConfiguration = tls
         configuration.httpVersion = .http1Only
         configuration.redirectConfiguration = .disallow

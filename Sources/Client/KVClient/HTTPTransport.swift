@@ -2,6 +2,7 @@ internal import AsyncHTTPClient
 internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
+package import NameLookup
 internal import Synchronization
 
 /// Sends requests through AsyncHTTPClient. It has no etcd logic. It repeats a request only
@@ -11,6 +12,7 @@ package final class HTTPTransport: Sendable {
 
     private let pools: Mutex<PoolSelector>
     private let sockets: [SocketEndpoint]
+    private let hosts: HostTable
     private let observer: Observer?
 
     /// - Parameters:
@@ -20,11 +22,11 @@ package final class HTTPTransport: Sendable {
     ///   - observer: is shown each request before it goes out.
     package init(
         tls: TLSFiles, connectTimeout: Duration, sockets: [SocketEndpoint] = [],
-        observer: Observer? = nil
+        hosts: HostTable = NameLookup.hosts, observer: Observer? = nil
     ) throws(TransportError) {
         let timeout = TimeAmount(bounded: connectTimeout)
         pools = Mutex(PoolSelector(try LoadedCertificates(tls), connectTimeout: timeout))
-        (self.sockets, self.observer) = (sockets, observer)
+        (self.sockets, self.hosts, self.observer) = (sockets, hosts, observer)
     }
 
     /// Sends a request and returns the response as soon as its headers arrive.
@@ -53,11 +55,10 @@ package final class HTTPTransport: Sendable {
         var attemptsLeft = 3
         while true {
             do {
-                let limit = deadline ?? .distantFuture
-                return HTTPStream(
-                    try await pool.client.execute(outgoing, deadline: limit), of: pool)
-            } catch {
-                var error = TransportError(error)
+                let server = socketURL == nil ? url : nil
+                return try await send(
+                    outgoing, to: server, in: pool, by: deadline ?? .distantFuture)
+            } catch var error {
                 guard let host else { throw error }
                 attemptsLeft -= 1
                 let next = self.pool(for: host, after: error, in: pool)
@@ -68,6 +69,25 @@ package final class HTTPTransport: Sendable {
                 pool = next
             }
         }
+    }
+
+    private func send(
+        _ request: HTTPClientRequest, to url: URL?, in pool: ConnectionPool,
+        by deadline: NIODeadline
+    ) async throws(TransportError) -> HTTPStream {
+        func send(in pool: ConnectionPool) async throws(TransportError) -> HTTPStream {
+            do {
+                return HTTPStream(
+                    try await pool.client.execute(request, deadline: deadline), of: pool)
+            } catch {
+                throw TransportError(error)
+            }
+        }
+        let port = url?.port ?? (url?.scheme?.lowercased() == "https" ? 443 : 80)
+        guard let host = url?.host, let server = HostRoutes.Server(named: host, port: port) else {
+            return try await send(in: pool)
+        }
+        return try await pool.routes.withPool(of: server, by: deadline, hosts, send: send)
     }
 
     /// Returns the pool for the next attempt, which is `failed` unless another one may succeed.

@@ -3,6 +3,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 internal import NIOSSL
+internal import NameLookup
 
 #if canImport(Glibc)
     internal import Glibc
@@ -19,6 +20,8 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         /// one.
         case noConnection(errno: Int32?)
         case unknownHost
+        /// DNS is down or too slow.
+        case lookupFailed
         /// The connection was established, but the TLS handshake failed.
         case handshake
         /// No response arrived in time.
@@ -56,7 +59,8 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
     /// Whether the server cannot have seen the request.
     package var isUnsent: Bool {
         switch kind {
-        case .noConnection, .unknownHost, .handshake, .invalidURL, .certificates: true
+        case .noConnection, .unknownHost, .lookupFailed, .handshake, .invalidURL, .certificates:
+            true
         case .timedOut, .lost, .cancelled: false
         }
     }
@@ -66,6 +70,10 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         case let error as TransportError: self = error
         case let error as HTTPClientError: self = Self.of(error)
         case let error as NIOConnectionError: self = Self.of(error)
+        case let error as LookupError where error.code == .noSuchHost:
+            self.init(.unknownHost, "no address for \(error.name)")
+        case let error as LookupError: self.init(.lookupFailed, "\(error)")
+        case ChannelError.connectTimeout: self = Self.of(.connectTimeout)
         case let error as IOError
         where !afterHeaders && Self.neverConnected.contains(error.errnoCode):
             self.init(.noConnection(errno: error.errnoCode), Self.text(error.errnoCode))
@@ -102,16 +110,18 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         guard let last = error.connectionErrors.last else {
             return TransportError(.unknownHost, "no address for \(error.host)")
         }
-        var address: String?
-        if let ip = last.target.ipAddress, let port = last.target.port {
-            address = ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
-        }
+        let address = text(of: last.target)
         guard let cause = last.error as? IOError else {
             return TransportError(
                 .noConnection(errno: ETIMEDOUT), "connection timed out", address: address)
         }
         return TransportError(
             .noConnection(errno: cause.errnoCode), text(cause.errnoCode), address: address)
+    }
+
+    static func text(of address: SocketAddress) -> String? {
+        guard let ip = address.ipAddress, let port = address.port else { return nil }
+        return ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
     }
 
     private static let neverConnected: Set<Int32> = [

@@ -1,6 +1,7 @@
 package import Addresses
 package import NIOCore
 internal import NIOPosix
+internal import NameLookup
 
 /// Opens connections to servers, all on one event loop.
 package struct Dialer: Sendable {
@@ -41,21 +42,29 @@ package struct Dialer: Sendable {
 
     /// Connects without TLS.
     func open(_ server: EndpointURL, timeout: TimeAmount) -> EventLoopFuture<any Channel> {
+        if let path = server.socketPath {
+            return ClientBootstrap(group: eventLoop).connectTimeout(timeout)
+                .connect(unixDomainSocketPath: path)
+        }
+        // As in Go, an empty host as in `http://:2380` is this machine.
+        let (host, port) = (server.host.isEmpty ? "127.0.0.1" : server.host, Int(server.port))
+        if let address = try? SocketAddress(ipAddress: host, port: port) {
+            return bootstrap(timeout).connect(to: address)
+        }
+        // Each step has the whole time, so that an error names the one that was slow.
+        return NameLookup.hosts.lookUp(host, by: .now() + timeout, on: eventLoop).flatMap {
+            bootstrap(timeout).connect(host: host, port: port, at: $0, on: eventLoop)
+        }
+    }
+
+    private func bootstrap(_ timeout: TimeAmount) -> ClientBootstrap {
         let plain = ClientBootstrap(group: eventLoop).connectTimeout(timeout)
-        if let path = server.socketPath { return plain.connect(unixDomainSocketPath: path) }
         let bound = security.sourceAddress.map { plain.bind(to: $0) } ?? plain
-        let bootstrap = bound.channelInitializer { [silenceMax] channel in
+        return bound.channelInitializer { [silenceMax] channel in
             channel.eventLoop.makeCompletedFuture {
                 try SocketOptions.apply(to: channel, silenceMax: silenceMax)
             }
         }
-        // As in Go, an empty host as in `http://:2380` is this machine.
-        let host = server.host.isEmpty ? "127.0.0.1" : server.host
-        // Skips the resolver for an address, which saves two changes of threads.
-        if let address = try? SocketAddress(ipAddress: host, port: Int(server.port)) {
-            return bootstrap.connect(to: address)
-        }
-        return bootstrap.connect(host: host, port: Int(server.port))
     }
 
     /// Turns failures into errors that name the proxy.

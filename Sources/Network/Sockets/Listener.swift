@@ -1,6 +1,7 @@
 package import Addresses
 package import NIOCore
 internal import NIOPosix
+internal import NameLookup
 
 #if canImport(Glibc)
     internal import Glibc
@@ -135,44 +136,8 @@ package struct Listener: Sendable {
         let texts = url.isUnspecifiedHost ? ["::", "0.0.0.0"] : [url.host]
         let known = texts.compactMap { try? SocketAddress(ipAddress: $0, port: Int(url.port)) }
         guard known.isEmpty else { return loop.makeSucceededFuture(known) }
-        return NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try resolve(url) }
-    }
-
-    /// Asks the system's resolver. Blocks.
-    private static func resolve(_ url: EndpointURL) throws(ListenerError) -> [SocketAddress] {
-        var hints = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var list: UnsafeMutablePointer<addrinfo>?
-        let status = getaddrinfo(url.host, String(url.port), &hints, &list)
-        guard status == 0, let first = list else {
-            let isUnknown = status == EAI_NONAME || status == 0
-            throw ListenerError(isUnknown ? .noSuchHost : .lookup(status), url: url)
-        }
-        defer { freeaddrinfo(first) }
-        var addresses: [SocketAddress] = []
-        var next: UnsafeMutablePointer<addrinfo>? = first
-        while let info = next?.pointee {
-            if let address = SocketAddress(resolved: info) { addresses.append(address) }
-            next = info.ai_next
-        }
-        guard !addresses.isEmpty else { throw ListenerError(.noSuchHost, url: url) }
-        return addresses.filter { $0.protocol == .inet }
-            + addresses.filter { $0.protocol != .inet }
-    }
-}
-
-extension SocketAddress {
-    /// nil if the result of `getaddrinfo` is neither IPv4 nor IPv6.
-    fileprivate init?(resolved info: addrinfo) {
-        guard let address = info.ai_addr else { return nil }
-        switch info.ai_family {
-        case AF_INET:
-            let v4 = UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in.self)
-            self.init(v4)
-        case AF_INET6:
-            let v6 = UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in6.self)
-            self.init(v6)
-        default: return nil
-        }
+        return NameLookup.hosts.lookUp(url.host, by: .now() + .seconds(5), on: loop)
+            .map { $0.ipv4First.with(port: Int(url.port)) }
+            .flatMapErrorThrowing { throw ListenerError(.lookup("\($0)"), url: url) }
     }
 }

@@ -13,8 +13,8 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
         /// The host has no address.
         case noSuchHost
-        /// The resolver failed with this code of `getaddrinfo`.
-        case lookup(Int32)
+        /// The resolver failed with this text.
+        case lookup(String)
         /// `bind` or `listen` failed with this errno.
         case bind(errno: Int32)
         /// The URL is https, and there is no certificate.
@@ -45,8 +45,7 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
         let start = "listen \(url.isUnixSocket ? "unix" : "tcp") \(address)"
         return switch code {
         case .noSuchHost: "listen tcp: lookup \(url.host): no such host"
-        case .lookup(let status):
-            "listen tcp: lookup \(url.host): \(Self.smallFirst(gai_strerror(status)))"
+        case .lookup(let text): "listen tcp: \(text)"
         case .bind(let number): "\(start): bind: \(Self.text(of: number))"
         case .noTLS: "\(start): https without a certificate"
         case .notASocket: "\(start): a file that is no socket has this name"
@@ -76,12 +75,7 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
 
     /// The system's text with a small first letter, as Go writes it.
     static func text(of number: Int32) -> String {
-        smallFirst(strerror(number))
-    }
-
-    private static func smallFirst(_ text: UnsafePointer<CChar>?) -> String {
-        guard let text else { return "unknown error" }
-        let full = String(cString: text)
+        let full = String(cString: strerror(number))
         return full.prefix(1).lowercased() + full.dropFirst()
     }
 }

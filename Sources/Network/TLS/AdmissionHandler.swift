@@ -1,5 +1,6 @@
 internal import NIOCore
 internal import NIOTLS
+internal import NameLookup
 
 /// Follows the handshake of an accepted connection, and passes nothing on unless the caller's
 /// certificate meets the port's rules. Ports without such rules do not have this handler.
@@ -69,18 +70,21 @@ final class AdmissionHandler: ChannelDuplexHandler {
             return refuse(.other("its address is unknown"), context)
         }
         state = .deciding
-        caller.isNamed(in: peer, on: context.eventLoop).assumeIsolated().whenComplete { result in
+        caller.verdict(on: peer, context.eventLoop).assumeIsolated().whenSuccess { verdict in
             guard self.state == .deciding else { return }
-            if case .success(true) = result { return self.admit(context) }
-            self.refuse(.badCertificate(peer.description, [self.objection(to: caller)]), context)
+            guard verdict != .named else { return self.admit(context) }
+            let objection = self.objection(to: caller, verdict)
+            self.refuse(.badCertificate(peer.description, [objection]), context)
         }
     }
 
-    private func objection(to caller: CallerAddress) -> String {
+    private func objection(to caller: CallerAddress, _ verdict: CallerAddress.Verdict) -> String {
+        var doubt = ""
+        if case .undecided(let error) = verdict { doubt = ". DNS may be the cause (\(error))" }
         let alternative =
             credentials.files.port == .peer ? ", or set --peer-skip-client-san-verification" : ""
         return "is not for \(caller.text), the address that it calls from, which etcd 3 demands: "
-            + "have it issued for that address\(alternative)"
+            + "have it issued for that address\(alternative)\(doubt)"
     }
 
     private func admit(_ context: ChannelHandlerContext) {

@@ -3,6 +3,7 @@ import Cluster
 import Dispatch
 import Logging
 import NIOCore
+import NameLookup
 import RaftModel
 import ServerSettings
 import Sockets
@@ -34,9 +35,7 @@ struct ClusterProbe {
     ) throws(StartError) -> (
         own: WALMetadata, hosts: [Member], mode: EtcdMode.Record, etcd: EtcdRelease?
     ) {
-        let cluster = configuration.initialCluster
-        let others = cluster.members.filter { $0.name != configuration.name }
-        let (listing, members) = try firstMatch(cluster, of: others.flatMap(\.urls).sorted())
+        let (listing, members) = try match(configuration)
         guard let own = members.first(where: { $0.name == configuration.name }) else {
             preconditionFailure("checked: \(configuration.name) is in the initial cluster")
         }
@@ -50,10 +49,51 @@ struct ClusterProbe {
         return (identity, hosts, listing.mode ?? ofEtcd, etcd)
     }
 
+    /// Repeats a failed search while a name that it needed has no address.
+    private func match(
+        _ configuration: ServerConfiguration
+    ) throws(StartError) -> (MemberListing, [Member]) {
+        let others = configuration.initialCluster.members.filter { $0.name != configuration.name }
+        let (urls, wait) = (others.flatMap(\.urls).sorted(), NameWait())
+        while true {
+            var missing = wait.lookUp(urls.hosts).failures
+            do {
+                return try firstMatch(of: urls) { running throws(BootstrapError) in
+                    try Self.members(configuration, running: running, missing: &missing)
+                }
+            } catch {
+                guard wait.pauses(for: missing) else { throw error }
+            }
+        }
+    }
+
+    /// Looks up hosts only if the texts of the URLs differ.
+    private static func members(
+        _ configuration: ServerConfiguration, running: [Member], missing: inout [LookupError]
+    ) throws(BootstrapError) -> [Member] {
+        var cluster = configuration.initialCluster
+        if let same = try? MemberMatcher.members(cluster, running: running, resolve: { _ in nil }) {
+            return same
+        }
+        let (named, listed) = (Set(cluster.urls.hosts), Set(running.peerHosts))
+        let found = NameWait().lookUp(Array(named.union(listed)))
+        // A name that both lists have matches without an address.
+        missing = found.failures.filter { named.contains($0.name) != listed.contains($0.name) }
+        if case .dns = configuration.bootstrap {
+            // The SRV record of a former member may have outlived its host.
+            let gone = Set(missing.map(\.name))
+            cluster = InitialCluster(
+                cluster.members.filter {
+                    $0.name == configuration.name || gone.isDisjoint(with: $0.urls.hosts)
+                })
+        }
+        return try MemberMatcher.members(cluster, running: running) { found.addresses[$0] }
+    }
+
     /// Asks all of `urls` at once and returns the first listing that matches the flags. So members
     /// that are down do not delay the start, and one that is behind may have an old listing.
     private func firstMatch(
-        _ cluster: InitialCluster, of urls: [EndpointURL]
+        of urls: [EndpointURL], match: (_ running: [Member]) throws(BootstrapError) -> [Member]
     ) throws(StartError) -> (MemberListing, [Member]) {
         let answers = Answers<MemberListing>()
         for (place, url) in urls.enumerated() {
@@ -68,9 +108,7 @@ struct ClusterProbe {
                 continue
             }
             do throws(BootstrapError) {
-                let members = try MemberMatcher.members(
-                    cluster, running: listing.members, resolve: HostResolver.system)
-                return (listing, members)
+                return (listing, try match(listing.members))
             } catch  where place < fault?.place ?? .max {
                 fault = (place, error)
             } catch {}
@@ -178,6 +216,7 @@ struct ClusterProbe {
     /// beside one with which kvd shares no log, because etcd could not go on with the dir
     /// afterwards. Waits for such members to end.
     func runningEtcd3(among members: [Member]) throws(StartError) -> EtcdRelease? {
+        NameWait().lookUp(members.peerHosts)
         let deadline = ContinuousClock.now + StartupReservation.patience
         var hasSaid = false
         while true {
@@ -216,6 +255,7 @@ struct ClusterProbe {
     /// promises. Members that do not answer may not have started yet, and are ignored.
     func checkNotBootstrapped(_ own: MemberID, _ members: [Member]) throws(StartError) {
         let others = members.filter { $0.id != own }
+        NameWait().lookUp(others.peerHosts)
         let asked = others.compactMap(Peer.init).map { peer in
             client.fetchMembers(from: peer.urls, timeout: .seconds(1)).map { answer in
                 answer.members.contains { $0.id == own && !$0.clientURLs.isEmpty }

@@ -47,13 +47,14 @@ package enum Daemon {
         StopSignals.block()
         InheritedState.resetChildSignal()
         Heap.tune(processorCount: Processors.usableCount)
-        // A lookup of a name can block one of the pool's threads for seconds.
+        // A file or a hash can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
         let arguments = commandLine()
         var machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
         }
         machine.image = ImageLayout.enter(environment: environment())
+        machine.resolve = { NameWait().lookUp([$0]).addresses[$0] }
         let result = Configuration.read(
             arguments: arguments, environment: environment(), machine: machine)
         switch result {
@@ -63,6 +64,7 @@ package enum Daemon {
                 Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
             }
             InheritedState.probePriorities()
+            machine.resolve = NameWait(isPatient: !configuration.isCheckOnly).address
             run(configuration, machine)
         }
     }

@@ -4,6 +4,7 @@ import Discovery
 import Logging
 import NIOCore
 import NIOPosix
+import NameLookup
 import ServerSettings
 import Sockets
 import Storage
@@ -34,7 +35,7 @@ enum FirstMembers {
         case .discovery: return try discover(configuration, directory)
         case .dns(let domain):
             var found = configuration
-            found.discovered = try lookUp(domain, configuration, isProxy: false)
+            found.discovered = try lookUp(domain, configuration, as: configuration.name)
             return .member(found)
         }
     }
@@ -49,12 +50,15 @@ enum FirstMembers {
     }
 
     /// Returns the peer URLs of a proxy's cluster. A proxy does not register with discovery.
+    ///
+    /// - Parameter isPatient: whether to wait for SRV records that are missing.
     static func peers(
-        _ configuration: ServerConfiguration
+        _ configuration: ServerConfiguration, isPatient: Bool = true
     ) throws(StartError) -> [EndpointURL] {
         switch configuration.bootstrap {
         case .cluster(let cluster): return cluster.urls
-        case .dns(let domain): return try lookUp(domain, configuration, isProxy: true).urls
+        case .dns(let domain):
+            return try lookUp(domain, configuration, as: nil, isPatient: isPatient).urls
         case .discovery:
             guard let url = configuration.discoveryURL else {
                 preconditionFailure("the flag has been checked")
@@ -75,17 +79,25 @@ enum FirstMembers {
 
     // MARK: - DNS
 
+    /// - Parameter name: nil for a proxy.
     private static func lookUp(
-        _ domain: String, _ configuration: ServerConfiguration, isProxy: Bool
+        _ domain: String, _ configuration: ServerConfiguration, as name: String?,
+        isPatient: Bool = true
     ) throws(StartError) -> InitialCluster {
-        try withEventLoop { loop throws(StartError) in
-            let server = try dnsServer(configuration)
+        let (server, own) = (try dnsServer(configuration), configuration.advertisedPeerURLs)
+        let wait = try nameWait(configuration, isPatient: isPatient)
+        while true {
+            let records = SRVDiscovery(
+                domain: domain, suffix: configuration.dnsServiceSuffix, server: server)
+            let hosts = wait.lookUp(records.hosts + (name == nil ? [] : own.hosts))
             do throws(SRVError) {
-                return try SRVDiscovery.run(
-                    domain: domain, suffix: configuration.dnsServiceSuffix,
-                    name: isProxy ? nil : configuration.name,
-                    advertised: configuration.advertisedPeerURLs, server: server, eventLoop: loop)
+                let found = try records.cluster(name: name, advertised: own) { hosts.addresses[$0] }
+                write(found.notes)
+                return found.cluster
             } catch {
+                if wait.pauses(for: hosts.failures) { continue }
+                if error.code == .noAnswer, wait.pauses(for: [error]) { continue }
+                write(error.notes)
                 throw StartError(notes: [
                     ConfigurationNote(
                         .critical, "etcdmain", "error setting up initial cluster: \(error)"),
@@ -95,11 +107,16 @@ enum FirstMembers {
         }
     }
 
+    private static func write(_ notes: [DiscoveryNote]) {
+        Daemon.write(
+            notes.map { ConfigurationNote($0.level.noteLevel, Discovery.logLabel, $0.text) })
+    }
+
     private static func dnsServer(
         _ configuration: ServerConfiguration
     ) throws(StartError) -> ResolverSettings? {
         guard let text = configuration.dnsServer else { return nil }
-        guard let server = ResolverSettings(server: text, resolve: HostResolver.system) else {
+        guard let server = ResolverSettings(server: text, resolve: NameWait().address) else {
             throw StartError(
                 "etcdmain",
                 "--dns-server \(text) names no DNS server. Write it like 10.0.0.53 or 10.0.0.53:53")
@@ -108,15 +125,11 @@ enum FirstMembers {
     }
 
     /// Looks up hosts for the checks of a first start, with the DNS server of `--discovery-srv`.
-    static func resolver(
-        _ configuration: ServerConfiguration
-    ) throws(StartError) -> HostResolver.Resolve {
-        guard let server = try dnsServer(configuration) else { return HostResolver.system }
-        return { host in
-            let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-            defer { try? group.syncShutdownGracefully() }
-            return SRVDiscovery.resolve(server, eventLoop: group.next())(host)
-        }
+    static func nameWait(
+        _ configuration: ServerConfiguration, isPatient: Bool = true
+    ) throws(StartError) -> NameWait {
+        let table = try dnsServer(configuration).map(HostTable.init(asking:))
+        return NameWait(table ?? NameLookup.hosts, isPatient: isPatient)
     }
 
     // MARK: - Discovery
@@ -166,7 +179,8 @@ enum FirstMembers {
             ("initial-advertise-peer-urls", configuration.advertisedPeerURLs),
             ("listen-peer-urls", configuration.listenPeerURLs),
         ])
-        for note in own.warnings(about: url, resolve: HostResolver.system) {
+        let found = NameWait().lookUp((own.urls.map(\.url) + [url.endpoint]).hosts)
+        for note in own.warnings(about: url, resolve: { found.addresses[$0] }) {
             Logger(label: Discovery.logLabel).warning("\(note.text)")
         }
     }

@@ -70,6 +70,7 @@ struct ForcedStart {
             return nil
         }
         let voters = preview.membership.members.filter { $0.id != preview.identity.memberID }
+        NameWait().lookUp(voters.peerHosts)
         let inquiries = voters.compactMap(Peer.init).map { peer in
             (
                 listing: client.fetchMembers(from: peer.urls, timeout: .seconds(3)),

@@ -66,7 +66,10 @@ final class LiveMetrics: MemberReporter {
     func problems() -> [Problem] {
         let named = others.map { id, statistics in
             let name = engine.membership[id]?.name ?? ""
-            return (id: id, name: name.isEmpty ? "\(id)" : name, statistics: statistics)
+            let hosts = engine.membership[id].map { [$0].peerHosts } ?? []
+            return (
+                id: id, name: name.isEmpty ? "\(id)" : name, hosts: hosts, statistics: statistics
+            )
         }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
             + live.peers(named, historyConflicts()) + (archive?.problems ?? [])

@@ -1,7 +1,10 @@
 import Cluster
+import Logging
 import Monitoring
 import MemberEngine
 import Metrics
+import NIOCore
+import NameLookup
 import Platform
 import RaftModel
 import Storage
@@ -26,6 +29,8 @@ struct LiveProblems {
     private static let marksMax = 6
     /// The syncs of about the last minute.
     private(set) var recentSyncs: DurationHistogram?
+    /// The members for which DNS gives no address.
+    private var unresolved: Set<MemberID> = []
 
     /// Whether the member was started with `--force-new-cluster`.
     var hasForceFlag = false
@@ -112,8 +117,8 @@ struct LiveProblems {
 
     // MARK: - Peers
 
-    func peers(
-        _ others: [(id: MemberID, name: String, statistics: PeerStatistics)],
+    mutating func peers(
+        _ others: [(id: MemberID, name: String, hosts: [String], statistics: PeerStatistics)],
         _ conflicts: [HistoryConflict]
     ) -> [Problem] {
         var found: [Problem] = []
@@ -124,7 +129,7 @@ struct LiveProblems {
                     help: "remove the flag and restart it: until then a new cluster cannot be "
                         + "forced from it, and an older kvd would drop the others"))
         }
-        for (id, name, statistics) in others {
+        for (id, name, hosts, statistics) in others {
             if let conflict = conflicts.first(where: { $0.peer == id }) {
                 let text = conflict.text(of: "this member", peer: name)
                 found.append(Problem("history \(id)", text, help: conflict.help))
@@ -134,6 +139,7 @@ struct LiveProblems {
                         "unreachable \(id)", "there is no connection to member \(name)",
                         help: "see that it runs and that its peer URLs can be reached from here"))
             }
+            if let problem = lookupProblem(of: hosts, id, name) { found.append(problem) }
             let difference = statistics.health.clockDifference ?? .zero
             let seconds = abs(difference / .seconds(1))
             if seconds > 1 {
@@ -146,5 +152,20 @@ struct LiveProblems {
             }
         }
         return found
+    }
+
+    /// Also logs its beginning, as no dial fails while the last address serves.
+    private mutating func lookupProblem(of hosts: [String], _ id: MemberID, _ name: String)
+        -> Problem?
+    {
+        guard let trouble = hosts.compactMap(NameLookup.hosts.trouble).first else {
+            unresolved.remove(id)
+            return nil
+        }
+        let last = try? NameLookup.hosts.lastOutcome(of: trouble.name)?.get().first?.ipAddress
+        let use = last.map { ". Its last address, \($0), is used" } ?? ""
+        let text = "DNS gives no address for member \(name): \(trouble)\(use)"
+        if unresolved.insert(id).inserted { Logger(label: "rafthttp").warning("\(text)") }
+        return Problem("dns \(id)", text, help: trouble.advice)
     }
 }

@@ -134,7 +134,7 @@ struct MemberStartup {
     }
 
     private func checkFlags() throws(StartError) {
-        let resolve = try FirstMembers.resolver(configuration)
+        let resolve = try FirstMembers.nameWait(configuration).address
         let faults = configuration.bootstrapCheck.faults(resolve: resolve)
         guard faults.isEmpty else {
             throw StartError(notes: configuration.notes(for: faults))

@@ -62,7 +62,9 @@ struct ProxyPlace: Sendable {
             // The default is this machine, which counts only if nothing else is known.
             return configuration.namesMembers ? try FirstMembers.peers(configuration) : []
         case .dns:
-            do throws(StartError) { return try FirstMembers.peers(configuration) } catch {
+            do throws(StartError) {
+                return try FirstMembers.peers(configuration, isPatient: false)
+            } catch {
                 for note in error.notes { log.warning("\(note.text)") }
                 log.warning("proxy: going by \(directory.clusterPath) without --discovery-srv")
                 return []

@@ -23,7 +23,7 @@ struct StartupReservation {
     let directory: DataDirectoryReservation<PosixStorage>?
     let ports: ReservedPorts
 
-    /// Blocks, for a few seconds at most.
+    /// Blocks while another process has the data dir, or a host has no address yet.
     static func take(
         _ configuration: ServerConfiguration, isProxy: Bool
     ) throws(StartError) -> StartupReservation {
@@ -48,6 +48,8 @@ struct StartupReservation {
                 loop.execute { WorkerThread.nameThis("kvd-client-\(number)") }
             }
         }
+        let peerURLs = isProxy ? [] : configuration.listenPeerURLs
+        NameWait().require((peerURLs + configuration.listenClientURLs).hosts)
         // Another process may release its files before its ports.
         let ports = try ReservedPorts(
             configuration, isProxy: isProxy, group.next(), clients: clientGroup,

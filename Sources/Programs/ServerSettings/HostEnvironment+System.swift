@@ -3,10 +3,10 @@
 #elseif canImport(Musl)
     internal import Musl
 #endif
-internal import Addresses
 
 extension HostEnvironment {
-    /// Returns this machine's environment. The caller decides whether a data dir holds a member.
+    /// Returns this machine's environment. The caller decides whether a data dir holds a member,
+    /// and sets `resolve`.
     package static func system(
         holdsMember: @escaping @Sendable (_ dataDirectory: String, _ walDirectory: String?) -> Bool
     ) -> HostEnvironment {
@@ -15,7 +15,7 @@ extension HostEnvironment {
             defaultInterface: {
                 contents(of: "/proc/net/route").flatMap(defaultInterface(routes:))
             },
-            address: addressOfInterface, holdsMember: holdsMember, resolve: HostResolver.system)
+            address: addressOfInterface, holdsMember: holdsMember)
         machine.readFile = bytes
         return machine
     }

@@ -34,8 +34,7 @@ package struct BootstrapCheck: Sendable {
     package func faults(resolve: HostResolver.Resolve) -> [BootstrapError] {
         var faults: [BootstrapError] = []
         if let own = cluster[localName] {
-            let isSame = HostResolver.areEqual(own, advertisedPeerURLs, resolve: resolve)
-            if !isJoining, !isSame {
+            if !isJoining, !HostResolver.areEqual(own, advertisedPeerURLs, resolve: resolve) {
                 let fault = BootstrapError.advertisedDiffers(
                     name: localName, cluster: own, advertised: advertisedPeerURLs)
                 faults.append(fault)

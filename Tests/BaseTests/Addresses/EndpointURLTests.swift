@@ -140,10 +140,4 @@ import Testing
         #expect(try !equal("http://unknown:1", "http://127.0.0.1:1"))
         #expect(try !equal("http://a:1", "http://a:1,http://b:1"))
     }
-
-    @Test func resolvesLocalhost() {
-        #expect(HostResolver.system("127.0.0.1") == "127.0.0.1")
-        #expect(HostResolver.system("localhost") == "127.0.0.1")
-        #expect(HostResolver.system("") == nil)
-    }
 }

@@ -5,24 +5,13 @@ import TestSupport
 ///
 /// It affects the members that are started with its `environment`.
 package final class StallingDisk {
-    private static let libraryName = "stalls.so"
-    private let folder: TemporaryDirectory
+    private let shim: Shim
 
     /// Compiles the shim. Syncs run freely at first.
-    package init() throws {
-        folder = try TemporaryDirectory()
-        let source = ProcessSupport.packageFolder.appendingPathComponent("Tests/Shims/stalls.c")
-        try Invocation([
-            "clang", "-shared", "-fPIC", source.path, "-o", folder.path(Self.libraryName), "-ldl",
-        ]).output()
-    }
+    package init() throws { shim = try Shim("stalls") }
 
     package var environment: [String: String] {
-        // A second copy of the shim, from `Scripts/under stalls`, would double each delay.
-        let others = (ProcessInfo.processInfo.environment["LD_PRELOAD"] ?? "").split(separator: ":")
-            .map(String.init).filter { !$0.hasSuffix("/" + Self.libraryName) }
-        let libraries = others + [folder.path(Self.libraryName)]
-        return ["LD_PRELOAD": libraries.joined(separator: ":"), "SHIM_SYNC_FILE": controlPath]
+        ["LD_PRELOAD": shim.preload, "SHIM_SYNC_FILE": controlPath]
     }
 
     /// Makes syncs wait until `resume`.
@@ -33,7 +22,7 @@ package final class StallingDisk {
 
     package func resume() { unlink(controlPath) }
 
-    private var controlPath: String { folder.path("syncs") }
+    private var controlPath: String { shim.folder.path("syncs") }
 
     private func control(_ text: String) throws {
         try text.write(toFile: controlPath, atomically: true, encoding: .utf8)

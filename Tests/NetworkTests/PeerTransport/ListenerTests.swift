@@ -140,7 +140,7 @@ private final class ActiveCounter: ChannelInboundHandler {
             try await error(of: "https://127.0.0.1:0")?.description
                 == "listen tcp 127.0.0.1:0: https without a certificate")
         for code: ListenerError.Code in [
-            .noSuchHost, .lookup(-3), .noTLS, .bind(errno: 13), .bind(errno: 98),
+            .noSuchHost, .lookup("failed"), .noTLS, .bind(errno: 13), .bind(errno: 98),
             .bind(errno: 99), .other("x"),
         ] {
             let url = try EndpointURL("http://h:1")

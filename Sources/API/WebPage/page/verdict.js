@@ -17,6 +17,7 @@ const titles = new Map(Object.entries({
   clock: 'a clock is wrong',
   connections: 'few client connections are left',
   damage: 'files are damaged',
+  dns: 'DNS gives no address for a member',
   history: 'a member of another history is kept out',
   'little-memory': 'little memory is left',
   'little-space': 'little disk space is left',

@@ -45,6 +45,9 @@ struct ClusterError: Error, Equatable, CustomStringConvertible {
             let name = host.prefix { $0 != ":" }
             self.init("dial tcp: lookup \(name) on \(ServiceRecords.firstServer):53: no such host")
             isConnectionError = true
+        case .lookupFailed:
+            self.init("dial tcp: \(error)")
+            isConnectionError = true
         case .handshake: self.init(Self.handshake(error, host))
         case .timedOut: self.init("client: endpoint \(endpoint.text) exceeded header timeout")
         case .lost where error.tlsProblem != nil:

@@ -1,5 +1,5 @@
 import NIOCore
-import Sockets
+import NameLookup
 
 /// `--discovery-srv`: a cluster's client URLs from the DNS, those with TLS first.
 enum ServiceRecords {
@@ -8,10 +8,13 @@ enum ServiceRecords {
         of domain: String, suffix: String = "", settings: ResolverSettings = .system()
     ) throws(ClusterError) -> [String] {
         var (urls, reasons) = ([String](), [String]())
-        for (service, scheme) in [("etcd-client-ssl", "https"), ("etcd-client", "http")] {
-            let name = "_\(service)\(suffix.isEmpty ? "" : "-")\(suffix)._tcp.\(domain)"
+        let names = ["etcd-client-ssl", "etcd-client"].map {
+            "_\($0)\(suffix.isEmpty ? "" : "-")\(suffix)._tcp.\(domain)"
+        }
+        let answers = DNSResolver(settings).targets(ofEach: names)
+        for (scheme, (name, answer)) in zip(["https", "http"], zip(names, answers)) {
             do throws(DNSError) {
-                let targets = try DNSResolver(settings).targets(of: name)
+                let targets = try answer.get()
                 if targets.isEmpty { reasons.append("lookup \(name): no such host") }
                 // Go prints a host with its trailing dot.
                 urls += targets.sorted { ($0.priority, $1.weight) < ($1.priority, $0.weight) }

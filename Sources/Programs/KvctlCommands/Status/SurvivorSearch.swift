@@ -67,16 +67,10 @@ struct SurvivorSearch {
         -> [String: PortProbe.Finding]
     {
         let probes = members.flatMap { $0.clientURLs + $0.peerURLs }.compactMap { text in
-            (try? EndpointURL(text)).map { (text, $0, PortProbe($0, timeout: timeout)) }
+            (try? EndpointURL(text)).map { (text, PortProbe($0, timeout: timeout)) }
         }
         var findings: [String: PortProbe.Finding] = [:]
-        for (text, url, probe) in probes {
-            findings[text] = try? await probe.result.get()
-            // A name server that does not respond also ends in a timeout.
-            if findings[text] == .silent, HostResolver.system(url.host) == nil {
-                findings[text] = .untried("no address found for \(url.host)")
-            }
-        }
+        for (text, probe) in probes { findings[text] = try? await probe.result.get() }
         return findings
     }
 }

@@ -1,4 +1,3 @@
-import Addresses
 import Glibc
 import NIOCore
 
@@ -16,11 +15,15 @@ package struct DNSError: Error, Equatable, CustomStringConvertible {
     /// The call on the UDP socket that failed, and why.
     var socketFailure: String?
 
-    package var description: String {
+    package var description: String { text(reason) }
+
+    var lookupCode: LookupError.Code { code == .noSuchHost ? .noSuchHost : .failed(reason) }
+
+    private var reason: String {
         switch code {
-        case .noSuchHost: text("no such host")
-        case .silent: text("i/o timeout")
-        case .misbehaving(let what): text("server misbehaving (\(what))")
+        case .noSuchHost: "no such host"
+        case .silent: "i/o timeout"
+        case .misbehaving(let what): "server misbehaving (\(what))"
         }
     }
 

@@ -1,4 +1,3 @@
-package import Addresses
 package import NIOCore
 
 #if canImport(Glibc)
@@ -19,7 +18,7 @@ package struct ResolverSettings: Equatable, Sendable {
     /// A name with at least this many dots is tried unchanged first.
     var dotsMin = 1
 
-    static let port = 53
+    package static let port = 53
     /// The C library's limit.
     static let serversMax = 3
 
@@ -72,7 +71,7 @@ package struct ResolverSettings: Equatable, Sendable {
 
     /// Returns this machine's settings.
     package static func system(_ path: String = "/etc/resolv.conf") -> ResolverSettings {
-        ResolverSettings(resolvConf: readText(path) ?? "", hostName: hostName)
+        ResolverSettings(resolvConf: SystemResolver.readText(path), hostName: hostName)
     }
 
     private static var hostName: String {
@@ -96,30 +95,5 @@ package struct ResolverSettings: Equatable, Sendable {
         let found = searchDomains.compactMap { DNSName("\(name).\($0)") }
         let dotsCount = name.utf8.count { $0 == UInt8(ascii: ".") }
         return dotsCount >= dotsMin ? whole + found : found + whole
-    }
-
-    private static func readText(_ path: String) -> String? {
-        guard let file = fopen(path, "r") else { return nil }
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: 64 << 10)
-        let count = fread(&bytes, 1, bytes.count, file)
-        return String(decoding: bytes[..<count], as: UTF8.self)
-    }
-
-    /// Parses `--dns-server`: `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`. Returns nil if it is
-    /// malformed or the host has no address.
-    package init?(server text: String, resolve: HostResolver.Resolve) {
-        var host = text
-        var port = Self.port
-        if let url = try? EndpointURL("http://\(text)") {
-            host = url.host
-            if !url.portText.isEmpty { port = Int(url.port) }
-        } else if text.hasPrefix("["), text.hasSuffix("]") {
-            host = String(text.dropFirst().dropLast())
-        }
-        guard port > 0, let address = resolve(host),
-            let server = try? SocketAddress(ipAddress: address, port: port)
-        else { return nil }
-        self.init(servers: [server])
     }
 }

@@ -18,6 +18,7 @@ package struct DNSMessage: Equatable, Sendable {
     package enum Kind: UInt16, Sendable {
         case a = 1
         case cname = 5
+        case ptr = 12
         case aaaa = 28
         case srv = 33
     }
@@ -30,6 +31,8 @@ package struct DNSMessage: Equatable, Sendable {
             /// 4 or 16 bytes.
             case address([UInt8])
             case alias(DNSName)
+            /// A name of an address.
+            case pointer(DNSName)
             case service(priority: UInt16, weight: UInt16, port: UInt16, target: DNSName)
             case other
         }
@@ -87,9 +90,9 @@ package struct DNSMessage: Equatable, Sendable {
                 return nil
             }
             content = .address(bytes)
-        case .cname:
+        case .cname, .ptr:
             guard let target = reader.name(), reader.position == end else { return nil }
-            content = .alias(target)
+            content = kind == .cname ? .alias(target) : .pointer(target)
         case .srv:
             guard let priority = reader.u16(), let weight = reader.u16(), let port = reader.u16(),
                 let target = reader.name(), reader.position == end
@@ -130,6 +133,7 @@ package struct DNSQuestion: Equatable, Sendable {
             bytes.count == 4
                 ? type == DNSMessage.Kind.a.rawValue : type == DNSMessage.Kind.aaaa.rawValue
         case .service: type == DNSMessage.Kind.srv.rawValue
+        case .pointer: type == DNSMessage.Kind.ptr.rawValue
         case .alias, .other: false
         }
     }

@@ -1,8 +1,8 @@
 import NIOCore
 import Testing
 
-@testable import Addresses
-@testable import Sockets
+@testable import Discovery
+@testable import NameLookup
 
 @Suite struct DNSMessageTests {
     // The tests would fail if this name were invalid.
@@ -211,6 +211,10 @@ struct DNSBytes {
 
     mutating func addAlias(of name: String, to target: String) {
         add(name: Self.name(name), .cname, Self.name(target))
+    }
+
+    mutating func addPointer(of name: String, to target: String) {
+        add(name: Self.name(name), .ptr, Self.name(target))
     }
 
     mutating func addAddress(of name: String, _ address: [UInt8]) {

@@ -1,4 +1,4 @@
-import Addresses
+import Dispatch
 package import NIOCore
 import NIOPosix
 
@@ -30,20 +30,42 @@ package struct DNSResolver: Sendable {
         }
     }
 
-    /// Returns a host's first address, IPv4 before IPv6 as in etcd. An IP address is returned as
-    /// is.
-    package func firstAddress(of host: String) -> String? {
-        if let address = try? SocketAddress(ipAddress: host, port: 0) { return address.ipAddress }
+    /// As `targets(of:)`, for a few services at once.
+    package func targets(ofEach names: [String]) -> [Result<[ServiceTarget], DNSError>] {
+        let lookups = names.map { name in
+            DispatchQueue(label: "kvd.lookup").asyncWithFuture(eventLoop: eventLoop) {
+                Result { () throws(DNSError) in try targets(of: name) }
+            }
+        }
+        return lookups.compactMap { try? $0.wait() }
+    }
+
+    /// Returns a host's first address, IPv4 before IPv6 as in etcd.
+    func firstAddress(of host: String) -> SocketAddress? {
         for kind in [DNSMessage.Kind.a, .aaaa] {
-            guard let records = try? search(kind, host) else { continue }
-            for case .address(let bytes) in records {
-                let packed = ByteBuffer(bytes: bytes)
-                if let address = try? SocketAddress(packedIPAddress: packed, port: 0) {
-                    return address.ipAddress
-                }
+            for case .address(let bytes) in (try? search(kind, host)) ?? [] {
+                return try? SocketAddress(packedIPAddress: ByteBuffer(bytes: bytes), port: 0)
             }
         }
         return nil
+    }
+
+    /// Returns all reverse names of an IP address. Source: RFC 1035 §3.5, RFC 3596 §2.5.
+    func names(of address: SocketAddress) throws(DNSError) -> [String] {
+        let labels: [String]
+        // The ranges are `sin_addr` and `sin6_addr`, which only a private module of NIO declares.
+        switch address {
+        case .v4(let ip):
+            let bytes = withUnsafeBytes(of: ip.address) { Array($0[4..<8].reversed()) }
+            labels = bytes.map { String($0) } + ["in-addr"]
+        case .v6(let ip):
+            let bytes = withUnsafeBytes(of: ip.address) { Array($0[8..<24].reversed()) }
+            labels = bytes.flatMap { [$0 & 15, $0 >> 4] }.map { String($0, radix: 16) } + ["ip6"]
+        case .unixDomainSocket: return []
+        }
+        return try search(.ptr, labels.joined(separator: ".") + ".arpa.").compactMap {
+            if case .pointer(let name) = $0 { "\(name)" } else { nil }
+        }
     }
 
     /// Returns the records of the first name in the search list that has any, or none if `name` is

@@ -1,4 +1,3 @@
-import Addresses
 import NIOCore
 
 /// A DNS question and the check of its answer.
