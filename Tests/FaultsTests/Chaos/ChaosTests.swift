@@ -14,6 +14,14 @@ import V3Model
         #expect(run.report.rounds == 1 && run.report.operations > 100, "the load was real")
     }
 
+    @Test func membersFollowNewAddressesAndOutlastTheirNameServer() throws {
+        var options = ChaosRun.Options(seed: 1)
+        (options.firstFaults, options.rounds) = ([.newAddresses, .silentNames], 2)
+        let run = ChaosRun(options) { print($0) }
+        try run.run()
+        #expect(Set(run.report.gaps.keys) == Set(options.firstFaults.map(\.kind)))
+    }
+
     @Test func damagesAreRecoveredOrRefused() throws {
         let report = try DamageTrials.run(count: 24, seed: 20_261_128) { print($0) }
         #expect(report.recovered > 0 && report.refused > 0)

@@ -47,8 +47,10 @@ package struct MemberSetup: Sendable {
     }
 
     /// Makes the other members reach it through `proxy`.
-    package mutating func advertise(_ proxy: PeerProxy, as number: Int) throws {
-        peerURL = "http://127.0.0.1:\(try proxy.listen(for: number, at: peerPort))"
+    package mutating func advertise(_ proxy: PeerProxy, as number: Int, host: String = "127.0.0.1")
+        throws
+    {
+        peerURL = "http://\(host):\(try proxy.listen(for: number, at: peerPort))"
     }
 
     package func arguments(_ origin: Origin = .alone) -> [String] {

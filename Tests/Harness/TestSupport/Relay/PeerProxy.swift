@@ -68,6 +68,19 @@ package final class PeerProxy: Sendable {
         return Socket.port(of: socket)
     }
 
+    /// Makes a member's port listen on another loopback address, and no longer on its last one.
+    package func move(_ member: Int, to host: String) throws(SocketError) {
+        for listener in shared.withLock({ $0.listeners }) where listener.member == member {
+            let port = Socket.port(of: listener.socket)
+            let socket = try Socket.listening(at: Socket.loopback(port, host: host))
+            // The proxy's thread keeps the descriptor's number.
+            dup2(socket, listener.socket)
+            _ = fcntl(listener.socket, F_SETFD, FD_CLOEXEC)
+            Foundation.close(socket)
+        }
+        wake()
+    }
+
     /// - Parameter id: as in `/v2/members`.
     package func know(_ id: String, as member: Int) {
         table.change { $0.numbers[id] = member }

@@ -11,11 +11,11 @@ package enum Socket {
         case failed(Int32)
     }
 
-    package static func loopback(_ port: Int) -> [UInt8] {
+    package static func loopback(_ port: Int, host: String = "127.0.0.1") -> [UInt8] {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = in_port_t(port).bigEndian
-        address.sin_addr.s_addr = inet_addr("127.0.0.1")
+        address.sin_addr.s_addr = inet_addr(host)
         return withUnsafeBytes(of: address) { Array($0) }
     }
 

@@ -3,6 +3,7 @@
 ///     ChaosRun ── seed ──▶ one cluster after the other, one fault (or two) a round
 ///        │
 ///        ├─ ChaosCluster   the members: processes, data dirs, ports; started, killed, stopped
+///        │     ├─ NameServer   their names: slow, silent, or with new addresses
 ///        │     └─ PeerProxy    between the members: cuts, delays and throttles each link
 ///        ├─ ClientLoad     clients that read, write and compare, one thread each
 ///        │     ├─ HistoryBook    their operations and results, by key

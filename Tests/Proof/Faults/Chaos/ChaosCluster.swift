@@ -2,16 +2,18 @@ import Foundation
 import ProcessSupport
 import TestSupport
 
-/// A cluster of real processes that reach each other through a proxy.
+/// A cluster of real processes that reach each other by name, through a proxy.
 package final class ChaosCluster {
     let folder: TemporaryDirectory
     package private(set) var members: [ChaosMember] = []
     let proxy: PeerProxy
+    let names: NameServer
     /// The volume of the first member's data dir, if it can be filled.
     let smallDisk: SmallDisk?
     private let flags: [String]
     private var membersCount = 0
     private var asksCount = 0
+    private var movesCount = 0
 
     /// Does not start any member.
     ///
@@ -25,7 +27,7 @@ package final class ChaosCluster {
         ]
     ) throws {
         folder = try TemporaryDirectory()
-        proxy = try PeerProxy()
+        (proxy, names) = (try PeerProxy(), try NameServer())
         self.flags = flags
         smallDisk = hasSmallDisk ? SmallDisk.mount(in: folder) : nil
         members = try (0..<size).map { _ in try makeMember() }
@@ -50,13 +52,23 @@ package final class ChaosCluster {
         membersCount += 1
         var setup = try MemberSetup("m\(membersCount)", in: folder)
         if membersCount == 1, let smallDisk { setup.dataDirectory = "\(smallDisk.path)/m1.etcd" }
-        try setup.advertise(proxy, as: membersCount)
-        return ChaosMember(number: membersCount, setup)
+        let host = "\(setup.name).test"
+        try names.set(host)
+        try setup.advertise(proxy, as: membersCount, host: host)
+        return ChaosMember(number: membersCount, setup, host: host, environment: names.environment)
     }
 
     /// Starts a member for the first time, or again on its data dir.
     func start(_ member: ChaosMember) throws {
         try member.start(.new(members.map(\.setup)), flags: flags)
+    }
+
+    /// Gives a member's name a new address. Its old one refuses connections.
+    func move(_ member: ChaosMember) throws {
+        movesCount += 1
+        let address = "127.0.1.\(movesCount % 250 + 1)"
+        try proxy.move(member.number, to: address)
+        try names.set(member.host, to: address)
     }
 
     // MARK: Asking
@@ -81,15 +93,17 @@ package final class ChaosCluster {
 
     /// Waits until every member accepts a write, and the proxy knows all ids.
     func waitUntilAllServe() throws {
-        for member in members {
-            try wait("\(member.name) takes writes") {
-                guard let client = try? member.client(timeoutMilliseconds: 5000),
-                    let answer = try? client.request("PUT", "/v2/keys/_ready", form: "value=1")
-                else { return false }
-                return answer.status == 200 || answer.status == 201
-            }
-        }
+        for member in members { try waitUntilServes(member) }
         try wait("the members' ids") { try learnIDs() }
+    }
+
+    func waitUntilServes(_ member: ChaosMember) throws {
+        try wait("\(member.name) takes writes") {
+            guard let client = try? member.client(timeoutMilliseconds: 5000),
+                let answer = try? client.request("PUT", "/v2/keys/_ready", form: "value=1")
+            else { return false }
+            return answer.status == 200 || answer.status == 201
+        }
     }
 
     private func learnIDs() throws -> Bool {

@@ -45,6 +45,14 @@ package enum ChaosFault: Equatable, Sendable {
     /// A member is lost and replaced.
     case replace(Victim)
     case fullDisk
+    /// All members restart while each lookup takes these milliseconds.
+    case slowNames(Int)
+    /// All connections end while the name server is silent.
+    case silentNames
+    /// The victim is gone and the lookup of its name hangs, while the others restart.
+    case hangingName(Victim)
+    /// All members get new addresses.
+    case newAddresses
 
     /// The name of its row in the report.
     package var kind: String {
@@ -70,12 +78,16 @@ package enum ChaosFault: Equatable, Sendable {
         case .grow: "member added, another removed"
         case .replace: "member lost and replaced"
         case .fullDisk: "full disk"
+        case .slowNames: "slow DNS, all restarted"
+        case .silentNames: "silent DNS, connections lost"
+        case .hangingName: "one name hangs, others restarted"
+        case .newAddresses: "new addresses"
         }
     }
 
     static func draw(_ random: inout SplitMix64, hasSmallDisk: Bool) -> ChaosFault {
         let victim = random.coin() ? Victim.leader : .any(random.below(64))
-        switch random.below(26) {
+        switch random.below(30) {
         case 0...2: return .kill(victim)
         case 3: return .killMajority
         case 4: return .killAll
@@ -94,6 +106,10 @@ package enum ChaosFault: Equatable, Sendable {
         case 20: return .rollingRestart
         case 21...22: return .grow(victim)
         case 23...24: return .replace(victim)
+        case 25: return .slowNames(Int(random.between(100, 2000)))
+        case 26: return .silentNames
+        case 27: return .hangingName(victim)
+        case 28: return .newAddresses
         default: return hasSmallDisk ? .fullDisk : .kill(victim)
         }
     }

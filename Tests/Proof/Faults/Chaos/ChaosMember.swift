@@ -6,13 +6,18 @@ import TestSupport
 package final class ChaosMember {
     let number: Int
     let setup: MemberSetup
+    /// The host of its peer URL.
+    let host: String
+    private let environment: [String: String]
     /// The id in the cluster; empty until the cluster has told it.
     var id = ""
     var process: KvdProcess?
     var isPaused = false
     private var startsCount = 0
 
-    init(number: Int, _ setup: MemberSetup) { (self.number, self.setup) = (number, setup) }
+    init(number: Int, _ setup: MemberSetup, host: String, environment: [String: String]) {
+        (self.number, self.setup, self.host, self.environment) = (number, setup, host, environment)
+    }
 
     var name: String { setup.name }
     package var clientPort: Int { setup.clientPort }
@@ -24,7 +29,7 @@ package final class ChaosMember {
         // Each start has a log of its own, as an earlier one may explain the restart.
         var setup = setup
         setup.logPath = "\(setup.logPath.dropLast("log".count))\(startsCount).log"
-        process = try setup.start(origin, adding: flags)
+        process = try setup.start(origin, adding: flags, environment: environment)
     }
 
     /// A connection with a short time limit, as the member may be paused or cut off.

@@ -17,6 +17,8 @@ package final class ChaosRun {
         /// The run ends after this time or this number of rounds.
         package var rounds = Int.max
         package var seconds = Int.max
+        /// The faults of the first rounds. The seed selects the others.
+        package var firstFaults: [ChaosFault] = []
         package var clients = 6
         package var keys = 4
 
@@ -85,7 +87,9 @@ package final class ChaosRun {
 
     /// Runs a round: load, a fault, its repair, recovery and checks.
     private func round(_ cluster: ChaosCluster, _ api: KeyAPI) throws {
-        let fault = ChaosFault.draw(&faults, hasSmallDisk: cluster.smallDisk != nil)
+        let fault =
+            options.firstFaults.dropFirst(report.rounds).first
+            ?? ChaosFault.draw(&faults, hasSmallDisk: cluster.smallDisk != nil)
         let number = report.rounds + 1
         let size = cluster.members.count
         let folder = "/chaos/\(number)"
@@ -136,6 +140,7 @@ package final class ChaosRun {
     /// Ends all faults.
     private func mend(_ cluster: ChaosCluster) throws {
         cluster.proxy.set([:])
+        try cluster.names.setAll(.prompt)
         for member in cluster.members where member.isPaused { member.resume() }
         cluster.smallDisk?.empty()
         for member in cluster.members where member.process == nil { try cluster.start(member) }

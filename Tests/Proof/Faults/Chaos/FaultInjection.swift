@@ -50,6 +50,19 @@ struct FaultInjection {
         case .grow(let victim): return try grow(victim)
         case .replace(let victim): return try replace(victim)
         case .fullDisk: return try fillDisk()
+        case .slowNames(let milliseconds):
+            try cluster.names.setAll(.slow(milliseconds: milliseconds))
+            return try killAll(andStart: cluster.members) + ", \(milliseconds) ms"
+        case .silentNames:
+            try cluster.names.setAll(.silent)
+            return try reconnect(&random)
+        case .hangingName(let victim):
+            let gone = try find(victim)
+            try cluster.names.set(gone.host, .silent)
+            return try killAll(andStart: cluster.members.filter { $0 !== gone })
+        case .newAddresses:
+            for member in cluster.members { try cluster.move(member) }
+            return try reconnect(&random)
         }
     }
 
@@ -174,6 +187,25 @@ struct FaultInjection {
     }
 
     private func useMembers() { load.use(ports: cluster.members.map(\.clientPort)) }
+
+    // MARK: Names
+
+    /// The cluster has to serve before its name server is repaired.
+    private func killAll(andStart members: [ChaosMember]) throws -> String {
+        kill(cluster.members)
+        for member in members { try cluster.start(member) }
+        for member in members { try cluster.waitUntilServes(member) }
+        return ", \(members.count) members"
+    }
+
+    /// As `killAll`, but only the connections end.
+    private func reconnect(_ random: inout SplitMix64) throws -> String {
+        during { cluster.proxy.set(rules(allLinks, LinkRule(.closed))) }
+        let note = last(&random)
+        cluster.proxy.set([:])
+        try cluster.waitUntilAllServe()
+        return note
+    }
 
     // MARK: Disks
 
