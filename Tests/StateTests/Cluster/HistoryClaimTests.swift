@@ -80,6 +80,17 @@ import Testing
         #expect(agree(upgraded, fresh(1, new, tag: 11)))
     }
 
+    /// The others have no record of a member that took entries and stopped before it was published.
+    @Test(arguments: [false, true])
+    func onlyAPublishedMemberCanBeUnknownToAnInheritedHistory(isPublished: Bool) throws {
+        var members = Self.ids.map { Member(id: $0, peerURLs: []) }
+        for place in isPublished ? [0, 2] : [0] { members[place].clientURLs = ["http://a:1"] }
+        var late = settled(3, .inherited, tags: [:])
+        late.follow(.inherited, Membership(members))
+        let told = try #require(HistoryClaim(text: late.text))
+        #expect(agree(told, settled(1, named(.inherited, 2), tags: [2: 0])) == !isPublished)
+    }
+
     @Test func aPeerWithoutAClaimIsAdmittedUnlessItMayBeOfARestoresSource() {
         let membership = Membership((1...4).map { Member(id: MemberID($0), peerURLs: []) })
         func admitted(to history: ClusterHistory, isKvd: Bool) -> [UInt64] {

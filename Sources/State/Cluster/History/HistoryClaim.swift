@@ -24,6 +24,8 @@ package struct HistoryClaim: Equatable, Sendable {
     package var history: ClusterHistory
     /// The members that have taken part, and this one.
     package private(set) var tags: [MemberID: UInt64]
+    /// Whether this member of an unnamed, inherited history has yet to publish itself.
+    private var isUnpublished = false
 
     package init(
         of member: MemberID, _ stage: Stage, in history: ClusterHistory, tag: UInt64 = noTag
@@ -44,6 +46,8 @@ package struct HistoryClaim: Equatable, Sendable {
     /// Takes what the applied entries say.
     package mutating func follow(_ applied: ClusterHistory, _ membership: Membership) {
         history.learn(applied)
+        isUnpublished =
+            history == .inherited && membership.enrolled(member)?.clientURLs.isEmpty ?? true
         for started in membership.members where !started.clientURLs.isEmpty {
             stage = .settled
             record(started.id)
@@ -68,10 +72,10 @@ extension HistoryClaim {
     }
 
     /// All inherited histories begin alike, also one that an earlier kvd has restored from another.
-    /// A member that has run with others, but never in this history, is of that other one.
+    /// A member that has published itself to others, but not in this history, is of that other one.
     private func hasNeverSeen(_ other: HistoryClaim) -> Bool {
         history.origin == .inherited && history.name != nil && other.tags.count > 1
-            && tags[other.member] == nil
+            && !other.isUnpublished && tags[other.member] == nil
     }
 
     private func knowsAnotherDir(than other: HistoryClaim) -> Bool {
@@ -118,10 +122,11 @@ extension HistoryClaim {
 extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
-    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG…
+    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
         return "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)"
+            + (isUnpublished ? " unpublished" : "")
     }
 
     package init?(text: some StringProtocol) {
@@ -132,6 +137,7 @@ extension HistoryClaim {
             pairs.count.isMultiple(of: 2), pairs.count <= 2 * Self.tagsMax
         else { return nil }
         self.init(of: member, stage, in: history)
+        isUnpublished = words.dropFirst(4).contains("unpublished")
         for place in stride(from: 0, to: pairs.count, by: 2) {
             tags[MemberID(pairs[place])] = pairs[place + 1]
         }
