@@ -83,20 +83,23 @@ import Testing
         withExtendedLifetime(member) {}
     }
 
-    @Test func aMemberWithV3DataIsReadyWhenItHasJoined() throws {
+    @Test(arguments: [true, false])
+    func aMemberWithV3DataIsReadyWhenItHasJoinedOrTheOthersAreStopped(joins: Bool) throws {
         let cluster = try KvdCluster(size: 2).started()
         let put = try cluster.client(0).json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
         try #require(put.status == 200)
-        for member in cluster.members { member?.stop(SIGKILL) }
+        let other = try #require(cluster.members[1])
+        other.kill(SIGSTOP)
+        cluster.members[0]?.stop(SIGKILL)
         let path = cluster.folder.path("notify")
         let socket = try NotifySocket(path)
         let member = try start(
             cluster.setups[0], environment: ["NOTIFY_SOCKET": path, "WATCHDOG_USEC": "100000"])
         _ = try socket.wait(for: "waiting for a leader")
-        for _ in 0..<10 { _ = try socket.wait(for: "WATCHDOG=1") }
+        for _ in 0..<60 { _ = try socket.wait(for: "WATCHDOG=1") }
         try #require(!socket.seen.contains { $0.contains("READY=1") })
-        try cluster.start(1)
-        #expect(try socket.wait(for: "READY=1").contains("of 2 members"))
+        other.kill(joins ? SIGCONT : SIGKILL)
+        #expect(try socket.wait(for: "READY=1").contains("of 2 members") == joins)
         withExtendedLifetime((member, cluster)) {}
     }
 

@@ -23,7 +23,7 @@
 ///     ServerSecurity             certificates of both ports
 ///     StopSignals                SIGTERM, SIGINT and SIGHUP
 ///     ServiceManager,            report to systemd
-///     ServiceReport
+///     ServiceReport, QuorumProbe
 ///     StartMemory                refuses a data dir that does not fit into the memory limit
 ///     MemoryWatcher              measures the memory against its limit
 ///     MemoryTrimmer              returns freed memory to the system

@@ -12,6 +12,8 @@ final class ServiceReport {
     private let manager: ServiceManager
     private let engine: Engine
     private let delaysReadiness: Bool
+    /// Only in kvd's own unit, whose users may start a stopped cluster member by member.
+    private let quorum: QuorumProbe?
     private var saidReady = false
     private var said = ""
     private var watchdog: RepeatedTask?
@@ -25,9 +27,10 @@ final class ServiceReport {
         // After a kill, the first v3 write may not be known as committed.
         let usesV3 = start.usesV3 || start.log.entries.contains { LogCommand($0.data).isV3Switch }
         // etcd feeds no watchdog, so its units have none.
+        let hasOwnUnit = manager.watchdogNanoseconds != nil
         delaysReadiness = engine.configuration.mode.delaysReadiness(
-            usesV3: usesV3, isJoining: isJoining,
-            hasOwnUnit: manager.watchdogNanoseconds != nil)
+            usesV3: usesV3, isJoining: isJoining, hasOwnUnit: hasOwnUnit)
+        quorum = hasOwnUnit ? QuorumProbe(on: eventLoop) : nil
         watchdog = manager.prove(eventLoop)
     }
 
@@ -37,7 +40,10 @@ final class ServiceReport {
     /// etcd 3 waits until it has joined, so that a rolling restart stops at a broken member.
     func update() {
         let status = status
-        if !saidReady, !delaysReadiness || hasJoined {
+        if !saidReady, engine.leader == .none {
+            quorum?.update(voters: engine.membership.members, own: engine.memberID)
+        }
+        if !saidReady, !delaysReadiness || hasJoined || quorum?.isClusterDown == true {
             saidReady = manager.tell("READY=1", "STATUS=\(status)")
             if saidReady { said = status }
         } else if status != said, manager.tell("STATUS=\(status)") {
