@@ -3,6 +3,7 @@ import Platform
 import ProcessSupport
 import TestSupport
 import Testing
+import V3Model
 
 extension LimitedMemberTests {
     /// Returns the bytes in the send queues of all sockets on this port.
@@ -35,6 +36,24 @@ extension LimitedMemberTests {
             try sendQueueBytes(port: cluster.clientPorts[0]) <= limited.limitBytes / 4
         }
         if count < 100 { #expect(cluster.members[0]?.log.contains("closed conn") == false) }
+        try limited.requireWithinLimit()
+        withExtendedLifetime(watchers) {}
+    }
+
+    @Test func stalledWatchersOfGRPCDoNotFillTheKernel() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64)
+        let (keys, port) = (try limited.keys(), limited.cluster.clientPorts[0])
+        try keys.put("k")
+        let watchers = try (0...120).map { _ in
+            let watches = try limited.keys().watches()
+            try watches.create(WatchCreateRequest(prefix: "k"))
+            return watches
+        }
+        for _ in 0..<30 {
+            try keys.put("k", [UInt8](repeating: 1, count: 20_000))
+            _ = try watchers[0].next()
+        }
+        try waitUntil("short queues") { try sendQueueBytes(port: port) <= limited.limitBytes / 4 }
         try limited.requireWithinLimit()
         withExtendedLifetime(watchers) {}
     }

@@ -14,7 +14,7 @@ extension Budget {
     /// One for the process, as its memory limit is.
     package static let requestMemory = Budget(limit: bytesWithoutLimit)
 
-    /// The kernel's memory for responses of HTTP/1, which is not resident. See `SendQueues`.
+    /// The kernel's memory for responses, which is not resident. See `SendQueues`.
     static let sendQueues = Budget(limit: .max)
 
     package static var isMemberFull: Bool { isFull.load(ordering: .relaxed) }

@@ -20,6 +20,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     private static let deadlineSpacing: Int64 = 5_000_000
 
     private(set) var channel: (any Channel)?
+    private var sendQueue = SendQueues.Meter(unsentBytesMax: GRPCService.kernelUnsentBytesMax)
     private let loop: ClientLoop
     private let session: GRPCSession
     private let isSecure: Bool
@@ -155,6 +156,7 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
         var bytes = outgoing.take() ?? ByteBuffer()
         let hasMore = session.produce(into: &bytes, bytesMax: FairnessQuota.sliceBytesMax)
         let count = bytes.readableBytes
+        if sendQueue.add(count) { sendQueue.charge(self, in: loop.sendQueues) }
         socket.send(&bytes, on: context.channel)
         if bytes.readableBytes > 0 {
             socket.noteQueued()

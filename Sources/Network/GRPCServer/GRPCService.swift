@@ -11,7 +11,7 @@ package final class GRPCService {
     /// The most that is read from one connection in a turn.
     private static let readBytesMax = 32 << 10
     /// The kernel would queue megabytes of a large response ahead of a watch's next event.
-    private static let kernelUnsentBytesMax = 256 << 10
+    static let kernelUnsentBytesMax = 256 << 10
 
     private let loop: ClientLoop
     private let settings: GRPCSettings

@@ -12,16 +12,38 @@ internal import NIOCore
 /// A connection is charged for what it writes. The queues are measured only when those charges add
 /// up, so a client that keeps up costs almost no system call.
 package final class SendQueues {
+    /// The bytes for one socket that have not been charged yet.
+    package struct Meter {
+        private let unsentBytesMax: Int
+        private var bytes = 0
+        private var bytesMax = SendQueues.stepBytesMin
+
+        /// - Parameter unsentBytesMax: the socket's usual limit; 0 for the system's.
+        package init(unsentBytesMax: Int = 0) { self.unsentBytesMax = unsentBytesMax }
+
+        /// Must be called before a write. Returns whether a `charge` is due.
+        @inline(__always)
+        package mutating func add(_ count: Int) -> Bool {
+            bytes += count
+            return bytes > bytesMax
+        }
+
+        package mutating func charge(_ connection: any PortConnection, in queues: SendQueues) {
+            bytesMax = queues.charge(exchange(&bytes, with: 0), to: connection, unsentBytesMax)
+        }
+    }
+
     private struct Queue {
         let connection: any PortConnection
         /// Orders the queues by when they were last seen empty.
         let number: Int
+        let usualLimit: Int
         var bytes = 0
         var isLimited = false
     }
 
     /// A connection may write this much before it reports.
-    package static var stepBytesMin: Int { 2 << 10 }
+    private static let stepBytesMin = 2 << 10
     private static let stepBytesMax = 256 << 10
     private static let log = Logger(label: "etcdhttp")
 
@@ -41,16 +63,16 @@ package final class SendQueues {
     private var budget: Budget { share.budget }
     private var isTight: Bool { budget.used > budget.limit / 4 }
 
-    /// Must be called before a write. Returns the bytes that may follow it without another call.
-    ///
-    /// - Parameter bytes: those of this write, and of all since the last call.
-    package func charge(_ bytes: Int, to connection: any PortConnection) -> Int {
+    /// Returns the bytes that may follow without another call.
+    private func charge(_ bytes: Int, to connection: any PortConnection, _ usualLimit: Int) -> Int {
         guard budget.limit < .max else { return Self.stepBytesMax }
         if unmeasuredBytes > budget.limit / 8 { measure() }
         let part = budget.limit / 4 / max(1, counts.open)
         let stepBytes = min(max(part, Self.stepBytesMin), Self.stepBytesMax)
         lastNumber += 1
-        var queue = queues[connection.slot] ?? Queue(connection: connection, number: lastNumber)
+        var queue =
+            queues[connection.slot]
+            ?? Queue(connection: connection, number: lastNumber, usualLimit: usualLimit)
         queue.bytes += bytes
         unmeasuredBytes += bytes
         share.resize(to: share.size + bytes)
@@ -73,7 +95,7 @@ package final class SendQueues {
             var queue = queue
             queue.bytes = channel.sendQueueBytes
             if queue.bytes + channel.queuedBytes > 0 { return queue }
-            if queue.isLimited { channel.limitUnsentBytes(to: 0) }
+            if queue.isLimited { channel.limitUnsentBytes(to: queue.usualLimit) }
             return nil
         }
         unmeasuredBytes = 0

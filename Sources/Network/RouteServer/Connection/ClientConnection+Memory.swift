@@ -37,10 +37,7 @@ extension ClientConnection {
     /// Called before bytes go to the socket or the channel.
     @inline(__always)
     func willSend(_ bytes: Int) {
-        held.unreportedBytes += bytes
-        guard held.unreportedBytes > held.unreportedBytesMax, isOpen else { return }
-        let unreported = exchange(&held.unreportedBytes, with: 0)
-        held.unreportedBytesMax = loop.sendQueues.charge(unreported, to: self)
+        if held.sendQueue.add(bytes), isOpen { held.sendQueue.charge(self, in: loop.sendQueues) }
     }
 
     static var shortQueueBytes: Int { 4 << 10 }

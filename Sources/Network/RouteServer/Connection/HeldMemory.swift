@@ -16,9 +16,7 @@ struct HeldMemory {
     var headBytes = 0
     /// An upper bound of the unsent answers.
     var answerBytes = 0
-    /// The bytes for the socket that `SendQueues` does not know yet, and their limit.
-    var unreportedBytes = 0
-    var unreportedBytesMax = SendQueues.stepBytesMin
+    var sendQueue = SendQueues.Meter()
     private(set) var chargedBytes = 0
     private var share: Budget.Share?
 
