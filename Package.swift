@@ -336,7 +336,7 @@ let swiftTargets: [Target] = [
         "KvctlTests",
         [
             "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "TestSupport",
-            "TextFormats",
+            "TextFormats", nioCore,
         ]),
     tests(
         "MemberEngineTests",

@@ -1,4 +1,5 @@
 import Foundation
+import NIOCore
 import NameLookup
 import TestSupport
 import Testing
@@ -28,7 +29,7 @@ import Testing
                 close(server)
             }
         }
-        var settings = try #require(ResolverSettings(server: "127.0.0.1:\(port)") { $0 })
+        var settings = ResolverSettings(servers: [try .init(ipAddress: "127.0.0.1", port: port)])
         (settings.attempts, settings.timeout) = (1, .seconds(30))
         return try ServiceRecords.clientURLs(of: domain, settings: settings)
     }
