@@ -50,6 +50,16 @@ struct ImageVolumeTests {
             """)
     }
 
+    @Test(arguments: ["etcd-data", "var/lib/etcd"])
+    func relativePathsOfTheEarlierImageContinue(volume: String) throws {
+        try expectInImage(
+            """
+            export ETCD_DATA_DIR=$top/\(volume)
+            up --wal-dir "$top/wal"; etcdctl put k v; down
+            up --wal-dir wal; has k v
+            """)
+    }
+
     @Test func relativePathsBeginAtTheRootWithoutEtcdsVolume() throws {
         try expectInImage(
             """

@@ -53,7 +53,7 @@ package enum Daemon {
         var machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
         }
-        machine.image = ImageLayout.enter(environment: environment())
+        machine.image = ImageLayout.enter(arguments: arguments, environment: environment())
         machine.resolve = { NameWait().lookUp([$0]).addresses[$0] }
         let result = Configuration.read(
             arguments: arguments, environment: environment(), machine: machine)

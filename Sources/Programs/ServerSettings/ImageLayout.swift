@@ -19,19 +19,45 @@ package struct ImageLayout: Sendable {
     private var etcdVolume: String { root + Self.workingDirectory }
     private var ownVolume: String { "\(root)/var/lib/kvd" }
 
-    /// Returns nil outside the image. Without a volume of etcd it also returns nil, and changes to
-    /// `/`, where the relative paths of commands for kvd's image begin.
-    package static func enter(environment: [String: String]) -> ImageLayout? {
+    /// Returns nil outside the image. If the data need no search, and the command may be one for
+    /// kvd's earlier image, it also returns nil, and changes to `/`.
+    package static func enter(arguments: [String], environment: [String: String]) -> ImageLayout? {
         guard let pointer = getcwd(nil, 0) else { return nil }
         defer { free(pointer) }
         let path = String(cString: pointer)
         guard path.hasSuffix(workingDirectory) else { return nil }
         let image = ImageLayout(root: String(path.dropLast(workingDirectory.count)))
         guard access(image.ownVolume, F_OK) == 0 else { return nil }
-        guard environment["ETCD_DATA_DIR"] == image.ownVolume, !image.hasEtcdVolume,
-            !hasName(in: "\(image.root)/", where: { $0.hasSuffix(".etcd") })
-        else { return image }
+        guard image.beginsAtRoot(roughValues(arguments, environment)) else { return image }
         return chdir("\(image.root)/") == 0 ? nil : image
+    }
+
+    /// The flags cannot be parsed yet, because the configuration file may have a relative path.
+    private static func roughValues(_ arguments: [String], _ environment: [String: String])
+        -> [String: String]
+    {
+        var values: [String: String] = [:]
+        for (name, value) in environment where name.hasPrefix("ETCD_") {
+            values[String(name.dropFirst(5).lowercased().map { $0 == "_" ? "-" : $0 })] = value
+        }
+        for (word, next) in zip(arguments, arguments.dropFirst() + [""]) where word.hasPrefix("-") {
+            let parts = word.drop { $0 == "-" }.split(separator: "=", maxSplits: 1).map(String.init)
+            if let name = parts.first { values[name] = parts.count > 1 ? parts[1] : next }
+        }
+        return values
+    }
+
+    private func beginsAtRoot(_ values: [String: String]) -> Bool {
+        let data = values["data-dir"] ?? ""
+        let isNamed = data.hasPrefix("/") && data != ownVolume
+        guard hasEtcdVolume || Self.hasName(in: etcdVolume, where: { _ in true }) else {
+            return isNamed || !Self.hasName(in: "\(root)/") { $0.hasSuffix(".etcd") }
+        }
+        guard isNamed || (data == ownVolume && Self.mayHoldData(ownVolume)) else { return false }
+        return values.contains { name, path in
+            (name.hasSuffix("-file") || name.hasPrefix("wal-")) && !path.isEmpty
+                && access(path, F_OK) != 0 && access("\(root)/\(path)", F_OK) == 0
+        }
     }
 
     func chooseDataDirectory(in values: inout FlagValues) {
