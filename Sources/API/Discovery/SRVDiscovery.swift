@@ -14,8 +14,8 @@ import TextFormats
 ///
 /// The record with one of this member's peer URLs gets this member's name. The others are numbered
 /// in the order of the records. So names differ between members, but ids do not, because they are
-/// hashes of URLs. A record also counts if its host has no address yet: otherwise members that start
-/// at different times would form different clusters. Source: `reference/discovery.md` §4.
+/// hashes of URLs. A record also counts if its host has no address yet: otherwise members that
+/// start at different times would form different clusters. Source: `reference/discovery.md` §4.
 package struct SRVDiscovery: Sendable {
     package typealias Target = ServiceTarget
 

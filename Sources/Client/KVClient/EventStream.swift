@@ -27,7 +27,7 @@ struct EventStream {
         -> EventStream
     {
         var failures: [EndpointFailure] = []
-        for endpoint in watch.client.members.inOrder {
+        for endpoint in await watch.client.candidates() {
             do throws(WatchInterruption) {
                 return try await EventStream(watch, endpoint, after: after)
             } catch {

@@ -105,6 +105,25 @@ package final class HTTPTransport: Sendable {
         }
     }
 
+    /// Moves the URLs whose hosts have no address yet to the end, unless the first soon has one.
+    package func resolvedFirst(_ urls: [String]) async -> [String] {
+        func hasAddress(_ url: String) -> Bool? {
+            guard let host = Self.server(url)?.host, HostRoutes.Server(named: host, port: 0) != nil
+            else { return true }
+            return hosts.poll(host).map { (try? $0.get()) != nil }
+        }
+        guard urls.count > 1, hasAddress(urls[0]) != true else { return urls }
+        var found = urls.map(hasAddress)
+        for step in 0..<200 where found[0] != true && found.contains(nil) {
+            // A healthy name server keeps the given order.
+            if step >= 20, found.contains(true) { break }
+            try? await Task.sleep(for: .milliseconds(5))
+            found = urls.map(hasAddress)
+        }
+        guard found[0] != true else { return urls }
+        return zip(urls, found).sorted { $0.1 == true && $1.1 != true }.map(\.0)
+    }
+
     /// Sends a request and returns its whole response.
     ///
     /// - Parameter headerTimeout: also limits each pause in the body.

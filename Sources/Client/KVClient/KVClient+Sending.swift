@@ -41,7 +41,7 @@ extension KVClient {
     func send(_ request: APIRequest) async throws(KVClientError) -> HTTPAnswer {
         learnMembersIfDue()
         var failures: [EndpointFailure] = []
-        for endpoint in members.inOrder {
+        for endpoint in await candidates() {
             let outcome: HTTPAnswer
             do throws(TransportError) {
                 outcome = try await transport.send(

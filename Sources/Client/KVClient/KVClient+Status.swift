@@ -119,7 +119,7 @@ extension KVClient {
     ///
     /// - Parameter endpoint: the member's client URL. If nil, checks whether any member is healthy.
     public func isHealthy(_ endpoint: String? = nil) async -> Bool {
-        for url in endpoint.map({ [$0] }) ?? members.inOrder {
+        for url in await candidates(or: endpoint) {
             if let answer = try? await ask(url, "/health"), answer.status == 200 { return true }
         }
         return false
@@ -164,7 +164,7 @@ extension KVClient {
     /// Streams a large response from the first member that provides it.
     package func download(_ path: String) async throws(KVClientError) -> HTTPStream {
         var failures: [EndpointFailure] = []
-        for endpoint in members.inOrder {
+        for endpoint in await candidates() {
             let answer: HTTPAnswer
             do throws(TransportError) {
                 let stream = try await transport.open(

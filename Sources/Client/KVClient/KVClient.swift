@@ -34,6 +34,11 @@ public final class KVClient: Sendable {
 
     /// The client URLs in use: the configured ones and those that the cluster advertises.
     public var endpoints: [String] { members.all }
+
+    /// Returns the endpoints in the order in which a request tries them.
+    func candidates(or only: String? = nil) async -> [String] {
+        await transport.resolvedFirst(only.map { [$0] } ?? members.inOrder)
+    }
 }
 
 extension KVClient {

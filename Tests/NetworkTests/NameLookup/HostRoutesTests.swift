@@ -39,6 +39,8 @@ import Testing
         let hanging = Task { await failure("hangs.test") }
         #expect(await failure("db.test") == nil)
         #expect(await failure("other.test")?.tlsProblem == .wrongHost)
+        let urls = ["https://hangs.test:1", "https://db.test:1"]
+        #expect(await transport.resolvedFirst(urls) == urls.reversed())
         hanging.cancel()
         #expect(await hanging.value?.kind == .cancelled)
         try await server.stop()

@@ -64,7 +64,7 @@ extension KVClient.V3 {
     ) async throws(V3ClientError) -> Value {
         learnMembersIfDue()
         var failures: [EndpointFailure] = []
-        for endpoint in call.endpoint.map({ [$0] }) ?? client.members.inOrder {
+        for endpoint in await client.candidates(or: call.endpoint) {
             do {
                 let value = try await authenticated(call, at: endpoint, receive)
                 if call.endpoint == nil { client.members.prefer(endpoint) }
