@@ -40,17 +40,36 @@ extension LimitedMemberTests {
         withExtendedLifetime(watchers) {}
     }
 
+    @Test func readersThatHalfCloseStayCounted() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64)
+        let form = "value=" + String(repeating: "v", count: 900_000)
+        try #require(
+            try limited.cluster.client(0).request("PUT", "/v2/keys/k", form: form).status < 300)
+        let readers = try (0..<40).map { _ in
+            let reader = try limited.cluster.client(0)
+            try reader.send("GET", "/v2/keys/k")
+            _ = try? reader.head()
+            reader.endInput()
+            return reader
+        }
+        try waitUntil("short queues") {
+            try sendQueueBytes(port: limited.cluster.clientPorts[0]) <= limited.limitBytes / 4
+        }
+        withExtendedLifetime(readers) {}
+    }
+
     @Test func stalledWatchersOfGRPCDoNotFillTheKernel() throws {
         let limited = try LimitedCluster(size: 1, limitMiB: 64)
         let (keys, port) = (try limited.keys(), limited.cluster.clientPorts[0])
         try keys.put("k")
-        let watchers = try (0...120).map { _ in
+        let watchers = try (0...300).map { _ in
             let watches = try limited.keys().watches()
             try watches.create(WatchCreateRequest(prefix: "k"))
             return watches
         }
         for _ in 0..<30 {
-            try keys.put("k", [UInt8](repeating: 1, count: 20_000))
+            let value = [UInt8](repeating: 1, count: 20_000)
+            try waitUntil("a put") { (try? keys.put("k", value)) != nil }
             _ = try watchers[0].next()
         }
         try waitUntil("short queues") { try sendQueueBytes(port: port) <= limited.limitBytes / 4 }

@@ -53,6 +53,8 @@ package protocol OutcomeReceiver: AnyObject {
 
 /// A connection in a slot of a `ClientLoop`.
 package protocol PortConnection: AnyObject {
+    /// The memory of its unsent bytes that no other budget counts.
+    var unsentMemoryBytes: Int { get }
     /// The `connection` of the ticket that `ClientLoop.add` has returned.
     var slot: UInt32 { get }
 
@@ -90,4 +92,8 @@ package enum ProtocolChoice: Sendable {
     /// The routes of HTTP, over either version.
     case routes
     case grpc
+}
+
+extension PortConnection {
+    package var unsentMemoryBytes: Int { 0 }
 }

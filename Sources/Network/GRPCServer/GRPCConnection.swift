@@ -217,6 +217,8 @@ final class GRPCConnection: ChannelDuplexHandler, PortConnection {
     // MARK: - PortConnection
 
     var slot: UInt32 { ticket.connection }
+    /// Buffers are up to twice their content.
+    var unsentMemoryBytes: Int { 2 * (context?.channel.queuedBytes ?? 0) }
     var descriptor: CInt? { context == nil ? nil : socket.descriptor }
     var idleSince: Int64? { session.callsCount == 0 && !isClosing ? timeouts.lastUsedAt : nil }
 

@@ -74,6 +74,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
     private static let lingerMax = TimeAmount.seconds(5)
     /// This is more than a sender has in flight. The connection is closed beyond it.
     private static let ignoredBytesMax = 16 << 20
+    private static let orphanedBytesMax = 32 << 10
 
     private var context: ChannelHandlerContext?
     private var phase = Phase.unused
@@ -85,6 +86,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
     private var undeliveredBytes = Int.max
     private var lastInputAt = NIODeadline.distantPast
     private var ignoredBytes = 0
+    private var isShutdownDue = false
 
     /// Returns the channel's closer, and adds it if necessary. nil if the channel has no socket.
     static func of(_ channel: any Channel) -> ConnectionCloser? {
@@ -134,6 +136,8 @@ private final class ConnectionCloser: ChannelDuplexHandler {
             guard let context else { return }
             let now = context.eventLoop.now
             recordProgress(context.channel, now: now)
+            shutDownIfDue()
+            guard self.context != nil else { return }
             if isFinished(now: now) { return closeNow(resets: false) }
             switch limit {
             case .stall(let time) where now - since >= time:
@@ -170,8 +174,17 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         context.read()
         // After the end of the input, the channel would close at once and drop its queue.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenSuccess {
-            context.close(mode: .output, promise: nil)
+            self.isShutdownDue = true
+            self.shutDownIfDue()
         }
+    }
+
+    /// The channel closes when both directions have ended, and no budget counts its queue then.
+    private func shutDownIfDue() {
+        guard isShutdownDue, let context, context.channel.sendQueueBytes <= Self.orphanedBytesMax
+        else { return }
+        isShutdownDue = false
+        context.close(mode: .output, promise: nil)
     }
 
     // MARK: - From the socket

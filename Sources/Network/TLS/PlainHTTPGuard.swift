@@ -54,9 +54,10 @@ final class PlainHTTPGuard: ChannelInboundHandler {
             refused plain HTTP from \(client) on TLS port \(port): it \
             has to use https://
             """)
-        let body =
-            "client sent plain HTTP to a TLS port; use "
-            + "https://\(Self.host(in: request) ?? Self.host(of: context))\n"
+        let url =
+            context.localAddress?.pathname == nil
+            ? "https://\(Self.host(in: request) ?? Self.host(of: context))" : "unixs://"
+        let body = "client sent plain HTTP to a TLS port; use \(url)\n"
         let answer =
             "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"
             + "Content-Length: \(body.utf8.count)\r\nConnection: close\r\n\r\n\(body)"

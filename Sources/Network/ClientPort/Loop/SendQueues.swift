@@ -93,7 +93,7 @@ package final class SendQueues {
         queues = queues.compactMapValues { queue in
             guard let channel = queue.connection.channel else { return nil }
             var queue = queue
-            queue.bytes = channel.sendQueueBytes
+            queue.bytes = channel.sendQueueBytes + queue.connection.unsentMemoryBytes
             if queue.bytes + channel.queuedBytes > 0 { return queue }
             if queue.isLimited { channel.limitUnsentBytes(to: queue.usualLimit) }
             return nil
