@@ -20,19 +20,20 @@ final class QuorumProbe {
     func update(voters: [Member], own: MemberID) {
         guard nextAt <= .now(), !voters.isEmpty else { return }
         nextAt = .distantFuture
-        let runs = voters.map { $0.id == own ? eventLoop.makeSucceededFuture(true) : listens($0) }
+        let runs = voters.map { $0.id == own ? eventLoop.makeSucceededFuture(true) : mayRun($0) }
         EventLoopFuture.whenAllSucceed(runs, on: eventLoop).assumeIsolated().whenSuccess { runs in
             self.isClusterDown = 2 * runs.count { $0 } <= runs.count
             self.nextAt = .now() + Self.pause
         }
     }
 
-    private func listens(_ member: Member) -> EventLoopFuture<Bool> {
+    private func mayRun(_ member: Member) -> EventLoopFuture<Bool> {
         let findings = member.peerURLs.compactMap { try? EndpointURL($0) }.map {
             PortProbe($0, timeout: .seconds(3), on: eventLoop).result
         }
         return EventLoopFuture.whenAllSucceed(findings, on: eventLoop).map {
-            $0.contains(.listening)
+            // A name without an address says nothing about its member.
+            !$0.allSatisfy { $0 == .closed || $0 == .silent }
         }
     }
 }
