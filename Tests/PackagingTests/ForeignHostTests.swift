@@ -7,7 +7,7 @@ struct ForeignHostTests {
         try ScriptedHost.expect(
             """
             lines=('--initial-cluster default' '--discovery none'
-                '--discovery-endpoints localhost:1'
+                '--discovery-endpoints localhost:1' --initial-advertise-peer-urls=
                 '--initial-cluster default=http://localhost:2380,b= --discovery-srv localhost')
             for flags in "${lines[@]}"; do refused . kvd --check $flags; done
             up; etcdctl put k v; down

@@ -15,15 +15,19 @@ enum FirstStartFlags {
         }
         var ignored = unusable(in: values)
         for flag in ignored { values.unset(flag) }
-        if faults.contains(where: isV3Discovery) { ignored.append("discovery-endpoints") }
-        faults.removeAll(where: isV3Discovery)
+        ignored += faults.filter(isOnlyOfFirstStart).compactMap(\.flag)
+        faults.removeAll(where: isOnlyOfFirstStart)
         values.notes += ignored.map {
             .unusedSetting("--\($0) is ignored at a restart. A first start would refuse its value")
         }
     }
 
-    private static func isV3Discovery(_ fault: ConfigurationError) -> Bool {
-        fault.flag == "discovery-endpoints" && fault.text.contains(FlagTable.noV3Discovery)
+    private static func isOnlyOfFirstStart(_ fault: ConfigurationError) -> Bool {
+        switch fault.flag {
+        case "discovery-endpoints": fault.text.contains(FlagTable.noV3Discovery)
+        case "initial-advertise-peer-urls": fault.text.hasPrefix(#"invalid value "" "#)
+        default: false
+        }
     }
 
     private static func unusable(in values: FlagValues) -> [String] {
