@@ -1,6 +1,7 @@
+import Glibc
 import Platform
 
-/// Reports how far a command is, from its second second on.
+/// Reports how far a command is, from its second second on. Ends it at the memory limit.
 package final class Progress: ReadProgress {
     private let show: ((String) -> Void)?
     private let startedAt = MachineClock.monotonicNanoseconds
@@ -10,6 +11,8 @@ package final class Progress: ReadProgress {
     private var total = 0
     private var hasShown = false
 
+    private static let limitBytes = ControlGroup().memoryLimit()
+    private static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes)
     private static let firstAfter: Int64 = 1_000_000_000
     private static let interval: Int64 = 200_000_000
 
@@ -26,6 +29,7 @@ package final class Progress: ReadProgress {
 
     package func add(_ bytes: Int) {
         done += bytes
+        do { try Self.ceiling.advance(max(0, bytes)) } catch { exitAtLimit() }
         guard let show else { return }
         let now = MachineClock.monotonicNanoseconds
         guard now >= nextAt else { return }
@@ -33,6 +37,18 @@ package final class Progress: ReadProgress {
         hasShown = true
         let percent = total > 0 ? " \(min(100, done * 100 / total)) %" : ""
         show("\(label)\(percent)  \(ByteText.size(done))")
+    }
+
+    /// The kernel would kill the process without a word. An error would let a reader go on with an
+    /// older file, as after damage.
+    private func exitAtLimit() -> Never {
+        end()
+        let text = """
+            error: the keys do not fit into the memory limit of \((Self.limitBytes ?? 0) >> 20) MB, \
+            set by the cgroup. This command loads all keys: give it the limit of a member\n
+            """
+        _ = write(STDERR_FILENO, text, text.utf8.count)
+        exit(1)
     }
 
     func reached(_ bytes: Int, of totalBytes: Int) {
