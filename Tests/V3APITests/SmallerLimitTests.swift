@@ -114,7 +114,34 @@ extension LimitedMemberTests {
         if !isV2 { #expect((41...45).contains(need.needed - need.compacted)) }
     }
 
-    @Test func aVoterWithASmallerLimitStaysBehind() throws {
+    @Test func aVoterLeavesRoomForLargeEntries() throws {
+        let cluster = try KvdCluster(size: 3, extra: ["--election-timeout", "2000"]).started()
+        cluster.members[2]?.stop(SIGTERM)
+        let form = "value=" + String(repeating: "v", count: 4 << 20)
+        for number in 0..<16 {
+            try waitUntil("a put") {
+                try cluster.client(0).request("PUT", "/v2/keys/\(number)", form: form).status < 300
+            }
+        }
+        try cluster.start(2, adding: flags(limitMiB: 64))
+        try wait(for: "snapshot does not fit", in: try #require(cluster.members[2]), belowMiB: 64)
+    }
+
+    @Test func aFullMemberWithReplacedV2ValuesRestarts() throws {
+        let cluster = try KvdCluster(size: 1, extra: flags(limitMiB: 40)).started()
+        let form = "value=" + String(repeating: "v", count: 200_000)
+        func put(_ number: Int) throws -> Bool {
+            try cluster.client(0).request("PUT", "/v2/keys/\(number)", form: form).status < 300
+        }
+        for number in try (0..<1000).prefix(while: put) { _ = try put(number) }
+        cluster.members[0]?.stop(SIGTERM)
+        let check = try cluster.setups[0].start(adding: flags(limitMiB: 40) + ["--check"])
+        #expect(check.wait() == 0, "\(check.log.suffix(500))")
+    }
+
+    /// It catches up with a higher limit, or when the keys are gone.
+    @Test(arguments: [false, true])
+    func aVoterWithASmallerLimitStaysBehind(deletesKeys: Bool) throws {
         let cluster = try KvdCluster(size: 3, extra: ["--election-timeout", "1000"]).started()
         let keys = try KeysClient(cluster, 0)
         try keys.put("first")
@@ -130,8 +157,15 @@ extension LimitedMemberTests {
             try cluster.client(0).request("PUT", "/v2/keys/new", form: "value=1").status < 300
         }
 
-        cluster.killNine(2)
-        try cluster.start(2, adding: flags(limitMiB: 128))
+        if deletesKeys {
+            let all = #"{"key":"AA==","range_end":"AA=="}"#
+            try #require(
+                try cluster.client(0).json("POST", "/v3/kv/deleterange", all).status == 200)
+            try keys.compact(keys.put("last"))
+        } else {
+            cluster.killNine(2)
+            try cluster.start(2, adding: flags(limitMiB: 128))
+        }
         try waitUntil("the last key", within: .seconds(60)) {
             (try? cluster.client(2).request("GET", "/v2/keys/new"))?.status == 200
         }

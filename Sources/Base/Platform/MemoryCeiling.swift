@@ -37,7 +37,9 @@ package final class MemoryCeiling: Sendable {
     }
 
     /// The part of a limit that is left for the next piece, the page tables and the program's code.
-    package static func marginBytes(of limitBytes: Int) -> Int { (5 << 20) + limitBytes / 128 }
+    package static func marginBytes(of limitBytes: Int) -> Int {
+        min(5 << 20, max(3 << 20, limitBytes / 12)) + limitBytes / 128
+    }
 
     package var isLimited: Bool { bytesMax < .max }
 

@@ -41,9 +41,14 @@ extension Raft {
     mutating func entriesThatFit(of append: Message) -> [Entry]? {
         guard let last = append.entries.last else { return [] }
         hasDeclinedCatchUp = false
-        guard catchUpBytesMax < .max, append.commit > log.lastIndex, !needsStateTransfer else {
+        guard catchUpBytesMax < .max, append.commit > log.lastIndex else {
+            largestMissedEntryBytes = 0
             return append.entries
         }
+        for entry in append.entries {
+            largestMissedEntryBytes = max(largestMissedEntryBytes, entry.data.count)
+        }
+        guard !needsStateTransfer else { return append.entries }
         let missing = append.entries.lazy.filter { $0.index <= append.commit }
         if last.index >= append.commit,
             missing.reduce(0, { $0 + $1.data.count }) <= Self.smallLagBytes

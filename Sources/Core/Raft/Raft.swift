@@ -96,6 +96,8 @@ public struct Raft: Sendable {
     package var catchUpBytesMax = Int.max
     /// Whether that limit has declined the last append.
     package internal(set) var hasDeclinedCatchUp = false
+    /// The largest entry that this member was sent since it fell behind, under that limit.
+    package internal(set) var largestMissedEntryBytes = 0
     /// The number of the last message with ordered proposals that this member sent.
     var lastProposalSequence: UInt64 = 0
     var jitter: ElectionJitter

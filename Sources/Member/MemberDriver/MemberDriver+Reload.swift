@@ -102,7 +102,9 @@ extension MemberDriver {
     /// The JSON in a message is freed after the load, so it may use the rest of the limit.
     func ceiling(forSnapshotOf message: Message) -> MemoryCeiling {
         guard let use = engine.memory.use else { return .unlimited }
-        let bytesMax = use.bytes(percent: Self.loadPercent)
+        let bytesMax = min(
+            use.bytes(percent: Self.loadPercent), use.limitBytes - engine.catchUpBufferBytes * 3 / 2
+        )
         let rest = use.limitBytes - MemoryCeiling.marginBytes(of: use.limitBytes) - bytesMax
         return MemoryCeiling(
             bytesMax: bytesMax + min(max(0, rest), message.snapshot?.data.count ?? 0),

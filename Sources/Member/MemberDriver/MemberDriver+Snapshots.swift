@@ -107,6 +107,12 @@ extension MemberDriver {
             // etcd's form has no room for the v3 state.
             let takesFiles =
                 engine.state.usesV3 || abilities[wanted.member]?.takesSnapshotFiles ?? false
+            // The follower may have no memory for the keys that were deleted since.
+            if engine.hasShrunkSinceSnapshot, !volume.hasSnapshotFailed, engine.wantSnapshot() {
+                offers[wanted.member] = nil
+                waitingForSnapshot.append(wanted)
+                continue
+            }
             if takesFiles, let offer = offers[wanted.member], offer.isWorthRepeating,
                 offer.file.metadata.index >= wanted.indexMin
             {

@@ -91,6 +91,13 @@ extension Engine {
         }
     }
 
+    /// The memory in which a member that is behind receives its largest entry. The log and the
+    /// store need as much again.
+    package var catchUpBufferBytes: Int { 3 * raft.largestMissedEntryBytes }
+
+    /// Whether a new snapshot would be much smaller than the newest one.
+    package var hasShrunkSinceSnapshot: Bool { snapshots.hasShrunk(to: state.keyBytes) }
+
     /// Whether a leader's snapshot has arrived, and has not replaced the state yet.
     package var isTakingSnapshot: Bool {
         raft.snapshotSender != .none || raft.snapshotToInstall != nil

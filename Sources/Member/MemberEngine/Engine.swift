@@ -751,8 +751,14 @@ extension Engine {
         raft.declinesEntries =
             isUnprotected && membership[memberID] == nil && memory.level == .exhausted
         raft.catchUpBytesMax = memory.limitCatchUp(
-            hasDeclined: raft.hasDeclinedCatchUp, orderingBytes: state.orderingBytes)
+            hasDeclined: raft.hasDeclinedCatchUp,
+            setAsideBytes: state.orderingBytes + 2 * catchUpBufferBytes)
         memory.limitEntries(declinesAll: raft.declinesEntries)
+        // An etcd sends no snapshot on request.
+        guard isKvd(leader), !needsStateTransfer, !isTakingSnapshot, memory.beginsReload(now: now)
+        else { return }
+        log.notice("this member frees its keys, and asks the leader for a snapshot")
+        if let old = dropKeys(awaiting: .none) { effects.garbage.append(old) }
     }
 
     /// A leader's snapshot could not be loaded within the memory limit.
@@ -855,9 +861,11 @@ extension Engine {
 
     /// Makes room for the snapshot of `message`. The member applies nothing and leads no term until
     /// `receive(_:with:)` has taken one. The owner resets `snapshotSender` before that call.
-    package func dropKeys(for message: Message) -> Garbage? {
+    package func dropKeys(for message: Message) -> Garbage? { dropKeys(awaiting: message.from) }
+
+    private func dropKeys(awaiting sender: MemberID) -> Garbage? {
         hasDroppedSoundKeys = !isDamaged
-        raft.snapshotSender = message.from
+        raft.snapshotSender = sender
         raft.requestStateTransfer()
         unapplied = []
         return state.dropKeys()

@@ -22,7 +22,7 @@ package struct MemoryNeed: Sendable, CustomStringConvertible {
             stateBytes + Self.memberBytes + MemoryCeiling.marginBytes(of: stateBytes)
         }
         bytes = max(limit(for: estimate.peakBytes), limitBytes + limitBytes / 16)
-        compactedBytes = limit(for: estimate.compactedBytes)
+        compactedBytes = estimate.hasHistory ? limit(for: estimate.compactedBytes) : bytes
         reservedBytes = estimate.reservedBytes
     }
 

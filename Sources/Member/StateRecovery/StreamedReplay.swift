@@ -100,7 +100,11 @@ final class StreamedReplay {
         let pieceBytesMax = piece.sizeBytes * MemoryCeiling.growthMax
         let isTight = memory.roomBytes() < pieceBytesMax + state.deletionBytesMax
         var (replayed, isShort) = (replayed, false)
-        if isTight, (try? memory.require()) == nil { throw .memoryShortage }
+        if isTight {
+            // The first measurement of the running member sets the limit again.
+            state.historyBytesMax = 1
+            do { try memory.require() } catch { throw .memoryShortage }
+        }
         piece.forEach(preparing: state) { entry, isKept in
             isShort = isShort || (isTight && !fits(entry))
             guard !isShort else { return }

@@ -100,6 +100,7 @@ extension ServerConfiguration {
             monotonic: MachineClock.sinceBootNanoseconds,
             unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
         options.memory = .ofProcess(limitBytes: memoryLimit)
+        options.keptTail.bytes = min(options.keptTail.bytes, (memoryLimit ?? .max) / 128)
         return options
     }
 }

@@ -30,6 +30,9 @@ package struct MemoryHealth {
     private var room: MemoryRoom
     /// Whether this member lacks committed entries for which it has no memory.
     private var isHeldBack = false
+    private var reloadAt: Int64?
+    /// Each costs the leader a transfer, so the wait before the next one doubles.
+    private var reloadCount = 0
     /// The other members that are full.
     private var reports: [MemberID: (level: MemoryLevel, at: Int64)] = [:]
     /// The last measurement that called for `level`.
@@ -129,15 +132,28 @@ package struct MemoryHealth {
 
     /// Returns `Raft.catchUpBytesMax` after a measurement.
     ///
-    /// - Parameter orderingBytes: see `MemberState.orderingBytes`.
-    mutating func limitCatchUp(hasDeclined: Bool, orderingBytes: Int) -> Int {
+    /// - Parameter setAsideBytes: what a snapshot and the largest messages need for a moment.
+    mutating func limitCatchUp(hasDeclined: Bool, setAsideBytes: Int) -> Int {
         let wasHeldBack = exchange(&isHeldBack, with: false)
         guard let use else { return .max }
         let margin = max(use.bytes(percent: 5), min(use.bytes(percent: 10), Self.marginBytes))
-        let room = use.limitBytes - margin - orderingBytes - use.residentBytes
+        let room = use.limitBytes - margin - setAsideBytes - use.residentBytes
         // The buffers of declined messages come and go, which must not end the state.
         isHeldBack = hasDeclined && room <= (wasHeldBack ? margin / 2 : 0)
         return isHeldBack || room <= 0 ? 0 : room / MemoryCeiling.growthMax + 1
+    }
+
+    /// Returns whether to exchange the keys for a snapshot now. The missed entries can need more
+    /// memory than their result, which may have been deleted since.
+    mutating func beginsReload(now: Int64) -> Bool {
+        guard isHeldBack else {
+            reloadAt = nil
+            return false
+        }
+        let due = reloadAt ?? now + reportLifetime << min(reloadCount, 7)
+        reloadAt = now < due ? due : nil
+        if now >= due { reloadCount += 1 }
+        return now >= due
     }
 
     /// Decides on `declinesEntries` after `limitCatchUp`.
@@ -150,8 +166,8 @@ package struct MemoryHealth {
         log.error(
             """
             the cluster's keys do not fit into the memory limit (\(use?.summary ?? "")): this \
-            member takes no more entries, and falls behind. Raise its limit to 1.6 times the \
-            memory that `kvctl status` shows for the leader
+            member takes no more entries, and falls behind. If that lasts, raise its limit to that \
+            of the other members
             """)
     }
 

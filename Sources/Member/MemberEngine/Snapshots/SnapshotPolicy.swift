@@ -50,7 +50,7 @@ struct SnapshotPolicy: Equatable, Sendable {
     private(set) var logBytes = 0
     /// The uncompressed size of the last snapshot, or 0.
     private(set) var lastStateBytes = 0
-    private var lastKeyBytes = 0
+    private(set) var lastKeyBytes = 0
     /// The value of `logBytes` that leaves just the space for the next snapshot; nil if unknown.
     private var logBytesFitting: Int?
     /// With less log than this, a snapshot frees too little for its cost.
@@ -79,7 +79,11 @@ struct SnapshotPolicy: Equatable, Sendable {
     /// An operator who starts a member to compact it wants the next start to need less memory. Each
     /// such snapshot lowers `leastKeyBytes`, so a run makes only a few of them.
     private var hasShrunk: Bool {
-        leastKeyBytes.map { $0 - keyBytes >= max($0 / 4, Self.shrinkageBytesMin) } ?? false
+        leastKeyBytes.map { isMuchLess(keyBytes, than: $0) } ?? false
+    }
+
+    func isMuchLess(_ bytes: Int, than old: Int) -> Bool {
+        old - bytes >= max(old / 4, Self.shrinkageBytesMin)
     }
 
     private var isVolumeFilling: Bool {

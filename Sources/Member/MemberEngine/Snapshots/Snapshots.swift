@@ -46,6 +46,10 @@ struct Snapshots {
     /// The uncompressed size of the snapshot at `index`.
     var stateBytes: Int { policy.lastStateBytes }
 
+    func hasShrunk(to keyBytes: Int) -> Bool {
+        policy.isMuchLess(keyBytes, than: policy.lastKeyBytes)
+    }
+
     // MARK: Space
 
     /// The log after the snapshot at `index`.

@@ -33,6 +33,9 @@ package struct MemoryEstimate: Sendable {
         otherBytes + v2.totalBytes + v3.totalBytes + v3.keyCount * Self.leafBytes
     }
 
+    /// Whether a compaction would free a megabyte or more.
+    package var hasHistory: Bool { writtenBytes - v3.totalBytes >= 1 << 20 }
+
     /// See `MemberState.reservedBytes`.
     package var reservedBytes: Int { v3.keyCount * MemoryCost.deletion }
 
