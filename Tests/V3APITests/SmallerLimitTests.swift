@@ -128,14 +128,14 @@ extension LimitedMemberTests {
     }
 
     @Test func aFullMemberWithReplacedV2ValuesRestarts() throws {
-        let cluster = try KvdCluster(size: 1, extra: flags(limitMiB: 40)).started()
+        let cluster = try KvdCluster(size: 1, extra: flags(limitMiB: 32)).started()
         let form = "value=" + String(repeating: "v", count: 200_000)
         func put(_ number: Int) throws -> Bool {
             try cluster.client(0).request("PUT", "/v2/keys/\(number)", form: form).status < 300
         }
         for number in try (0..<1000).prefix(while: put) { _ = try put(number) }
         cluster.members[0]?.stop(SIGTERM)
-        let check = try cluster.setups[0].start(adding: flags(limitMiB: 40) + ["--check"])
+        let check = try cluster.setups[0].start(adding: flags(limitMiB: 32) + ["--check"])
         #expect(check.wait() == 0, "\(check.log.suffix(500))")
     }
 

@@ -46,9 +46,11 @@ final class StreamedReplay {
     ) throws(RecoveryError) {
         guard let stored = log.storedEntries else { return }
         let (commit, lastIndex) = (log.hardState.commit, log.lastIndex)
+        // Both ways of working ahead take a few megabytes.
+        let inputBytes = hasRoom ? stored.sizeBytes : 0
         let prefaulter = HeapPrefaulter(
-            inputBytes: stored.sizeBytes, on: WorkerPool(named: "kvd-load", threadCount: 1))
-        try ReadAhead.run(inputBytes: stored.sizeBytes, blank: EntryPiece()) {
+            inputBytes: inputBytes, on: WorkerPool(named: "kvd-load", threadCount: 1))
+        try ReadAhead.run(inputBytes: inputBytes, blank: EntryPiece()) {
             deliver throws(RecoveryError) in
             var (piece, isWanted) = (EntryPiece(), true)
             try RecoveryError.log { () throws(WALError) in
@@ -63,7 +65,7 @@ final class StreamedReplay {
                 }
             }
         } consume: { piece throws(RecoveryError) in
-            prefaulter?.advance()
+            if self.hasRoom { prefaulter?.advance() }
             try self.apply(piece)
             self.report(lastIndex: lastIndex)
         }
@@ -72,6 +74,8 @@ final class StreamedReplay {
             try applyKept { $0.index <= commit }
         }
     }
+
+    private var hasRoom: Bool { memory.roomBytes() > 48 << 20 }
 
     var keptBytes: Int { kept.reduce(0) { $0 + $1.data.count } }
 
