@@ -98,13 +98,14 @@ import Testing
     /// Each call of `open` fails once. The error names the path and says what to do.
     @Test(arguments: [EACCES, EROFS, EIO])
     func errorOfAnyCallNamesThePath(code: Int32) throws {
-        var call = 1
-        while true {
+        var errorCount = 0
+        for call in 1...100 {
             let storage = SimulatedStorage(seed: 1)
             storage.inject(StorageFault(nth: call, .fail(code)))
             do {
+                // A placeholder that cannot be inspected is locked like a database.
                 _ = try DataDirectory.open("/m1.etcd", storage: storage)
-                break
+                continue
             } catch {
                 #expect(error.description.hasPrefix("data dir /m1.etcd: cannot "))
                 #expect(error.description.hasSuffix(error.advice))
@@ -113,9 +114,9 @@ import Testing
             #expect(throws: Never.self) {
                 _ = try DataDirectory.open("/m1.etcd", storage: storage)
             }
-            call += 1
+            errorCount += 1
         }
-        #expect(call > 15)
+        #expect((15..<90).contains(errorCount))
     }
 
     /// After `open` the directory survives a power failure.

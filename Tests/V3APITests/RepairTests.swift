@@ -46,26 +46,36 @@ import V3Model
         try files[2].save(claim)
     }
 
-    @Test func aDamagedMemberWithTheLongestLogTakesItsStateFromACandidate() throws {
-        // The leader of two goes on leading for an election timeout.
-        let timing = ["--heartbeat-interval", "50", "--election-timeout", "1000"]
-        let cluster = try KvdCluster(size: 2, extra: timing).started()
-        try KeysClient(cluster, 0).put("kept")
-        let states = try (0..<2).map {
-            try cluster.client($0).request("GET", "/v2/stats/self").text
+    /// Kills both members, and returns the folder of the leader, which has one more entry. Returns
+    /// nil if it had stepped down before.
+    private func crashWithLongerLog(_ cluster: KvdCluster) throws -> String? {
+        func leads(_ number: Int) throws -> Bool {
+            try cluster.client(number).request("GET", "/v2/stats/self").text.contains("StateLeader")
         }
-        let leader = try #require(states.firstIndex { $0.contains("StateLeader") })
+        try KeysClient(cluster, 0).put("kept")
+        let leader = try leads(0) ? 0 : 1
         let member = cluster.folder.path("m\(leader + 1).etcd/member")
         let writer = try cluster.client(leader)
         cluster.killNine(1 - leader)
         try writer.send("PUT", "/v2/keys/unacknowledged?value=1")
-        try waitUntil("the entry in the leader's log") {
-            try FileManager.default.contentsOfDirectory(atPath: "\(member)/wal").contains {
-                let bytes = FileManager.default.contents(atPath: "\(member)/wal/\($0)")
-                return bytes?.prefix(1 << 16).range(of: Data("unacknowledged".utf8)) != nil
-            }
-        }
+        try waitUntil("the end of its leadership") { try !leads(leader) }
         cluster.killNine(leader)
+        withExtendedLifetime(writer) {}
+        let files = try FileManager.default.contentsOfDirectory(atPath: "\(member)/wal")
+        let hasEntry = files.contains {
+            let bytes = FileManager.default.contents(atPath: "\(member)/wal/\($0)")
+            return bytes?.prefix(1 << 16).range(of: Data("unacknowledged".utf8)) != nil
+        }
+        return hasEntry ? member : nil
+    }
+
+    @Test func aDamagedMemberWithTheLongestLogTakesItsStateFromACandidate() throws {
+        // The leader of two goes on leading for an election timeout.
+        let timing = ["--heartbeat-interval", "50", "--election-timeout", "1000"]
+        let cluster = try KvdCluster(size: 2, extra: timing)
+        var longest: String?
+        for _ in 0..<10 where longest == nil { longest = try crashWithLongerLog(cluster.started()) }
+        let member = try #require(longest)
         try Data().write(to: URL(fileURLWithPath: "\(member)/VOID"))
 
         try cluster.started()
