@@ -44,8 +44,8 @@ package final class Progress: ReadProgress {
     private func exitAtLimit() -> Never {
         end()
         let text = """
-            error: the keys do not fit into the memory limit of \((Self.limitBytes ?? 0) >> 20) MB, \
-            set by the cgroup. This command loads all keys: give it the limit of a member\n
+            error: the keys do not fit into the memory limit of \((Self.limitBytes ?? 0) >> 20) \
+            MB, set by the cgroup. This command loads all keys: give it the limit of a member\n
             """
         _ = write(STDERR_FILENO, text, text.utf8.count)
         exit(1)
