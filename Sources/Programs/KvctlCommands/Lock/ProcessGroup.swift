@@ -11,10 +11,16 @@ struct ProcessGroup: Sendable {
     private let graceSeconds: Int
     private let guardSocket: Int32
 
-    /// Reads the group's id, and then a line that dismisses it.
+    /// Reads the group's id, and then a line that dismisses it. If this process dies before it
+    /// has told the id, the guard finds the command by a mark in its environment.
     private static let guardScript = """
         exec >/dev/null 2>&1; trap '' HUP INT TERM
-        read group || exit; read dismissal && exit
+        read group || {
+            sleep 1; found=$(grep -l "$2" /proc/[0-9]*/environ)
+            [ "$found" ] && read -r stat <"${found%%environ*}stat" || exit
+            set -- $1 ${stat##*) }; group=$4
+        }
+        read dismissal && exit
         kill -s TERM -- -$group; kill -s CONT -- -$group
         left=$1
         while kill -s 0 -- -$group; do
@@ -33,10 +39,12 @@ struct ProcessGroup: Sendable {
             throw ChildProcess.StartError(program: "/bin/sh", errno: errno)
         }
         defer { close(ends[1]) }
+        let mark = "guard-\(UInt64.random(in: 1 << 63 ... .max))"
         _ = try ChildProcess.start(
-            ["/bin/sh", "-c", guardScript, "lock-guard", "\(graceSeconds)"], leadsGroup: true,
-            input: ends[1])
-        let leader = try ChildProcess.start(command, adding: adding, leadsGroup: true)
+            ["/bin/sh", "-c", guardScript, "lock-guard", "\(graceSeconds)", mark],
+            leadsGroup: true, input: ends[1])
+        let leader = try ChildProcess.start(
+            command, adding: adding + [("_KVCTL_GUARD", mark)], leadsGroup: true)
         let group = ProcessGroup(id: leader.id, graceSeconds: graceSeconds, guardSocket: ends[0])
         group.sendToGuard("\(leader.id)\n")
         return group
