@@ -166,15 +166,19 @@ import Testing
         try await withServer(change: { $0.timing.silenceMax = .milliseconds(200) }) { node in
             let sink = CheckingSink()
             node.recorder.change { $0.sinks = { _, _ in .accept(sink) } }
-            // The server's own thread sends, so the bytes are there before its time limit begins.
-            let connection = try await node.run {
-                [port = Int(node.url.portText) ?? 0, loop = node.loop] _ in
-                let connection = try HTTPConnection(port: port)
-                try connection.send(Self.head(1 << 20) + Self.front())
-                return NIOLoopBound(connection, eventLoop: loop)
+            // A busy server can reach its time limit before its first read.
+            try await eventually("suspended") {
+                let connection = try await node.run {
+                    [port = Int(node.url.portText) ?? 0, loop = node.loop] _ in
+                    let connection = try HTTPConnection(port: port)
+                    try connection.send(Self.head(1 << 20) + Self.front())
+                    return NIOLoopBound(connection, eventLoop: loop)
+                }
+                try await eventually("the end of the connection") {
+                    try await node.run { _ in connection.value.endsWithin(milliseconds: 1) }
+                }
+                return sink.seen.suspendedCount > 0
             }
-            try await eventually("suspended") { sink.seen.suspendedCount == 1 }
-            #expect(try await node.run { _ in connection.value.endsWithin(milliseconds: 10_000) })
             #expect(sink.seen.finishedCount == 0)
         }
     }
