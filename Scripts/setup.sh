@@ -125,6 +125,8 @@ swift_release() {
         --static-swift-stdlib
         # Checks of exclusive access cost a seventh of a read. The tests have them.
         -Xswiftc -enforce-exclusivity=unchecked
+        # Backtraces and profiles need only lines. Types and variables would lengthen the build.
+        -debug-info-format none -Xswiftc -gline-tables-only -Xcc -gline-tables-only
     )
     swift build --package-path "$root" "${settings[@]}" "$@"
 }
