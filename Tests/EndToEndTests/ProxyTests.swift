@@ -65,6 +65,25 @@ import Testing
         #expect(get.status == 200, "\(proxy.log)")
     }
 
+    @Test func unreadResponsesStayWithinTheMemoryLimit() throws {
+        try cluster.started()
+        let proxy = try startProxy([
+            "--proxy", "on", "--initial-cluster", peers, "--max-memory-bytes", "\(32 << 20)",
+        ])
+        let (client, value) = (
+            try HTTPConnection(port: port), String(repeating: "v", count: 900_000)
+        )
+        try #require(try client.request("PUT", "/v2/keys/a", form: "value=\(value)").status == 201)
+        let stalled = try (0..<60).map { _ in
+            let reader = try HTTPConnection(port: port)
+            try reader.send("GET /v2/keys/a HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            return (reader, try reader.head())
+        }
+        try proxy.waitForLog("unread responses take too much memory")
+        #expect(throws: (any Error).self) { try stalled[0].0.body(of: stalled[0].1) }
+        #expect(try client.request("GET", "/v2/keys/a").body.count > value.count)
+    }
+
     @Test func itWritesReadsAndWatchesWhileMembersDie() throws {
         try cluster.started()
         let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])

@@ -34,6 +34,10 @@ final class BackendConnection: ChannelDuplexHandler {
         let unsentMax = ProxyConfiguration.unsentBytesMax
         try channel.syncOptions?.setOption(
             .writeBufferWaterMark, value: .init(low: unsentMax / 2, high: unsentMax))
+        if pool.hasMemoryLimit {
+            // The kernel would grow the buffer to megabytes. It doubles this size.
+            try channel.syncOptions?.setOption(.socketOption(.so_rcvbuf), value: .init(unsentMax))
+        }
         var framing = HTTPRequestEncoder.Configuration()
         framing.automaticallySetFramingHeaders = false
         try channel.pipeline.syncOperations.addHandlers(

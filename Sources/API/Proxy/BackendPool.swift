@@ -16,6 +16,7 @@ final class BackendPool {
     private let dialer: Dialer
     private let dialTimeout: TimeAmount
     let connectionsMax: Int
+    let hasMemoryLimit: Bool
     private var idle: [EndpointURL: [BackendConnection]] = [:]
     private var all: [ObjectIdentifier: BackendConnection] = [:]
     private var dialingCount = 0
@@ -33,6 +34,7 @@ final class BackendPool {
             silenceMax: Self.silenceMax)
         dialTimeout = configuration.dialTimeout.map { TimeAmount($0) } ?? Self.dialNever
         connectionsMax = configuration.port.connectionsMax
+        hasMemoryLimit = configuration.unreadBytesMax != nil
     }
 
     var count: Int { all.count + dialingCount }

@@ -9,6 +9,12 @@ extension FrontHandler {
     /// Whether the client's socket accepts more of the answer.
     var canTake: Bool { context?.channel.isWritable ?? true }
 
+    /// The memory of the response on its way. A full channel also fills the member's socket.
+    var unreadBytes: Int {
+        (context?.channel.undeliveredBytes ?? 0)
+            + (canTake ? 0 : 3 * ProxyConfiguration.unsentBytesMax)
+    }
+
     func memberTakesMore() { resumeReading() }
 
     func answerBegan(_ head: HTTPResponseHead) {
@@ -38,7 +44,9 @@ extension FrontHandler {
     }
 
     func answerWentOn(_ bytes: ByteBuffer) {
-        context?.write(wrapOutboundOut(.body(.byteBuffer(bytes))), promise: nil)
+        guard let context else { return }
+        server.wrote(bytes.readableBytes, to: self)
+        context.write(wrapOutboundOut(.body(.byteBuffer(bytes))), promise: nil)
     }
 
     func answerEnded() {

@@ -40,6 +40,12 @@ extension FrontHandler {
         context?.cutConnection(resets: resets)
     }
 
+    /// As `closeNow`, and frees the kernel's queue, too.
+    func reset() {
+        context?.channel.resetOnClose()
+        closeNow()
+    }
+
     private func endRequests() {
         isEnding = true
         queue.removeAll()

@@ -31,6 +31,7 @@ package final class ProxyServer {
     private let log = Logger(label: Proxy.logLabel)
 
     private var connections: [ObjectIdentifier: FrontHandler] = [:]
+    private var slowReaders: SlowReaders?
     private var idleCheck: RepeatedTask?
     private(set) var isStopping = false
     private var stopped: EventLoopPromise<Void>?
@@ -47,6 +48,7 @@ package final class ProxyServer {
         (self.learnt, self.directory, self.eventLoop) = (learnt, directory, eventLoop)
         pool = BackendPool(configuration, eventLoop: eventLoop)
         selector = EndpointSelector(failureWait: configuration.failureWait.inNanoseconds)
+        slowReaders = configuration.unreadBytesMax.map(SlowReaders.init)
         origins = CrossOrigins(configuration.port.allowedOrigins)
         hostNames = HostNames(configuration.port.hostNames)
         name = "kvd-proxy-\(String(UInt64.random(in: .min ... .max), radix: 16))"
@@ -139,6 +141,7 @@ package final class ProxyServer {
 
     func remove(_ connection: FrontHandler) {
         connections[ObjectIdentifier(connection)] = nil
+        slowReaders?.remove(connection)
         endIfEmpty()
     }
 
@@ -173,6 +176,18 @@ package final class ProxyServer {
             \(configuration.port.unreadAnswerTimeout)
             """
         )
+    }
+
+    func wrote(_ bytes: Int, to connection: FrontHandler) {
+        for reader in slowReaders?.wrote(bytes, to: connection) ?? [] {
+            meter.cutReaders += 1
+            log.warning(
+                """
+                closed a client's connection: unread responses take too much memory. Look for \
+                clients that do not read, or raise the memory limit
+                """)
+            reader.reset()
+        }
     }
 
     /// Short compared with the shortest timeout.

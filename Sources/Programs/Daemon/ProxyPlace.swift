@@ -116,6 +116,7 @@ extension ServerConfiguration {
         settings.writeTimeout = proxy.writeTimeout
         settings.readTimeout = proxy.readTimeout
         settings.requestBytesMax = formBytesMax
+        settings.unreadBytesMax = memoryLimit.map { $0 / 3 }
         // Each client needs a connection to a member.
         settings.port = clientPort(descriptorsEach: 2).connections
         if listenClientURLs.allSatisfy({ $0.scheme == .https }) { settings.port.hostNames = [] }
