@@ -5,10 +5,10 @@ import StateMachine
 import Testing
 
 @Suite struct MemoryLimitTests {
-    private func use(_ used: Int, resident: Int = 0) -> MemoryUse {
+    private func use(_ used: Int) -> MemoryUse {
         MemoryUse(
             limitBytes: 1_000_000, usedBytes: used * 10_000,
-            residentBytes: max(used, resident) * 10_000)
+            residentBytes: used * 10_000)
     }
 
     private func refusal(of request: Request, on i: Int, _ cluster: EngineCluster) throws
@@ -37,8 +37,15 @@ import Testing
             return level.rawValue
         }
         #expect(levels == [0, 1, 1, 2, 3, 3, 2, 2, 1, 0])
-        #expect(MemoryLevel(use(30, resident: 89), after: .ample) == .ample)
-        #expect(MemoryLevel(use(30, resident: 90), after: .ample) == .full)
+    }
+
+    @Test(arguments: [(64, 85), (128, 90)])
+    func aFragmentedHeapLeavesRoomToFeedAFollower(megabytes: Int, percent: Int) {
+        var use = MemoryUse(limitBytes: megabytes << 20, usedBytes: 0, residentBytes: 0)
+        use.residentBytes = use.bytes(percent: percent)
+        #expect(MemoryLevel(use, after: .ample) == .full)
+        use.residentBytes -= 1
+        #expect(MemoryLevel(use, after: .ample) == .ample)
     }
 
     @Test(arguments: [78, 88])

@@ -1,5 +1,6 @@
 import Logging
 import MemberEngine
+import Platform
 import Raft
 import RaftModel
 import Storage
@@ -43,8 +44,13 @@ extension MemberDriver {
     }
 
     private func request(for wanted: Raft.EntriesWanted) -> LogCursor<IO.Disk>.Request {
+        // The entries are copied into a message and into the stream's buffers.
+        let fitting = engine.memory.use.map {
+            max(64 << 10, ($0.limitBytes - $0.residentBytes) / 64)
+        }
         var request = LogCursor<IO.Disk>.Request(
-            wanted.first...wanted.last.index, lastTerm: wanted.last.term, bytesMax: wanted.bytesMax)
+            wanted.first...wanted.last.index, lastTerm: wanted.last.term,
+            bytesMax: min(wanted.bytesMax, fitting ?? .max))
         if !feeds.continuesSnapshot(wanted.member, at: wanted.first) {
             request.limit = (engine.snapshotIndex, engine.snapshotCostBytes)
         }

@@ -18,13 +18,17 @@ package enum MemoryLevel: UInt64, Comparable, Sendable {
     ]
     package static let fullPercent = 75
     static let exhaustedPercent = 85
+    /// Below this limit a tenth is too little to send a follower the log or a snapshot, whose
+    /// buffers fit into no hole of the heap. The resident shares are five percent lower there.
+    private static let smallLimitBytes = 128 << 20
 
     /// A level ends some percent below its beginning, so that it does not flap.
     package init(_ use: MemoryUse, after previous: MemoryLevel) {
+        let margin = use.limitBytes < Self.smallLimitBytes ? 5 : 0
         let reached = Self.thresholds.first { level, used, resident in
             let isKept = level <= previous
             return use.usedBytes >= use.bytes(percent: used - (isKept ? 5 : 0))
-                || use.residentBytes >= use.bytes(percent: resident - (isKept ? 2 : 0))
+                || use.residentBytes >= use.bytes(percent: resident - margin - (isKept ? 2 : 0))
         }
         self = reached?.level ?? .ample
     }
