@@ -100,6 +100,40 @@ import Testing
         try expectThirdIsKeptOut("two restores of that point", keys: ["/early", "/new"])
     }
 
+    @Test(.long) func aMemberThatMissedTheFirstRestoreWaitsForTheSecond() throws {
+        killAll()
+        for n in 1..<3 { try restore(n) }
+        for n in 1..<3 { try cluster.start(n) }
+        _ = try keys(of: 2)
+        _ = try cluster.historyName(of: 2)
+        killAll()
+        for n in 0..<2 { try restore(n) }
+        try cluster.start(2)
+        // Its wait is counted in election timeouts.
+        try cluster.start(0, adding: ["--election-timeout", "20000"])
+        try cluster.members[0]?.waitForLog("gets no vote")
+        try cluster.start(1)
+        try expectThirdIsKeptOut("two restores of that point", keys: ["/early", "/new"])
+    }
+
+    @Test(.long) func aLaterDirDoesNotReplaceTheWritesAfterEarlierCopies() throws {
+        let (files, dirs) = (FileManager.default, cluster.setups.map(\.dataDirectory))
+        killAll()
+        for dir in dirs[..<2] { try files.copyItem(atPath: dir, toPath: "\(dir).copy") }
+        try cluster.started()
+        try put("later")
+        #expect(try keys(of: 2).contains("/later"))
+        killAll()
+        for n in 0..<2 {
+            try wipe(n)
+            try files.moveItem(atPath: "\(dirs[n]).copy", toPath: dirs[n])
+            try cluster.start(n)
+        }
+        try cluster.waitReady()
+        try cluster.start(2)
+        try expectThirdIsKeptOut("earlier copies", keys: ["/abandoned", "/early", "/new"])
+    }
+
     @Test(.long) func aMemberFromAnotherBackupIsKeptOut() throws {
         cluster.killNine(2)
         try restore(2)

@@ -47,6 +47,23 @@ struct UpgradeTests {
         }
     }
 
+    @Test func aMemberOfAnEarlierClusterIsKeptOutOfANewOne() throws {
+        _ = try cluster.client(2).request("PUT", "/v2/keys/abandoned", form: "value=1")
+        for n in 0..<3 { cluster.killNine(n) }
+        for n in 0..<2 {
+            try FileManager.default.removeItem(atPath: cluster.setups[n].dataDirectory)
+            try cluster.start(n, executable: current)
+        }
+        try cluster.waitReady()
+        try cluster.start(2)
+        for n in 0..<3 { try cluster.members[n]?.waitForLog("history mismatch") }
+        #expect(try cluster.client(0).request("GET", "/v2/keys/abandoned").status == 404)
+
+        cluster.killNine(2)
+        try FileManager.default.removeItem(atPath: cluster.setups[2].dataDirectory)
+        try cluster.startAndWait(2)
+    }
+
     @Test(arguments: [false, true])
     func aMemberFromBeforeARestoreIsKeptOut(isUpgraded: Bool) throws {
         let backup = cluster.folder.path("backup.ksnap")

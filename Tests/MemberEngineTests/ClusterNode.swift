@@ -17,6 +17,10 @@ final class ClusterNode {
     var configuration: EngineConfiguration
     /// Whether waits below a millisecond need the clock, too.
     var timesShortWaits = false
+    /// Takes effect with the next restart.
+    var claim: HistoryClaim?
+    /// What each peer lists as its members.
+    var peersListing: [Member] = []
     private unowned let cluster: EngineCluster
     private let i: Int
     private let files: DriverFiles<SimulatedStorage>
@@ -91,7 +95,7 @@ final class ClusterNode {
     }
 
     private func begin() {
-        let driver = MemberDriver(engine: engine, files: files, io: self)
+        let driver = MemberDriver(engine: engine, files: files, claim: claim, io: self)
         self.driver = driver
         driver.begin()
     }
@@ -251,6 +255,10 @@ extension ClusterNode: MemberIO {
     func membersChanged(_ others: [Member]) {}
 
     func disconnect(_ member: MemberID) {}
+
+    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+        jobs.append { [peersListing] in then(peersListing) }
+    }
 
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void

@@ -72,6 +72,8 @@ package final class MemberDriver<IO: MemberIO> {
 
     var gate: HistoryGate
     var historyNote: HistoryNote
+    /// When a member of a restore that has run first asked for this one's vote.
+    var firstCanvassedAt: Int64?
 
     // MARK: A log that is shared with etcd 3
 
@@ -213,6 +215,7 @@ package final class MemberDriver<IO: MemberIO> {
         // The peers are next, because their answers commit the entries. Messages go out before the
         // members change, so that a removed member still gets the last ones.
         if excludesMembers { effects.messages.removeAll { isExcluded($0.to) } }
+        if !gate.newcomers.isEmpty { effects.messages.removeAll { gate.newcomers.shuns($0.to) } }
         if isBesideEtcd3 { effects.messages = translateForEtcds(effects.messages) }
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }

@@ -25,6 +25,7 @@ extension Recovery {
         if let beginning { state.history = beginning }
         if let noted, beginning?.beginsLike(noted.history) ?? true {
             state.history.learn(noted.history)
+            state.termMarks.recall(noted.marks, through: log.hardState.commit)
             claim = noted
         } else if let beginning {
             claim = HistoryClaim(of: claim.member, .fresh, in: beginning, tag: options.directoryTag)

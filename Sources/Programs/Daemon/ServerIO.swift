@@ -132,6 +132,14 @@ final class ServerIO: MemberIO {
             .whenSuccess { then.value($0) }
     }
 
+    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+        let then = NIOLoopBound(then, eventLoop: eventLoop)
+        parts?.peers.client.fetchMembers(from: Peer(member)?.urls ?? [], timeout: .seconds(5))
+            .whenComplete { [eventLoop] listing in
+                eventLoop.execute { then.value((try? listing.get())?.members ?? []) }
+            }
+    }
+
     // MARK: Clients
 
     func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {

@@ -20,6 +20,7 @@ package final class MemberState {
     package var clock = ClusterClock()
     /// It is no part of `contentHash`, because an etcd or an earlier kvd does not keep it.
     package var history = ClusterHistory.inherited
+    package var termMarks = TermMarks()
     package var logOrigin: LogOrigin?
     package var etcdReplay: EtcdReplay
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
@@ -224,6 +225,7 @@ package final class MemberState {
         isWithinEntry = !v2Store.expire(upTo: view.time, budget: &removalBudget)
         guard !isWithinEntry else { return .unfinished }
         if let named = view.namedHistory { history.learn(named) }
+        termMarks.appliedSync(index: appliedIndex + 1, term: term, time: view.time)
         let time = view.leaderTime
         let stamp = WallStamp(view) ?? logOrigin?.stamp(ofSync: time, at: appliedIndex + 1)
         clock.applied(syncTime: time, stamp: stamp, term: term, monotonic: monotonic)
@@ -460,6 +462,7 @@ package final class MemberState {
         let release = etcdRelease
         v3.restore(image.v3)
         history.learn(image.history)
+        termMarks.restoredSnapshot(term: image.term)
         if let release, v3.awaitsAdoption { shareLog(with: release) }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)

@@ -110,6 +110,32 @@ import Testing
         #expect(!knowing.admits(nameless: MemberID(3), isKvd: false, in: membership))
     }
 
+    @Test func divergedLogsOfOneHistoryDisagree() throws {
+        func claim(_ syncs: [(index: UInt64, term: UInt64, time: Int64)], end: UInt64) throws
+            -> HistoryClaim
+        {
+            var claim = settled(1, named(new, 1), tags: [:])
+            for (index, term, time) in [(5, 2, 1)] + syncs {
+                claim.marks.appliedSync(index: index, term: term, time: time)
+                claim.marks.end = (end, term)
+            }
+            return try #require(HistoryClaim(text: claim.text))
+        }
+        let own = try claim([(100, 3, 7), (120, 3, 8)], end: 150)
+        #expect(try agree(own, claim([], end: 98)))
+        #expect(try agree(own, claim([(100, 3, 7), (151, 5, 9)], end: 200)))
+        #expect(try !agree(own, claim([], end: 100)))
+        #expect(try !agree(own, claim([(100, 3, 6)], end: 150)))
+        #expect(try !agree(own, claim([(102, 4, 9)], end: 105)))
+
+        // A note can be later than the log beside it.
+        for commit: UInt64 in [99, 100] {
+            var restarted = try claim([], end: 50)
+            restarted.marks.recall(own.marks, through: commit)
+            #expect(try agree(restarted, claim([(100, 3, 6)], end: 150)) == (commit < 100))
+        }
+    }
+
     @Test func theFirstNameStaysUntilAClusterIsForced() {
         var history = new
         for name: UInt64 in [1, 2] { history.learn(named(new, name)) }

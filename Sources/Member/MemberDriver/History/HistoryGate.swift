@@ -1,5 +1,6 @@
 import Cluster
 import RaftModel
+import StateMachine
 
 /// Decides which peers are of this member's history: see `HistoryClaim`.
 struct HistoryGate {
@@ -18,6 +19,7 @@ struct HistoryGate {
     private var refusals: [MemberID: (conflict: HistoryConflict, at: Int64)] = [:]
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
+    var newcomers = Newcomers()
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -46,12 +48,18 @@ struct HistoryGate {
     }
 
     private func admits(_ contact: Contact, of peer: MemberID, _ membership: Membership) -> Bool {
-        contact.claim.map(claim.agrees)
-            ?? claim.admits(nameless: peer, isKvd: contact.isKvd, in: membership)
+        if let other = contact.claim { return claim.agrees(with: other) }
+        return newcomers.verdicts[peer] != .stranger
+            && claim.admits(nameless: peer, isKvd: contact.isKvd, in: membership)
     }
 
     private mutating func absorb(_ contact: Contact, of peer: MemberID) {
-        guard let other = contact.claim else { return claim.record(peer) }
+        guard let other = contact.claim else {
+            if !claim.isNewcomer(peer) || newcomers.verdicts[peer] == .founder {
+                claim.record(peer)
+            }
+            return
+        }
         for (member, tag) in other.tags { claim.record(member, tag: tag) }
         if other.history.name != nil || claim.stage == .joining {
             claim.history.learn(other.history)
@@ -64,8 +72,12 @@ struct HistoryGate {
         claim.stage = .settled
     }
 
-    mutating func follow(_ history: ClusterHistory, _ membership: Membership) {
-        claim.follow(history, membership)
+    mutating func follow(_ state: MemberState) {
+        claim.follow(state)
+        newcomers.forget { [claim, contacts] in
+            claim.tags[$0] != nil || contacts[$0]?.claim != nil
+                || state.membership.enrolled($0) == nil
+        }
     }
 
     /// Judges the admitted peers again, after the claim has changed. Returns those that have to
@@ -97,8 +109,31 @@ struct HistoryGate {
         }
     }
 
+    /// Whether the peer tells no history, and nothing shows that its log is of this one.
+    func doubtsLog(of peer: MemberID) -> Bool {
+        guard let contact = contacts[peer], contact.claim == nil else { return false }
+        return claim.hasFallenSilent(peer) || newcomers.verdicts[peer] == .unknown
+    }
+
+    /// Returns nil unless this restored member has never run, and the peer's restore has. The two
+    /// can then be of two restores. Otherwise returns the peers of a restore that the peer refuses.
+    func rivals(ofEarlier peer: MemberID) -> [MemberID]? {
+        guard claim.stage == .fresh, claim.history.origin == .restored,
+            let theirs = contacts[peer]?.claim, theirs.history.name != nil
+        else { return nil }
+        return contacts.filter { $0.value.claim?.agrees(with: theirs) == false }.keys.sorted()
+    }
+
     /// Whether a majority of the voters has other histories.
     func isOutnumbered(in membership: Membership) -> Bool {
         2 * refusals.keys.count { membership[$0] != nil } > membership.members.count
+    }
+}
+
+extension HistoryClaim {
+    mutating func follow(_ state: MemberState) {
+        follow(state.history, state.membership)
+        marks = state.termMarks
+        marks.end = (state.appliedIndex, state.appliedTerm)
     }
 }

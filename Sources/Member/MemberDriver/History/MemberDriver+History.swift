@@ -19,7 +19,7 @@ extension MemberDriver {
     /// It has no effect, so the transport can ask for it while it sends.
     package var historyClaim: HistoryClaim {
         var claim = gate.claim
-        claim.follow(engine.state.history, engine.membership)
+        claim.follow(engine.state)
         return claim
     }
 
@@ -29,6 +29,7 @@ extension MemberDriver {
     package func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
         updateHistory()
         let (known, now) = (gate.conflicts, io.clocks.monotonic)
+        if claim == nil, gate.claim.isNewcomer(peer) { ask(newcomer: peer) }
         var conflict: HistoryConflict?
         updateHistory { [engine] in
             conflict = $0.judge(
@@ -40,27 +41,46 @@ extension MemberDriver {
         return conflict
     }
 
+    private func ask(newcomer peer: MemberID) {
+        guard let member = engine.membership.enrolled(peer), gate.newcomers.beginAsking(peer) else {
+            return
+        }
+        io.askMembers(of: member) { [weak self] members in
+            guard let self else { return }
+            var verdict = Newcomers.Verdict.unknown
+            if members.contains(where: { $0.id == peer }) {
+                verdict = gate.claim.isStranger(peer, listing: members) ? .stranger : .founder
+            }
+            let held = gate.newcomers.decide(verdict, on: peer)
+            updateHistory(reviewsPeers: true)
+            receive(held)
+        }
+    }
+
     /// Returns the messages that the engine may take now.
     func screen(_ messages: [Message]) -> [Message] {
+        var messages = messages
+        if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
+        if !gate.newcomers.isEmpty { messages.removeAll { gate.newcomers.hold($0) } }
+        if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
         var isHeld = historyNote.isHolding
         if gate.claim.stage != .settled, let first = messages.first(where: \.settlesHistory) {
             updateHistory { $0.settle(with: first.from) }
+            messages.removeAll { gate.dismissed.contains($0.from) }
             isHeld = gate.claim.isWorthSaving
         }
-        let admitted =
-            gate.dismissed.isEmpty
-            ? messages : messages.filter { !gate.dismissed.contains($0.from) }
-        guard isHeld else { return admitted }
-        historyNote.hold(admitted)
+        guard isHeld else { return messages }
+        historyNote.hold(messages)
         return []
     }
 
     /// Makes a change, and brings state, gate, connections and file into agreement.
-    func updateHistory(_ change: (inout HistoryGate) -> Void = { _ in }) {
+    func updateHistory(reviewsPeers: Bool = false, _ change: (inout HistoryGate) -> Void = { _ in })
+    {
         let (before, state, membership) = (gate.claim, engine.state, engine.membership)
         change(&gate)
-        gate.follow(state.history, membership)
-        if gate.claim != before {
+        gate.follow(state)
+        if reviewsPeers || gate.claim != before {
             for peer in gate.review(membership, isReachable: engine.isReachable) {
                 io.disconnect(peer)
             }

@@ -24,6 +24,7 @@ package struct HistoryClaim: Equatable, Sendable {
     package var history: ClusterHistory
     /// The members that have taken part, and this one.
     package private(set) var tags: [MemberID: UInt64]
+    package var marks = TermMarks()
     /// Whether this member of an unnamed, inherited history has yet to publish itself.
     private var isUnpublished = false
 
@@ -63,7 +64,9 @@ extension HistoryClaim {
     /// Whether the two members may exchange messages. Both come to the same result.
     package func agrees(with other: HistoryClaim) -> Bool {
         if stage == .joining || other.stage == .joining { return true }
-        if let name = history.name, let otherName = other.history.name { return name == otherName }
+        if let name = history.name, let otherName = other.history.name {
+            return name == otherName && !marks.contradicts(other.marks)
+        }
         if knowsAnotherDir(than: other) || other.knowsAnotherDir(than: self) { return false }
         guard history.beginsLike(other.history) else {
             return continues(other) || other.continues(self)
@@ -109,6 +112,30 @@ extension HistoryClaim {
         return isAdded && !history.founders.contains(peer)
     }
 
+    /// Whether a cluster that told no history may have had this one's ids before.
+    private var mayRepeatIDs: Bool {
+        stage != .joining && (history.origin == .new || history.isByOtherTool)
+    }
+
+    /// Whether a peer that tells no history has to show that it is new. An etcd that takes part
+    /// would admit it unasked, and tell no one.
+    package func isNewcomer(_ peer: MemberID) -> Bool {
+        mayRepeatIDs && tags[peer] == nil
+            && (history.name != nil || !tags.values.contains(Self.noTag))
+    }
+
+    /// Whether a newcomer's list of members has a start that this history lacks.
+    package func isStranger(_ peer: MemberID, listing members: [Member]) -> Bool {
+        let unstarted = stage == .fresh ? member : peer
+        return members.contains { $0.id == unstarted && !$0.clientURLs.isEmpty }
+    }
+
+    /// Whether a peer that tells no history has told this one before. It may be a downgraded
+    /// member, or the program and dir of an earlier cluster.
+    package func hasFallenSilent(_ peer: MemberID) -> Bool {
+        mayRepeatIDs && tags[peer, default: Self.noTag] != Self.noTag
+    }
+
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
     package func isSucceeded(by other: HistoryClaim) -> Bool {
         guard other.history.origin == .forced, stage == .settled else { return false }
@@ -122,11 +149,11 @@ extension HistoryClaim {
 extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
-    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished]
+    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
         return "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)"
-            + (isUnpublished ? " unpublished" : "")
+            + (isUnpublished ? " unpublished" : "") + (marks.word.map { " \($0)" } ?? "")
     }
 
     package init?(text: some StringProtocol) {
@@ -138,6 +165,7 @@ extension HistoryClaim {
         else { return nil }
         self.init(of: member, stage, in: history)
         isUnpublished = words.dropFirst(4).contains("unpublished")
+        marks = words.dropFirst(4).compactMap { TermMarks(word: $0) }.first ?? marks
         for place in stride(from: 0, to: pairs.count, by: 2) {
             tags[MemberID(pairs[place])] = pairs[place + 1]
         }

@@ -24,6 +24,9 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
         guard let other, own.origin == other.origin, own.fork.parent == other.fork.parent else {
             return ""
         }
+        if own.name != nil, own.name == other.name {
+            return ". Their logs have diverged, as when data dirs are replaced by earlier copies"
+        }
         switch own.origin {
         case .restored where own.isByOtherTool != other.isByOtherTool:
             return ". They were restored by different tools"

@@ -143,6 +143,10 @@ extension Host: MemberIO {
     /// Each message has its claim, as a POST has.
     func disconnect(_ member: MemberID) {}
 
+    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+        wait(.milliseconds(1)) { then([member]) }
+    }
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
     ) {

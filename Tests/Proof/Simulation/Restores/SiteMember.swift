@@ -191,6 +191,10 @@ extension SiteMember: MemberIO {
 
     func disconnect(_ member: MemberID) { links.close(member) }
 
+    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+        wait(.milliseconds(1)) { then([member]) }
+    }
+
     func askVersions(of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void) {
         let versions: MemberVersions? = MemberVersions(server: .served, cluster: nil)
         let all = Dictionary(uniqueKeysWithValues: members.map { ($0.id, versions) })

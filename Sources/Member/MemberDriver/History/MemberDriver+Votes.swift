@@ -1,0 +1,48 @@
+import Logging
+import MemberEngine
+import Platform
+import RaftModel
+
+/// Withholds the vote from an admitted peer whose election could bring another history back.
+extension MemberDriver {
+    /// The members of one restore start within about so many election timeouts.
+    private static var rivalWaitCount: Int64 { 10 }
+
+    func withholdsVote(_ request: Message) -> Bool {
+        guard request.asksForVote,
+            let reason = doubt(ofLogIn: request) ?? doubt(ofRestoreOf: request.from)
+        else { return false }
+        log.warning("member \(request.from) gets no vote: \(reason)")
+        return true
+    }
+
+    private func doubt(ofLogIn request: Message) -> String? {
+        guard gate.doubtsLog(of: request.from),
+            (request.logTerm, request.index) > (engine.lastLogTerm, engine.lastLogIndex)
+        else { return nil }
+        return """
+            it tells no history, so its longer log may be of an earlier cluster. If no leader is \
+            elected, start the other members, or run this version of kvd on that member
+            """
+    }
+
+    private func doubt(ofRestoreOf peer: MemberID) -> String? {
+        guard let rivals = gate.rivals(ofEarlier: peer) else { return nil }
+        if let rival = rivals.first(where: engine.isReachable) {
+            return """
+                it and member \(rival) are of two restores of one point. Stop the members of the \
+                restore that you do not want
+                """
+        }
+        let now = io.clocks.monotonic
+        let since = firstCanvassedAt ?? now
+        firstCanvassedAt = since
+        let wait = Self.rivalWaitCount * engine.configuration.electionTimeout.inNanoseconds
+        guard now - since < wait else { return nil }
+        return "its restore has run before. This member first waits for those of a later one"
+    }
+}
+
+extension Message {
+    var asksForVote: Bool { kind == .vote || kind == .preVote }
+}

@@ -1,0 +1,54 @@
+import Cluster
+import MemberDriver
+import MemberEngine
+import RaftModel
+import Testing
+
+/// The first member of a new cluster meets a third one that tells no history, and has a long log.
+@Suite struct NamelessPeerTests {
+    private let cluster = EngineCluster(size: 3)
+    private var node: ClusterNode { cluster.members[0] }
+    private var peer: MemberID { cluster.ids[2] }
+
+    /// - Parameter started: the members that the peer lists as started; nil if it gives no list.
+    private func votes(_ stage: HistoryClaim.Stage, started: [Int]?, peersTag: UInt64? = nil) throws
+        -> Bool
+    {
+        node.crash()
+        node.claim = HistoryClaim(of: cluster.ids[0], stage, in: .init(origin: .new), tag: 7)
+        if let peersTag { node.claim?.record(peer, tag: peersTag) }
+        node.restart()
+        cluster.settle()
+        if let started {
+            node.peersListing = cluster.ids.enumerated().map {
+                Member(id: $1, peerURLs: [], clientURLs: started.contains($0) ? ["http://a:1"] : [])
+            }
+        }
+        let driver = try #require(node.driver)
+        #expect(driver.admit(peer, claim: nil, isKvd: false) == nil)
+        driver.receive([
+            Message(.vote, to: cluster.ids[0], from: peer, term: 9, logTerm: 8, index: 500)
+        ])
+        cluster.settle()
+        return node.hardState.vote == peer
+    }
+
+    @Test(arguments: [HistoryClaim.Stage.fresh, .settled])
+    func theDirOfAnEarlierClusterIsKeptOutUntilItIsEmptied(stage: HistoryClaim.Stage) throws {
+        #expect(try !votes(stage, started: [0, 1, 2]))
+        node.peersListing = [Member(id: peer, peerURLs: [])]
+        #expect(node.driver?.admit(peer, claim: nil, isKvd: false) != nil)
+        cluster.settle()
+        #expect(node.driver?.admit(peer, claim: nil, isKvd: false) == nil)
+    }
+
+    @Test func foundersMayHaveBegunWithoutThisMember() throws {
+        #expect(try votes(.fresh, started: [1, 2]))
+    }
+
+    @Test func aLongerLogOfUnknownOriginGetsNoVote() throws {
+        #expect(try !votes(.fresh, started: nil))
+        #expect(try !votes(.settled, started: [], peersTag: 9))
+        #expect(try votes(.settled, started: [], peersTag: HistoryClaim.noTag))
+    }
+}
