@@ -48,7 +48,7 @@ struct StatusReport {
         appendMemory(to: &body)
         body.raw(",\"cpuSeconds\":\((ProcessFigures.readCPUSeconds() * 100).rounded() / 100)")
         appendV3(to: &body)
-        if engine.state.sharesLog { appendSharedLog(to: &body) }
+        if engine.state.logMode.admitsEtcds { appendSharedLog(to: &body) }
         body.raw(",\"problems\":[")
         let now = MachineClock.monotonicNanoseconds
         for (position, entry) in problems.entries.enumerated() {
@@ -124,7 +124,7 @@ struct StatusReport {
     private func appendSharedLog(to body: inout JSONText) {
         let check = reporter?.keyCheck ?? KeyCheck()
         var object = JSONObject()
-        if let release = engine.state.etcdRelease { object.string("etcd", "\(release)") }
+        if let release = engine.state.logMode.release { object.string("etcd", "\(release)") }
         object.string("check", check.verdict.rawValue)
         object.number("revision", check.revision)
         object.strings("differing", check.differing.map { "\($0)" })

@@ -86,7 +86,8 @@ extension MemberDriver {
         let areKvd = membership.ids.allSatisfy { $0 == ownID || knownKvds.contains($0) }
         // A joining member does not know the others before it has the log.
         // An etcd 3 has the same features of Raft as a kvd.
-        engine.setAllMembersAreKvd((areKvd && !membership.ids.isEmpty) || engine.state.sharesLog)
+        engine.setAllMembersAreKvd(
+            (areKvd && !membership.ids.isEmpty) || engine.state.logMode.admitsEtcds)
         if knownKvds != notedKvds { noteKvds() }
     }
 

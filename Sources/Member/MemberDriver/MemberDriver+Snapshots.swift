@@ -219,7 +219,7 @@ extension MemberDriver {
         // A repeated snapshot can be ignored while the first is being written. The leader sends
         // another one when it hears how far this member's log goes.
         guard engine.snapshotSender != message.from else { return }
-        guard !engine.state.sharesLog else { return drop(message) }
+        guard !engine.state.logMode.admitsEtcds else { return drop(message) }
         let (files, createdAt) = (files, io.clocks.wall)
         // etcd's form has no time, so a kvd tells it in the message. A new member would otherwise
         // lead by its wall clock. This member's last SYNC is not later than the snapshot's.

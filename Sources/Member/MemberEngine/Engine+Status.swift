@@ -16,8 +16,11 @@ extension Engine {
     package var isHandingOver: Bool { raft.isTransferring }
     package var leadership: Leadership { leaders.leadership }
     package var term: UInt64 { raft.term }
-    /// Whether features that only kvds understand are in use.
-    package var allMembersAreKvd: Bool { raft.features == .kvd }
+    /// An etcd 3 has the same features of Raft as a kvd, so those do not tell in its log.
+    package var allMembersAreKvd: Bool {
+        guard state.logMode.admitsEtcds else { return raft.features == .kvd }
+        return membership.listed.allSatisfy { $0.id == memberID || isKvd($0.id) }
+    }
 
     package func isKvd(_ member: MemberID) -> Bool { raft.isKvd(member) }
 
@@ -126,7 +129,7 @@ extension Engine {
     /// Whether `clusterTime` is exact enough to compute an expiration.
     var isTimeKnown: Bool {
         guard raft.leader != .none, !leaders.mayBeDeposed(now: now) else { return false }
-        guard state.etcdRelease == nil else { return true }
+        guard state.logMode.release == nil else { return true }
         return (raft.isLeader ? state.clock.term : followerClock.knownTerm) == raft.term
     }
 
@@ -155,7 +158,7 @@ extension Engine {
     /// Whether the state is the cluster's present one, so that an archive can begin with it. That
     /// waits for the SYNC with the history's name, or two restores of one point would look alike.
     package var isCurrent: Bool {
-        let awaitsName = mayNameHistory && !state.awaitsAdoption && state.clock.term != term
+        let awaitsName = mayNameHistory && state.logMode == .own && state.clock.term != term
         return standing == .caughtUp && isHealthy && commitIndex < appliedIndex + 10_000
             && !awaitsName
     }

@@ -153,7 +153,7 @@ extension Engine {
         if isDiskStalled, !isLeader { giveUp(proposals.removeQueued(), .diskStalled) }
         leaderClock.readWallClock(wallNow, now: now)
         // Each etcd goes by its own wall clock.
-        if state.etcdRelease != nil { state.clock.heardLeader(wallNow, since: now) }
+        if state.logMode.release != nil { state.clock.heardLeader(wallNow, since: now) }
         requestReadIndices(.overdue)
         if needsSyncWhileIdle { recordClientRequest() }
         askForTime()
@@ -294,7 +294,7 @@ extension Engine {
     }
 
     private var needsSyncWhileIdle: Bool {
-        guard state.etcdRelease == nil else { return false }
+        guard state.logMode.release == nil else { return false }
         guard isLeader else { return wantsIdleSyncs && followerClock.isLeaderIdle(now: now) }
         return leaderClock.isSyncOld(now: now)
             && leaderClock.isOffsetStale(
@@ -302,11 +302,11 @@ extension Engine {
     }
 
     private func syncIfDue() {
-        guard sharing.takesV2Entries(state), state.etcdRelease == nil || state.hasExpirations
+        guard sharing.takesV2Entries(state), state.logMode.release == nil || state.hasExpirations
         else { return }
-        let isNaming = mayNameHistory && state.history.name == nil && !state.awaitsAdoption
+        let isNaming = mayNameHistory && state.history.name == nil && state.logMode == .own
         let isNeeded =
-            state.hasExpirations || !allMembersAreKvd || state.clock.term != term || isNaming
+            state.hasExpirations || raft.features != .kvd || state.clock.term != term || isNaming
         let isIdle =
             lastLogIndex == leaderClock.lastSyncIndex && queuedCount == 0 && !wantsIdleSyncs
             && !state.hasLeases
@@ -317,7 +317,7 @@ extension Engine {
         var sync = leaderClock.sync(
             &state.clock, term: term, voters: membership.ids,
             areVotersChanging: appliedIndex < raft.pendingConfIndex, now: now, wall: wallNow)
-        guard state.etcdRelease == nil else {
+        guard state.logMode.release == nil else {
             state.clock.heardLeader(wallNow, since: now)
             return proposeAtOnce(.sync(time: wallNow, WallStamp(offset: 0, bound: nil)))
         }
@@ -354,7 +354,7 @@ extension Engine {
             let askedAt = followerClock.askedAt(answeredBy: answer, now: now)
         else { return }
         catchingUp.learnt(answer.index)
-        guard state.etcdRelease == nil else { return }
+        guard state.logMode.release == nil else { return }
         if followerClock.read(answer, askedAt: askedAt, into: &state.clock, now: now), !isTimeKnown
         {
             proposeMark()
@@ -362,7 +362,7 @@ extension Engine {
     }
 
     private func proposeMark() {
-        guard state.etcdRelease == nil, sharing.takesV2Entries(state),
+        guard state.logMode.release == nil, sharing.takesV2Entries(state),
             followerClock.beginMark(&state.clock, term: term, now: now, wall: wallNow)
         else {
             return
@@ -379,7 +379,7 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
-        if state.sharesLog, let refusal = sharing.refusal(of: proposal, state) {
+        if state.logMode.admitsEtcds, let refusal = sharing.refusal(of: proposal, state) {
             return refuse(ticket, refusal)
         }
         let demand: MemoryDemand?
@@ -418,7 +418,7 @@ extension Engine {
         do throws(MembershipError) {
             let command = try learners.command(
                 for: change, ticket: ticket, membership,
-                areSupported: allMembersAreKvd && !state.sharesLog)
+                areSupported: allMembersAreKvd && !state.logMode.admitsEtcds)
             if let command { return proposals.add(command, owner: owner, now: now) }
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
@@ -667,7 +667,7 @@ extension Engine {
         if isEstablishedLeader, let step = SharedLogDuties.announcement(for: others, state) {
             return proposeAtOnce(.announce(step))
         }
-        guard isEstablishedLeader, !state.awaitsAdoption,
+        guard isEstablishedLeader, state.logMode == .own,
             let command = versions.decide(current: clusterVersion, others: others)
         else { return }
         proposals.add(command, now: now)
@@ -747,7 +747,7 @@ extension Engine {
     package func memoryMeasured(_ use: MemoryUse?) {
         state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
         // A kvd that leads refuses growth in time, for a learner that has caught up.
-        let isUnprotected = state.sharesLog || !catchingUp.isDone(applied: appliedIndex)
+        let isUnprotected = state.logMode.admitsEtcds || !catchingUp.isDone(applied: appliedIndex)
         raft.declinesEntries =
             isUnprotected && membership[memberID] == nil && memory.level == .exhausted
         raft.catchUpBytesMax = memory.limitCatchUp(
@@ -1047,11 +1047,11 @@ extension Engine {
     private func reportHashIfDue(at index: UInt64) {
         let every = configuration.verifyEntryCount
         // An imported v3 state can be ahead of the applied index.
-        if every > 0, index % every == 0, !state.awaitsAdoption { reportHash(at: index) }
+        if every > 0, index % every == 0, state.logMode == .own { reportHash(at: index) }
     }
 
     private func compareAtStart(isFirst: Bool) {
-        guard !state.awaitsAdoption else { return }
+        guard state.logMode == .own else { return }
         // A member that replays the starts of earlier terms has nothing to add to them.
         reportHash(
             at: appliedIndex, yieldingAt: isFirst ? now + 2 * timeouts.election : nil,
@@ -1068,7 +1068,7 @@ extension Engine {
     /// etcd 2.3 takes a report for a SYNC, and has no hash. So only a majority of kvds compares.
     private func proposeHash(_ report: HashReport) {
         let voters = membership.ids
-        guard configuration.verifyEntryCount > 0, voters.count > 1, !state.sharesLog,
+        guard configuration.verifyEntryCount > 0, voters.count > 1, !state.logMode.admitsEtcds,
             voters.count(where: { $0 == memberID || raft.isKvd($0) }) > voters.count / 2
         else { return }
         proposals.add(.reportHash(report), now: now)

@@ -40,7 +40,7 @@ extension StartingPoint {
 
     /// A snapshot's release goes first, because the entries after it were applied by its rules.
     private func recallSharedLog(_ directory: DataDirectory<IO>) throws(RecoveryError) {
-        guard state.etcdRelease == nil, state.awaitsAdoption || EtcdImport.isOpen(for: state)
+        guard state.logMode.release == nil, state.logMode != .own || EtcdImport.isOpen(for: state)
         else { return }
         let file = SharedLogFile(in: directory.memberPath, storage: directory.storage)
         if let release = try file.read() { state.shareLog(with: release) }

@@ -138,7 +138,7 @@ struct StartingPoint<IO: FileStorage> {
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
         guard state.hasOnlyUnstartedMembers, name.format == .etcd || !state.v3.view.isEmpty,
-            !state.awaitsAdoption,
+            state.logMode == .own,
             !verified.log.snapshots.contains(where: { $0.index == name.index })
         else { return }
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)

@@ -76,7 +76,9 @@ final class LiveMetrics: MemberReporter {
             + [calls?.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
 
-    var keyCheck: KeyCheck { (engine.state.sharesLog ? checker?.last : nil) ?? KeyCheck() }
+    var keyCheck: KeyCheck {
+        (engine.state.logMode.admitsEtcds ? checker?.last : nil) ?? KeyCheck()
+    }
 
     var syncMilliseconds: Double? {
         guard let syncs = live.recentSyncs, syncs.count > 0 else { return nil }

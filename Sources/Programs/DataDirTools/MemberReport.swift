@@ -151,7 +151,7 @@ package struct MemberReport {
         }
         let from = snapshots.first.map { "loads snapshot \($0.name)" } ?? "starts from nothing"
         lines.append("\(from), then reads the log up to index \(check.lastIndex)")
-        if case .success(let state) = state, state.v3.awaitsAdoption {
+        if case .success(let state) = state, state.logMode != .own {
             lines.append("continues the v3 data of etcd's database")
         }
         if writer != .kvd {

@@ -145,7 +145,7 @@ package final class MemberState {
     // MARK: Commands
 
     private func applyNormal(_ entry: Entry, monotonic: Int64, wall: Int64) -> Applied {
-        if v3.awaitsAdoption, let applied = applyBeforeAdoption(entry, monotonic, wall) {
+        if !logMode.isOwn, let applied = applyBeforeAdoption(entry, monotonic, wall) {
             return applied
         }
         switch LogCommand(entry.data) {
@@ -190,7 +190,7 @@ package final class MemberState {
             do throws(MessageError) { request = try V3Entry.decode(bytes) } catch {
                 return .unknown(problem: "\(error)")
             }
-            if v3.awaitsAdoption {
+            if !logMode.isOwn {
                 switch translate(request, at: entry.index) {
                 case .success(let translated): request = translated
                 case .failure(let error):
@@ -316,7 +316,7 @@ package final class MemberState {
     @discardableResult
     package func shareLog(with release: EtcdRelease) -> Bool {
         let before = v3.sharedLog
-        assert(!v3.isOn || v3.awaitsAdoption, "a log that was adopted is never shared again")
+        assert(!v3.isOn || !logMode.isOwn, "a log that was adopted is never shared again")
         if !v3.isOn {
             v3.restore(
                 V3View(keys: RevisionView(), users: UserTable(), skipsThrough: max(1, appliedIndex))
@@ -380,7 +380,8 @@ package final class MemberState {
             let flags = etcdReplay.flags(of: v3.sharedLog)
             let limit =
                 clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : flags.learnersMax
-            let effect = try membership.apply(change, etcdLearnersMax: sharesLog ? limit : nil)
+            let effect = try membership.apply(
+                change, etcdLearnersMax: logMode.admitsEtcds ? limit : nil)
             writeDown(effect, now: now)
             // A forced cluster of one has only its own clock to go by. Its changes have no id.
             if membership.members.count > 1 || change.id != 0 { clock.membersChanged() }
@@ -459,11 +460,11 @@ package final class MemberState {
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
         isV2Used = isV2Used || v2Store.hasTracesOfClients
-        let release = etcdRelease
+        let release = logMode.release
         v3.restore(image.v3)
         history.learn(image.history)
         termMarks.restoredSnapshot(term: image.term)
-        if let release, v3.awaitsAdoption { shareLog(with: release) }
+        if let release, !logMode.isOwn { shareLog(with: release) }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)
         let facts = ClusterFacts(v2Store.tree)

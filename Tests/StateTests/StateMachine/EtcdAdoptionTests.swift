@@ -66,7 +66,7 @@ import V3Store
     func aClusterThatWentOnWithoutTheDataIsNotFollowed(_ sign: [UInt8]) throws {
         let full = try imported([])
         apply(Self.data(Self.put(1)), to: full)
-        #expect(full.sharesLog && apply(sign, to: full) == .abandonedByCluster)
+        #expect(full.logMode.admitsEtcds && apply(sign, to: full) == .abandonedByCluster)
 
         let (empty, without) = (try imported([]), MemberState())
         apply(Self.version(3, 5), to: without)

@@ -117,13 +117,15 @@ import V3Store
 
     @Test func theSharingLastsUntilTheAdoption() throws {
         let state = MemberState()
-        #expect(!state.sharesLog)
+        #expect(!state.logMode.admitsEtcds)
         state.shareLog(with: try release("3.6.4"))
         apply([], to: state)
-        #expect(state.sharesLog && state.v3.outline.takesWrites)
+        #expect(state.logMode.admitsEtcds && state.v3.outline.takesWrites)
         #expect(writes(Disputed.put(1), in: state))
         apply(EtcdAdoption.entryData, to: state)
-        #expect(!state.sharesLog && state.etcdRelease == nil && state.v3.view.keys.revision == 2)
+        #expect(
+            !state.logMode.admitsEtcds && state.logMode.release == nil
+                && state.v3.view.keys.revision == 2)
     }
 
     @Test func announcementsComeBackFromTheirEntries() throws {
@@ -169,7 +171,7 @@ import V3Store
         restored.restore(decoded, monotonic: 0)
         let expected = original.v3.sharedLog
         #expect(expected.downgradeTarget == SemanticVersion(3, 5) && expected.flags != nil)
-        #expect(restored.sharesLog && restored.v3.sharedLog == expected)
+        #expect(restored.logMode.admitsEtcds && restored.v3.sharedLog == expected)
     }
 
     @Test func theDatabaseForAnEtcdIsReadBack() throws {
@@ -185,7 +187,7 @@ import V3Store
         let contents = try DatabaseContents("/db", storage: storage)
         #expect(contents.consistentIndex == state.appliedIndex && !contents.mayBeAheadOfIndex)
         #expect(contents.keys.revision == 3 && contents.users.isEnabled && !contents.hasChecksum)
-        let view = contents.view(after: state.appliedIndex, release: state.etcdRelease)
+        let view = contents.view(after: state.appliedIndex, release: state.logMode.release)
         #expect(view.sharedLog.downgradeTarget == SemanticVersion(3, 5))
     }
 }

@@ -153,7 +153,7 @@ struct MemberMetrics {
             UInt64(engine.leadership.leader == .none ? 0 : 1))
         page.gauge(
             "kvd_raft_all_members_are_kvd",
-            "1 while pre-votes, quorum checks and read rounds are in use.",
+            "1 while all members are known to run kvd.",
             UInt64(engine.allMembersAreKvd ? 1 : 0))
         page.gauge(
             "kvd_snapshot_index", "Index of the newest durable snapshot.", engine.snapshotIndex)

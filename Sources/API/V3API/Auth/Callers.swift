@@ -37,7 +37,7 @@ final class Callers {
         if users.isEnabled, let caller = caller(of: token, users) { return then(.success(caller)) }
         // Another member may have given the token out, or even switched auth on, a moment ago.
         if mayWait, let simple = SimpleToken(token),
-            simple.index >= v3.engine.appliedAt.raftIndex + (v3.outline.sharesLog ? 0 : 1)
+            simple.index >= v3.engine.appliedAt.raftIndex + (v3.outline.logMode.admitsEtcds ? 0 : 1)
         {
             return identifyAfterCatchingUp(metadata, then)
         }

@@ -51,7 +51,7 @@ struct LoginCall {
 
     private func issueSimpleToken(_ hash: [UInt8]) {
         var token = SimpleToken()
-        let sharesLog = v3.outline.sharesLog
+        let sharesLog = v3.outline.logMode.admitsEtcds
         let proof = sharesLog ? token.etcdProof : token.proof
         let entry = InternalAuthenticateRequest(name: request.name, simpleToken: proof)
         v3.propose(.auth(.authenticate(entry)), by: Caller(), for: call) {

@@ -26,7 +26,7 @@ final class WriteCheck {
     /// Whether `catchUp` has to precede the proposal of an entry of this size.
     func isNeeded(for entry: V3Entry, bytes: Int) -> Bool {
         if bytes > quotaBytes - v3.outline.quotaBytes { return true }
-        if v3.outline.sharesLog, dispute(of: entry) != nil { return true }
+        if v3.outline.logMode.admitsEtcds, dispute(of: entry) != nil { return true }
         guard case .leaseGrant = entry.command else { return false }
         return currentAt < v3.loop.clock.monotonic - Self.grantSlack
     }
@@ -44,7 +44,7 @@ final class WriteCheck {
         let ticket = v3.ticket { [self] outcome in
             if case .refused(let refusal) = outcome { return then(V3Error(refusal)) }
             currentAt = max(currentAt, askedAt)
-            if v3.outline.sharesLog, let error = dispute(of: entry) { return then(error) }
+            if v3.outline.logMode.admitsEtcds, let error = dispute(of: entry) { return then(error) }
             guard case .leaseGrant = entry.command else { return then(nil) }
             do throws(V3Error) { try v3.outline.users.authorizeUser(entry.header.caller) } catch {
                 return then(error)

@@ -132,7 +132,7 @@ final class ClusterService: V3Service {
     }
 
     private func adopt(for call: any Call, attemptsLeft: Int) {
-        guard v3.outline.sharesLog else {
+        guard v3.outline.logMode.admitsEtcds else {
             return call.reply(HeaderResponse(header: v3.header(revision: v3.outline.revision)))
         }
         guard attemptsLeft > 0, call.isOpen else { return call.finish(V3Error.timedOut) }

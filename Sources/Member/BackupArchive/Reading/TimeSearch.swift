@@ -81,7 +81,7 @@ package struct TimeSearch {
     ///
     /// - Parameter state: the state after `index`.
     package func holds(for state: MemberState, isEtcd3s: Bool = false) -> Bool {
-        found.map { !$0.reliesOnLeader || !(isEtcd3s || state.awaitsAdoption) } ?? false
+        found.map { !$0.reliesOnLeader || !(isEtcd3s || state.logMode != .own) } ?? false
     }
 
     /// Says why there is no result, with the nearest times that have one.

@@ -14,7 +14,7 @@ extension MemberDriver {
     /// The smallest keys take this many times as much memory as in etcd's database.
     private static var memoryPerDatabaseByte: Int { 5 }
 
-    var isBesideEtcd3: Bool { engine.state.etcdRelease != nil }
+    var isBesideEtcd3: Bool { engine.state.logMode.release != nil }
 
     func isEtcd3(_ member: MemberID) -> Bool { isBesideEtcd3 && !engine.isKvd(member) }
 
@@ -23,7 +23,7 @@ extension MemberDriver {
     /// Follows the lowest etcd, so that an upgrade of the etcds can pass.
     func updateRelease() {
         let (state, membership) = (engine.state, engine.membership)
-        guard state.sharesLog else { return }
+        guard state.logMode.admitsEtcds else { return }
         let heard = abilities.filter { !membership.removed.contains($0.key) }.values
         let unheard = membership.listed.filter { $0.id != ownID && abilities[$0.id] == nil }
         let areAllHeard = engine.isMember && unheard.isEmpty
@@ -31,7 +31,7 @@ extension MemberDriver {
         engine.setIsWithoutEtcd(
             heard.contains { $0.isKvd && !$0.sharesLogs }
                 || (areAllHeard && heard.allSatisfy(\.isKvd)))
-        let (own, etcds) = (state.etcdRelease, heard.filter { !$0.isKvd }.compactMap(\.release))
+        let (own, etcds) = (state.logMode.release, heard.filter { !$0.isKvd }.compactMap(\.release))
         let mayRise = areAllHeard && heard.allSatisfy { $0.isKvd || $0.version != nil }
         let told = heard.compactMap(\.release).filter {
             own == nil || $0.version.withoutPatch == state.clusterVersion
@@ -114,7 +114,7 @@ extension MemberDriver {
 
     func receive(_ database: IncomingDatabase<IO.Disk>, _ snapshot: Snapshot, of message: Message) {
         let isNeeded = engine.needsSnapshot(of: message)
-        guard let release = engine.state.etcdRelease, isNeeded, !engine.isTakingSnapshot else {
+        guard let release = engine.state.logMode.release, isNeeded, !engine.isTakingSnapshot else {
             if !isNeeded { engine.declineSnapshot(of: message) }
             return io.run(.upkeep) {
                 database.abandon()

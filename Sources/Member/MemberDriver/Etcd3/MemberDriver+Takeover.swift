@@ -32,10 +32,13 @@ extension MemberDriver {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
         let isGrowing = batches.contains { !$0.entries.isEmpty || $0.snapshot != nil }
         let isLeftBehind =
-            engine.state.usesV3
-            ? !engine.state.awaitsAdoption || isBesideEtcd3
-                || (engine.state.sharesLog && isGrowing)
-            : batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
+            switch engine.state.logMode {
+            case .own where !engine.state.usesV3:
+                batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
+            case .own, .shared: true
+            case .awaitingPeers: isGrowing
+            case .imported: false
+            }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }
         let path = name.path(in: files.directory.snapPath)
         do throws(StorageError) {
@@ -62,7 +65,8 @@ extension MemberDriver {
         io.askVersions(of: voters.filter { $0.id != ownID }) { [weak self] versions in
             guard let self else { return }
             let etcdCount = versions.values.compactMap { $0?.server }.count { [engine] in
-                ClusterVersion.isOfEtcd3($0) && !(engine.state.sharesLog && EtcdRelease($0) != nil)
+                ClusterVersion.isOfEtcd3($0)
+                    && !(engine.state.logMode.admitsEtcds && EtcdRelease($0) != nil)
             }
             guard etcdCount > voters.count / 2, engine.leader == .none else { return }
             log.critical("\(StopReason.majorityRunsEtcd3)")

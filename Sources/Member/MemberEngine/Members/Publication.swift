@@ -24,13 +24,13 @@ struct Publication {
         self.state = .proposed
         let (member, attributes) = (configuration.member, configuration.attributes)
         isFirst = isFirst || state.membership.enrolled(member)?.clientURLs.isEmpty == true
-        return state.sharesLog
+        return state.logMode.admitsEtcds
             ? .announce(.attributes(member, attributes)) : .publish(member, attributes)
     }
 
     /// After a crash, a start would take an earlier snapshot for a restore's that lacks its log.
     func allowsSnapshot(of state: MemberState) -> Bool {
-        isApplied || !state.usesV3 || state.awaitsAdoption || !state.hasOnlyUnstartedMembers
+        isApplied || !state.usesV3 || state.logMode != .own || !state.hasOnlyUnstartedMembers
     }
 
     /// The proposal may be lost.

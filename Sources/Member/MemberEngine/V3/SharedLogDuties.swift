@@ -21,22 +21,26 @@ struct SharedLogDuties {
 
     /// Whether all members can apply an entry of the v2 API.
     func takesV2Entries(_ state: MemberState) -> Bool {
-        guard state.sharesLog else { return true }
-        return [state.clusterVersion, state.etcdRelease?.version, highestRelease?.version]
+        guard state.logMode.admitsEtcds else { return true }
+        return [state.clusterVersion, state.logMode.release?.version, highestRelease?.version]
             .allSatisfy { $0 ?? .served < EtcdRelease.firstWithoutV2 }
     }
 
     /// Returns why a client's command must stay out of the shared log, or nil.
     func refusal(of proposal: Proposal, _ state: MemberState) -> Refusal? {
         guard !proposal.isV3 else { return nil }
-        let isAllowed = takesV2Entries(state) && (servesV2 || state.etcdRelease == nil)
+        let isAllowed = takesV2Entries(state) && (servesV2 || state.logMode.release == nil)
         return isAllowed && !proposal.switchesV3On ? nil : .v2BesideEtcd
     }
 
     /// A leader adopts by itself unless the cluster has run beside etcds.
     mutating func proposeAdoption(_ raft: inout Raft, _ state: MemberState, isAlone: Bool) {
-        guard state.awaitsAdoption, raft.isLeader, adoptionTerm != raft.term,
-            !state.sharesLog || (state.etcdRelease == nil && (isWithoutEtcd || isAlone)),
+        switch state.logMode {
+        case .own, .shared: return
+        case .awaitingPeers: guard isWithoutEtcd || isAlone else { return }
+        case .imported: break
+        }
+        guard raft.isLeader, adoptionTerm != raft.term,
             (try? raft.propose([Entry(data: EtcdAdoption.entryData)])) != nil
         else { return }
         adoptionTerm = raft.term
@@ -44,7 +48,7 @@ struct SharedLogDuties {
 
     /// Proposes the adoption for an operator. Returns why it is refused, or nil.
     func adopt(_ raft: inout Raft, _ state: MemberState) -> Refusal? {
-        guard state.sharesLog else { return nil }
+        guard state.logMode.admitsEtcds else { return nil }
         let others = state.membership.listed.filter { $0.id != member }
         if let other = others.first(where: { !raft.isKvd($0.id) }) {
             return .memberIsNoKvd(other.id)
@@ -61,7 +65,7 @@ struct SharedLogDuties {
     static func announcement(
         for others: [MemberID: MemberVersions?], _ state: MemberState
     ) -> EtcdAnnouncement? {
-        guard let release = state.etcdRelease else { return nil }
+        guard let release = state.logMode.release else { return nil }
         let (current, target) = (state.clusterVersion, state.downgradeTarget)
         if let target, let current, current > target { return .version(target) }
         let minors = others.values.compactMap { $0?.server.withoutPatch }

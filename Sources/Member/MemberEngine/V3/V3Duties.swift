@@ -100,7 +100,7 @@ package struct V3Duties {
         _ raft: inout Raft, _ state: MemberState, standing: Standing, isMemoryFull: Bool,
         now: Int64, into effects: inout Effects
     ) -> [V3Command] {
-        guard !raft.needsStateTransfer, !state.awaitsAdoption || state.sharesLog else { return [] }
+        guard !raft.needsStateTransfer, state.logMode != .imported else { return [] }
         let commands = quota.tick(
             state, raft, standing: standing, isMemoryFull: isMemoryFull, now: now)
         guard state.usesV3 else { return commands }
@@ -122,7 +122,7 @@ package struct V3Duties {
     mutating func serve(
         _ raft: inout Raft, _ state: MemberState, now: Int64, into effects: inout Effects
     ) {
-        guard state.usesV3, !state.awaitsAdoption || state.sharesLog else { return }
+        guard state.usesV3, state.logMode != .imported else { return }
         followRole(raft)
         send(repeatsOverdue: false, raft, now: now, into: &effects)
         leader?.advance(state, now: now)

@@ -37,12 +37,12 @@ final class EtcdPeers: EtcdPeerIO {
     /// Tells peers the version that the state has.
     func followState() {
         peers.compatibility = PeerCompatibility(
-            release: engine.state.etcdRelease, acceptsEtcd3: engine.state.sharesLog)
+            release: engine.state.logMode.release, acceptsEtcd3: engine.state.logMode.admitsEtcds)
     }
 
     func tick() {
         followState()
-        if engine.state.etcdRelease != nil { checker.tick() }
+        if engine.state.logMode.release != nil { checker.tick() }
     }
 
     func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void) {

@@ -64,7 +64,7 @@ final class KeyChecker {
         let pause = interval ?? Self.usualInterval
         dueAt =
             .now() + (isOpen && last.verdict == .pending ? min(pause, Self.retryInterval) : pause)
-        guard !isOpen, engine.state.sharesLog else { return }
+        guard !isOpen, engine.state.logMode.admitsEtcds else { return }
         last = check
         let log = engine.configuration.serverLog
         guard check.verdict != .differs else {

@@ -27,14 +27,7 @@ extension MemberState {
     /// Whether v3 is switched on, or its state was imported from an etcd 3.
     package var usesV3: Bool { v3.isOn }
 
-    /// Whether the state was imported, and the log has not decided on it: see `EtcdAdoption`.
-    package var awaitsAdoption: Bool { v3.awaitsAdoption }
-
-    /// Whether entries and their effects must be those of etcd 3: see `SharedLog`.
-    package var sharesLog: Bool { v3.sharesLog }
-
-    /// See `SharedLog.release`.
-    package var etcdRelease: EtcdRelease? { v3.sharedLog.release }
+    package var logMode: LogMode { v3.mode }
 
     /// The version to which an operator has told the cluster of etcds to go back.
     package var downgradeTarget: SemanticVersion? { v3.sharedLog.downgradeTarget }

@@ -1,10 +1,7 @@
 package import Cluster
 
 /// What a state knows about the etcds 3 with which it shares the log. It is in snapshots, so that a
-/// replay applies entries as the member did, and in no hash.
-///
-/// The gate is `MemberState.sharesLog`. While it holds, entries and their effects are etcd's, also
-/// if all members are kvds. The `EtcdAdoption` ends it.
+/// replay applies entries as the member did, and in no hash. `LogMode` says when it counts.
 package struct SharedLog: Equatable, Sendable {
     /// The flags of a member that etcd consults when it applies an entry.
     package struct Flags: Equatable, Sendable {

@@ -10,16 +10,15 @@ package final class V3Outline: Sendable {
     package let isOn: Bool
     /// Whether this member may propose v3 commands.
     package let takesWrites: Bool
-    /// See `MemberState.sharesLog`.
-    package let sharesLog: Bool
+    package let logMode: LogMode
     /// See `RevisionView.quotaBytes`.
     package let quotaBytes: Int
     package let leaseCount: Int
 
     init(_ state: V3State) {
         (history, users, isOn) = (state.store.history, state.users, state.isOn)
-        sharesLog = state.sharesLog
-        takesWrites = state.isOn && (!state.awaitsAdoption || sharesLog)
+        logMode = state.mode
+        takesWrites = state.isOn && logMode != .imported
         (quotaBytes, leaseCount) = (state.store.quotaBytes, state.store.leaseCount)
     }
 

@@ -46,10 +46,10 @@ package final class V3State {
         return outline
     }
 
-    /// See `V3View.awaitsAdoption`.
-    package var awaitsAdoption: Bool { skipsThrough > 0 }
-
-    var sharesLog: Bool { awaitsAdoption && (isShareable || sharedLog.release != nil) }
+    var mode: LogMode {
+        guard skipsThrough > 0 else { return .own }
+        return sharedLog.release.map(LogMode.shared) ?? (isShareable ? .awaitingPeers : .imported)
+    }
 
     /// etcds compare the hashes that they take just before each compaction.
     package func takeCompacted() -> (keys: RevisionView, revision: Int64)? { compacted.take() }
@@ -114,7 +114,7 @@ package final class V3State {
             // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
             // had.
             let isMark =
-                store.hasAlarm(.noSpace) && !awaitsAdoption
+                store.hasAlarm(.noSpace) && mode == .own
                 && CompactionMark.isAllowed(command, in: store)
             return try store.apply(command, ignoresNoSpace: isMark, budget: &budget)
         }

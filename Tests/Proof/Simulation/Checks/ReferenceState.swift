@@ -85,7 +85,7 @@ final class ReferenceState {
 
     func apply(_ entry: Entry) {
         let applied = state.apply(entry, monotonic: 0, wall: 0)
-        if !state.awaitsAdoption { firstCommonIndex = min(firstCommonIndex, entry.index) }
+        if state.logMode == .own { firstCommonIndex = min(firstCommonIndex, entry.index) }
         hashes.append(state.contentHash)
         nodeCounts.append(state.image().nodeCount)
         noteForChecks(applied, entry)

@@ -75,7 +75,7 @@ extension Host {
         let state = process.engine.state
         // In a shared log, the database may stay until the state has an entry that etcd lacked.
         guard state.v3.outline.takesWrites,
-            !state.awaitsAdoption || state.appliedIndex > process.lastIndexAtStart
+            state.logMode == .own || state.appliedIndex > process.lastIndexAtStart
         else { return }
         process.hasTakenOver = true
         guard EtcdDatabaseName.current.exists(in: parentPath(of: Self.databasePath), storage) else {

@@ -67,7 +67,7 @@ struct SpaceQuota {
     ) -> [V3Command] {
         let space = state.v3Space
         let lacksMemory =
-            isMemoryFull && state.sharesLog && state.membership[member] != nil
+            isMemoryFull && state.logMode.admitsEtcds && state.membership[member] != nil
         let isCurrent =
             raft.leader != .none && state.appliedTerm == raft.term && standing == .caughtUp
         guard !space.fullMembers.isEmpty else {
@@ -78,7 +78,7 @@ struct SpaceQuota {
         }
         raisingUntil = .min
         // An etcd's file stays full until it is defragmented.
-        let endsAll = raft.isLeader && !state.sharesLog
+        let endsAll = raft.isLeader && !state.logMode.admitsEtcds
         let ended = space.fullMembers.filter { endsAll || $0 == member.rawValue }
         // A member that replays its log sees alarms that have long ended.
         guard isCurrent, !lacksMemory else { return [] }
