@@ -24,7 +24,7 @@ final class ConnectionPool: Sendable {
         var configuration = HTTPClient.Configuration()
         configuration.dnsOverride = addresses
         configuration.tlsConfiguration = tls
-        configuration.httpVersion = .http1Only
+        configuration.httpVersion = tls.applicationProtocols == ["h2"] ? .automatic : .http1Only
         configuration.redirectConfiguration = .disallow
         configuration.timeout.connect = connectTimeout
         // The caller fails over to another member instead.
@@ -43,6 +43,8 @@ final class ConnectionPool: Sendable {
                     throw error
                 }
         }
+        configuration.http2ConnectionDebugInitializer =
+            configuration.http1_1ConnectionDebugInitializer
         client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 

@@ -74,12 +74,16 @@ extension KVClient {
         public struct SharedLog: Equatable, Sendable, Codable {
             /// The release whose rules apply; nil while the members wait to hear each other.
             public let etcd: String?
-            /// The result of the last comparison of keys: `pending`, `equal` or `unclear`.
+            /// The last comparison: `pending`, `equal`, `unclear`, or `differs` during a repair.
             public let check: String
             /// The revision of that comparison.
             public let revision: Int64
             /// The IDs of the members whose keys differ.
             public let differing: [String]
+            /// The reason for the last repair since the member's start.
+            public let lastDifference: String?
+            /// Why the member can read no etcd's metrics, and compares only the keys.
+            public let accessFailure: String?
         }
 
         /// The state of the v3 key space.

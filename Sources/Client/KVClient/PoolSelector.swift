@@ -24,7 +24,9 @@ struct PoolSelector: Sendable {
     init(_ certificates: LoadedCertificates, connectTimeout: TimeAmount) {
         (self.certificates, self.connectTimeout) = (certificates, connectTimeout)
         anchors = certificates.trusted.map { TrustAnchors($0, now: time(nil)) }
-        tls = certificates.configuration(trusting: anchors?.roots ?? .default)
+        var tls = certificates.configuration(trusting: anchors?.roots ?? .default)
+        if certificates.files.offersHTTP2 { tls.applicationProtocols = ["h2"] }
+        self.tls = tls
         usual = ConnectionPool(tls, connectTimeout: connectTimeout)
     }
 

@@ -14,6 +14,8 @@ public struct TLSFiles: Sendable, Hashable {
     /// Whether servers' certificates are not verified, as with etcdctl's
     /// `--insecure-skip-tls-verify`.
     package var acceptsAnyServer = false
+    /// For the few calls that go by gRPC.
+    var offersHTTP2 = false
 
     public init(
         trustedAuthorities: String? = nil, certificate: String? = nil, key: String? = nil

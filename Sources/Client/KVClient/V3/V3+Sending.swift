@@ -37,7 +37,14 @@ extension KVClient.V3 {
     ) async throws(V3ClientError) -> Response {
         var call = V3Call(path, request)
         call.endpoint = endpoint
-        return try await perform(call) { stream throws(V3ClientError) in try await stream.message()
+        do {
+            return try await perform(call) { stream throws(V3ClientError) in
+                try await stream.message()
+            }
+        } catch {
+            guard let method = Self.grpcMethods[path], let refusing = Self.gatewayRefusing(error)
+            else { throw error }
+            return try await readByGRPC(method, request, at: refusing)
         }
     }
 
