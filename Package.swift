@@ -144,7 +144,8 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Network/PeerTransport",
         [
-            "Addresses", "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform", "ProtoWire",
+            "Addresses", "CNghttp2", "Cluster", "HTTPServer", "LogOutput", "Metrics", "Platform",
+            "ProtoWire",
             "RaftModel", "Sockets", "TextFormats", log, nioCore, nioHTTP, nioPosix,
         ]),
     module(
@@ -216,7 +217,7 @@ let swiftTargets: [Target] = [
             "Metrics", "Monitoring", "NameLookup", "PeerTransport", "Platform", "Proxy",
             "RaftModel", "RouteServer", "ServerSettings", "Sockets", "StateMachine",
             "StateRecovery", "Storage", "StorageIO", "TLS", "TextFormats", "V2API", "V3API",
-            "V3Model", "V3Store", log, nioCore, nioPosix,
+            "V3Model", log, nioCore, nioPosix,
         ]),
     module(
         "Sources/Programs/DataDirTools",
@@ -391,7 +392,8 @@ let swiftTargets: [Target] = [
     tests(
         "V3APITests",
         [
-            "Cluster", "LoadGenerator", "Passwords", "Platform", "ProcessSupport", "StateRecovery",
+            "Cluster", "LoadGenerator", "Models", "Passwords", "Platform", "ProcessSupport",
+            "StateRecovery",
             "StorageIO", "TestSupport", "TestTraits", "V3API", "V3Model", "V3Store",
         ]),
 

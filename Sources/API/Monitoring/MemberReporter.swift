@@ -1,3 +1,4 @@
+package import MemberEngine
 package import Metrics
 package import NIOCore
 package import RaftModel

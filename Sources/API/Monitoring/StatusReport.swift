@@ -128,6 +128,8 @@ struct StatusReport {
         object.string("check", check.verdict.rawValue)
         object.number("revision", check.revision)
         object.strings("differing", check.differing.map { "\($0)" })
+        if let text = check.difference { object.string("lastDifference", text) }
+        if let text = check.accessFailure { object.string("accessFailure", text) }
         body.raw(",\"sharedLog\":")
         body.raw(object.bytes)
     }

@@ -67,6 +67,11 @@ extension Raft {
             })
     }
 
+    /// Returns those that the log in memory has.
+    package func committedEntries(after index: UInt64) -> [Entry] {
+        log.entries(after: index).filter { $0.index <= commitIndex }
+    }
+
     /// Whether this follower has no room for the entries of `append`.
     func lacksRoom(for append: Message) -> Bool {
         guard !append.entries.isEmpty else { return false }

@@ -47,7 +47,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     /// Writes `image`, reads it back, and then removes old snapshots.
     func save(_ image: StateImage, createdAt: Int64) throws(SnapshotError) -> SavedSnapshot {
         let started = MachineClock.monotonicNanoseconds
-        let outcome = try write(image, createdAt: createdAt, urgency)
+        let outcome = try write(image, in: snapshots, createdAt: createdAt, urgency)
         var saved = SavedSnapshot(
             metadata: image.metadata, nodeCount: image.nodeCount, keyCounts: image.keyCounts,
             fileBytes: outcome.file.fileBytes, stateBytes: Int(outcome.file.stateBytes),
@@ -67,7 +67,8 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     }
 
     private func write(
-        _ image: StateImage, createdAt: Int64, _ urgency: SnapshotUrgency
+        _ image: StateImage, in snapshots: SnapshotDirectory<Disk>, createdAt: Int64,
+        _ urgency: SnapshotUrgency
     ) throws(SnapshotError) -> SnapshotSave<Disk>.Outcome {
         let header = SnapshotHeader(
             image, member: identity.memberID, cluster: identity.clusterID, createdAt: createdAt)
@@ -117,11 +118,27 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         }
         v3?.database.abandon()
         image.clusterTime = clusterTime
+        let saved = try saveAtOnce(image, in: snapshots, createdAt: createdAt)
+        return ReceivedSnapshot(
+            metadata: snapshot.metadata, image: image, stateBytes: saved.stateBytes)
+    }
+
+    func saveAtOnce(_ image: StateImage, in folder: SnapshotDirectory<Disk>, createdAt: Int64)
+        throws -> ReceivedSnapshot
+    {
         let urgency = SnapshotUrgency()
         urgency.hurry()
-        let file = try write(image, createdAt: createdAt, urgency).file
+        let file = try write(image, in: folder, createdAt: createdAt, urgency).file
         return ReceivedSnapshot(
-            metadata: snapshot.metadata, image: image, stateBytes: Int(file.stateBytes))
+            metadata: image.metadata, image: image, stateBytes: Int(file.stateBytes))
+    }
+
+    func contents(of database: IncomingDatabase<Disk>, within memory: MemoryCeiling)
+        throws -> DatabaseContents
+    {
+        try DatabaseContents(database.path, storage: directory.storage) {
+            _, _ throws(MemoryShortage) in try memory.require()
+        }
     }
 
     private func readEtcdSnapshot(
@@ -132,23 +149,23 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
                 try EtcdSnapshot.decodeStore($0, snapshot.metadata, progress: memory.advance)
             }
             guard let (database, release) = v3 else { return image }
-            let contents = try DatabaseContents(database.path, storage: directory.storage) {
-                _, _ throws(MemoryShortage) in try memory.require()
-            }
+            let contents = try contents(of: database, within: memory)
             image.v3 = contents.view(after: image.index, release: release)
             return image
         } catch let error as EtcdSnapshotError where error.code == .memoryShortage {
-            throw oversized(snapshot, v3)
+            throw oversized(jsonBytes: snapshot.data.count, v3?.database)
         } catch EtcdDatabaseError.memoryShortage {
-            throw oversized(snapshot, v3)
+            throw oversized(jsonBytes: snapshot.data.count, v3?.database)
         }
     }
 
-    private func oversized(_ snapshot: Snapshot, _ v3: EtcdData?) -> OversizedSnapshot {
+    func oversized(jsonBytes: Int, _ database: IncomingDatabase<Disk>?) -> OversizedSnapshot {
         OversizedSnapshot {
             var estimate = MemoryEstimate()
-            estimate.addEtcdStore(jsonBytes: snapshot.data.count)
-            if let v3 { try estimate.addEtcdDatabase(v3.database.path, storage: directory.storage) }
+            estimate.addEtcdStore(jsonBytes: jsonBytes)
+            if let database {
+                try estimate.addEtcdDatabase(database.path, storage: directory.storage)
+            }
             return estimate
         }
     }

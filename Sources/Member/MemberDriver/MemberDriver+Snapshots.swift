@@ -256,7 +256,11 @@ extension MemberDriver {
         // A later leader may have sent another one meanwhile.
         if number == importCount { engine.snapshotSender = .none }
         switch result {
-        case .success(let taken): passToRaft(taken, message)
+        case .success(let taken):
+            // A repair from an etcd can bring other members.
+            var message = message
+            message.snapshot?.metadata = taken.metadata
+            passToRaft(taken, message)
         case .failure(let error):
             log.error("the snapshot of leader \(message.from) is not taken: \(error)")
             needsTurn()

@@ -79,7 +79,10 @@ package final class MemberDriver<IO: MemberIO> {
 
     package weak var etcdIO: (any EtcdPeerIO)?
     var dialect: Etcd3Dialect
-    /// Set by `stopUnlessRepairable`.
+    var comparison: EtcdComparison
+    var repair = EtcdRepair()
+    var heldDatabases = HeldDatabases()
+    /// Set by `giveUp`.
     var hasGivenUp = false
 
     /// Set during a clean stop.
@@ -99,6 +102,7 @@ package final class MemberDriver<IO: MemberIO> {
         (gate, historyNote) = (HistoryGate(claim), HistoryNote(saved: claim))
         dialect = Etcd3Dialect(
             refusalPause: 3 * engine.configuration.heartbeatInterval.inNanoseconds)
+        comparison = EtcdComparison(engine)
         takeover = EtcdTakeover(files.directory.etcdDatabases, isV3On: engine.state.usesV3)
     }
 
@@ -140,7 +144,7 @@ package final class MemberDriver<IO: MemberIO> {
         updateHistory()
         engine.tick()
         lookForEtcd3()
-        if isBesideEtcd3 { stopUnlessRepairable() }
+        if isBesideEtcd3 { tickBesideEtcds() }
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
         needsTurn()

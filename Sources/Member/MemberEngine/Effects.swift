@@ -74,8 +74,10 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case otherHistory(leader: MemberID, index: UInt64)
     /// A majority runs etcd 3, and takes writes without this member.
     case majorityRunsEtcd3
-    /// This member needs its state or log repaired, which an etcd that leads cannot do.
+    /// This member needs its log repaired, which an etcd that leads cannot do.
     case notRepairedByEtcd
+    /// The state of an etcd has not made this member equal.
+    case keepsDiffering(repairCount: Int)
 
     package var description: String {
         switch self {
@@ -88,9 +90,13 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
                 + ClusterVersion.etcd3Refusal
         case .notRepairedByEtcd:
             """
-            this member's data differ from the cluster's or are damaged, and its leader is an \
-            etcd, which cannot repair them. Remove this member, and add it again with an empty \
-            data dir
+            this member's log is damaged, and its leader is an etcd, which cannot repair it. \
+            Remove this member, and add it again with an empty data dir
+            """
+        case .keepsDiffering(let count):
+            """
+            this member still differs from the etcds after \(count) repairs. Remove it, add an \
+            etcd in its place, and report member/difference/note
             """
         case .otherHistory(let leader, let index):
             """

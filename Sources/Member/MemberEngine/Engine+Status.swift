@@ -163,6 +163,12 @@ extension Engine {
             && !awaitsName
     }
 
+    /// Whether the state is whole and recent. Unlike `standing` it does not rely on the members.
+    package var isComparable: Bool {
+        !needsStateTransfer && !isTakingSnapshot && !isRejoining
+            && appliedIndex >= state.importedIndex && catchingUp.isDone(applied: appliedIndex)
+    }
+
     package var standing: Standing {
         guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember,
             !isOutnumbered

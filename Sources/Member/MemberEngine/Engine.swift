@@ -424,11 +424,17 @@ extension Engine {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
         if configuration.refusesUnsafeReconfiguration, !isForced,
-            let error = confChanges.quorumError(after: change, membership, isReachable: isReachable)
+            let error = quorumError(after: change)
         {
             return answer(ticket, change.kind, .failure(error))
         }
         confChanges.add(change, id: proposals.nextID(for: owner, now: now))
+    }
+
+    private func quorumError(after change: ConfChange) -> MemberChangeError? {
+        let error = confChanges.quorumError(after: change, membership, isReachable: isReachable)
+        guard error == nil, change.kind == .add, state.logMode.admitsEtcds else { return error }
+        return confChanges.quorumError(beforeAddingTo: membership, isReachable: isReachable)
     }
 
     /// Withdraws a command or conf change: it is not proposed, or not proposed again. Its ticket
@@ -716,7 +722,20 @@ extension Engine {
         proposals.add(.v3(.corruption(of: member)), now: now)
     }
 
-    /// A majority has other keys than this member.
+    /// Proposes a command whose effect only the etcds need, also while this member applies nothing.
+    /// Returns its data, which `committedEntries` has unless it gets lost.
+    package func proposeForEtcds(_ command: ClusterCommand) -> [UInt8] {
+        let data = command.entryData(id: proposals.nextID(for: nil, now: now))
+        try? raft.propose(data)
+        return data
+    }
+
+    /// Returns those that are still in memory.
+    package func committedEntries(after index: UInt64) -> [Entry] {
+        raft.committedEntries(after: index)
+    }
+
+    /// The state differs from the cluster's, and has to be replaced.
     package func stateDiffers() { if !needsStateTransfer { requestStateTransfer() } }
 }
 

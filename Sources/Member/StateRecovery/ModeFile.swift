@@ -39,7 +39,7 @@ package struct ModeFile<IO: FileStorage>: Sendable {
 }
 
 extension FileStorage {
-    func replaceText(at path: String, with text: String) throws(StorageError) {
+    package func replaceText(at path: String, with text: String) throws(StorageError) {
         let file = try open("\(path).tmp", for: .replacing)
         try file.write(Array(text.utf8), at: 0)
         try file.sync()

@@ -57,6 +57,8 @@ package struct Recovery<IO: FileStorage> {
         package var logWrittenAt: Int64?
         package var keptTail = KeptTail()
         package var memory = MemoryCeiling.unlimited
+        /// Takes the place of the `SharedLogFile`, which a trial must not write.
+        var etcdRelease: EtcdRelease?
         /// `--rejoin`
         package var rejoins = false
         /// `--force-new-cluster`

@@ -14,15 +14,19 @@ package struct StartPreview {
     package let membership: Membership
     /// The index that the member had applied, if the log ends before it.
     package let lostIndex: UInt64?
+    package let keys: HashedKeys
 
     /// The other members.
     package var peers: [Member] { membership.listed.filter { $0.id != identity.memberID } }
 
     /// Throws what a start would refuse the data dir for, or why the member would stop at an entry.
     ///
-    /// - Parameter importsEtcdData: if false, the dir of an etcd 3 yields only its v2 state.
+    /// - Parameters:
+    ///   - importsEtcdData: if false, the dir of an etcd 3 yields only its v2 state.
+    ///   - release: see `Recovery.Options.etcdRelease`.
     package init(
         _ dataDirectory: String, walPath: String, importsEtcdData: Bool = true,
+        as release: EtcdRelease? = nil,
         store: StateOptions = StateOptions(), within memory: MemoryCeiling = .unlimited,
         storage: some FileStorage
     ) throws(RecoveryError) {
@@ -31,19 +35,19 @@ package struct StartPreview {
             walPath, snapshots: { () throws(RecoveryError) in try Self.snapshots(in: directory) },
             failure: { RecoveryError("etcdmain", $0) }
         ) { names throws(RecoveryError) in
-            try StartPreview(directory, names, importsEtcdData, store, memory)
+            try StartPreview(directory, names, importsEtcdData, release, store, memory)
         }
     }
 
     private init<IO: FileStorage>(
         _ directory: DataDirectory<IO>, _ snapshots: [SnapshotName], _ importsEtcdData: Bool,
-        _ store: StateOptions, _ memory: MemoryCeiling
+        _ release: EtcdRelease?, _ store: StateOptions, _ memory: MemoryCeiling
     ) throws(RecoveryError) {
         let (storage, walPath) = (directory.storage, directory.walPath)
         let silent = Logger(label: "etcdserver") { (_: String) in SwiftLogNoOpLogHandler() }
         var options = Recovery<IO>.Options(
             store: store, wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
-        options.memory = memory
+        (options.memory, options.etcdRelease) = (memory, release)
         // Before the log, which then contains what a running server has applied.
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: storage)
@@ -69,7 +73,7 @@ package struct StartPreview {
         if let problem = replay.replayed.problem {
             throw RecoveryError("etcdserver", "\(walPath): \(problem).")
         }
-        (identity, membership) = (log.metadata, state.membership)
+        (identity, membership, keys) = (log.metadata, state.membership, state.hashedKeys)
         lostIndex = mark?.lostIndex(of: member, logEndingAt: log.lastIndex)
     }
 

@@ -49,6 +49,20 @@ package struct PeerClient: Sendable {
         return promise.futureResult
     }
 
+    /// Sends a GET with a text as its body, before the transport runs.
+    package func send(_ call: EtcdCall, to peer: Peer) -> EventLoopFuture<EtcdCall.Response> {
+        let request = HTTPCall(
+            .get, call.path, form: String(decoding: call.body, as: UTF8.self),
+            connectTimeout: .seconds(1), answerTimeout: .seconds(10))
+        let promise = eventLoop.makePromise(of: EtcdCall.Response.self)
+        eventLoop.execute { [self] in
+            FirstAnswer(of: peer.urls, promise, on: eventLoop) { url in
+                http.send(request, to: url).map { EtcdCall.Response($0.status, $0.body) }
+            }.start()
+        }
+        return promise.futureResult
+    }
+
     /// Returns the body of a peer's answer, which an etcd and a kvd before 0.4 give with a 404.
     package func fetchTraffic(of peer: Peer, in cluster: ClusterID) -> EventLoopFuture<[UInt8]> {
         getFirst("/raft/traffic?\(cluster)", from: peer.urls, timeout: .seconds(1)) { $0.body }

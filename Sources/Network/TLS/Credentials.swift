@@ -114,6 +114,7 @@ struct Credentials: Sendable {
         }
         configuration.certificateVerification = files.isSelfSigned ? .none : .fullVerification
         configuration.trustRoots = trust
+        if files.callsByHTTP2 { configuration.applicationProtocols = ["h2"] }
         return bounded(configuration, files)
     }
 

@@ -20,6 +20,8 @@ package struct TLSFiles: Equatable, Sendable {
     /// Whether `--auto-tls` created the certificates. No authority signed them, so the peers'
     /// certificates are not verified either.
     package var isSelfSigned: Bool
+    /// Whether outgoing connections ask for HTTP/2, as gRPC needs.
+    package var callsByHTTP2 = false
     package var protocolPolicy = TLSProtocolPolicy()
     /// The certificate for outgoing connections, or nil to use `certificate`.
     package var callingCertificate: String?

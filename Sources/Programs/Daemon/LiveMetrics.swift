@@ -21,7 +21,7 @@ final class LiveMetrics: MemberReporter {
     var scrubber: IntegrityChecker?
     var archive: LiveArchive?
     var calls: LiveTraffic?
-    var checker: KeyChecker?
+    var lastCheck: () -> KeyCheck? = { nil }
     var historyConflicts: () -> [HistoryConflict] = { [] }
     private var live: LiveProblems
     /// The directories of log and snapshots.
@@ -76,9 +76,7 @@ final class LiveMetrics: MemberReporter {
             + [calls?.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
 
-    var keyCheck: KeyCheck {
-        (engine.state.logMode.admitsEtcds ? checker?.last : nil) ?? KeyCheck()
-    }
+    var keyCheck: KeyCheck { lastCheck() ?? KeyCheck() }
 
     var syncMilliseconds: Double? {
         guard let syncs = live.recentSyncs, syncs.count > 0 else { return nil }

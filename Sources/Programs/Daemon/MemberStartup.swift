@@ -49,6 +49,9 @@ struct MemberStartup {
             !configuration.forcesNewCluster
         {
             etcd = try inquiry.runningEtcd3(among: etcd3.peers())
+            if let etcd {
+                try ImportCheck.run(StartMemory(configuration), as: etcd, inquiry.client)
+            }
         }
         let directory = try StartError.catching { () throws(DataDirectoryError) in
             try reservation.open()

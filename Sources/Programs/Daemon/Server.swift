@@ -184,10 +184,8 @@ final class Server: Sendable {
         metrics.archive = configuration.archive.map {
             LiveArchive($0, engine, writer, walPath: start.directory.walPath)
         }
-        let etcds = EtcdPeers(
-            node.driver, peers, seed.security.authenticator,
-            checkInterval: configuration.keySpace.corruptCheckInterval)
-        metrics.checker = etcds.checker
+        let etcds = EtcdPeers(node.driver, peers, seed.security)
+        metrics.lastCheck = { [weak driver = node.driver] in driver?.keyCheck }
         let parts = ServerIO.Parts(
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
             metrics: metrics, archive: metrics.archive, etcds: etcds)
@@ -310,6 +308,7 @@ final class Server: Sendable {
         engine.mode = configuration.mode
         engine.hold = HoldSettings()
         engine.v3 = configuration.v3Duties
+        engine.v3.corruptCheckInterval = configuration.keySpace.corruptCheckInterval
         return engine
     }
 

@@ -35,6 +35,8 @@ struct ServerSecurity: Sendable {
         return [client, peer, isShared ? nil : lent].compactMap { $0 }
     }
 
+    var files: [TLSFiles] { all.map(\.files) }
+
     var isUsed: Bool { !all.isEmpty }
 
     /// Reads the certificate files, and makes those for `--auto-tls`. Adds problems to `findings`.

@@ -1,3 +1,4 @@
+import Cluster
 import Platform
 import ServerSettings
 import StateMachine
@@ -18,10 +19,12 @@ struct StartMemory {
     private var isFirstStart: Bool { (try? storage.kind(of: "\(path)/member/vote")) != .file }
 
     /// Reads the data dir within the limit.
-    func preview(importsEtcdData: Bool = true) throws(RecoveryError) -> StartPreview {
+    func preview(importsEtcdData: Bool = true, as release: EtcdRelease? = nil) throws(RecoveryError)
+        -> StartPreview
+    {
         let options = configuration.recoveryOptions
         return try StartPreview(
-            path, walPath: configuration.walPath, importsEtcdData: importsEtcdData,
+            path, walPath: configuration.walPath, importsEtcdData: importsEtcdData, as: release,
             store: options.store, within: options.memory, storage: storage)
     }
 

@@ -32,6 +32,12 @@ package struct EtcdRelease: Hashable, Comparable, Sendable, CustomStringConverti
             refusesNestedPutWithoutSpace: isAtLeast(33, 14, 1))
     }
 
+    /// Whether only the last change of the alarms counts until a restart.
+    package var obeysLastAlarm: Bool { version.minor < 6 }
+
+    /// See `Member.isListedAsVoter`.
+    package var forgetsUpdatedLearners: Bool { !isAtLeast(31, 12, 0) }
+
     /// Takes a patch release of 3.5, of 3.6 and of 3.7.
     private func isAtLeast(_ patches: Int...) -> Bool {
         version.patch >= patches[version.minor - 5]

@@ -16,6 +16,11 @@ package struct Member: Equatable, Sendable {
     /// It was added as a learner of the v3 API, and is not promoted. It serves clients, and does
     /// not vote.
     package var isEtcdLearner = false
+    /// A learner that an older etcd has updated. It still has no vote, but etcd no longer counts or
+    /// promotes it as a learner.
+    package var isListedAsVoter = false
+
+    package var isListedAsLearner: Bool { isEtcdLearner && !isListedAsVoter }
 
     package init(id: MemberID, peerURLs: [String], name: String = "", clientURLs: [String] = []) {
         self.id = id

@@ -1,4 +1,4 @@
-internal import RaftModel
+package import RaftModel
 package import TextFormats
 
 /// The JSON forms of members. The bytes must equal etcd's, because log entries and the store
@@ -88,7 +88,7 @@ package enum MemberJSON {
 
     private static func recordObject(_ member: Member) -> JSONObject {
         var object = peerObject(member)
-        if member.isEtcdLearner { object.flag("isLearner", true) }
+        if member.isListedAsLearner { object.flag("isLearner", true) }
         return object
     }
 
@@ -107,12 +107,25 @@ package enum MemberJSON {
         }
     }
 
+    /// Returns the learners in the value of `confState` in the bucket `meta` of etcd 3's database.
+    package static func learners(inConfState bytes: [UInt8]) -> [MemberID] {
+        guard case .array(let ids)? = (try? JSONValue(parsing: bytes))?["learners"] else {
+            return []
+        }
+        return ids.compactMap { if case .number(let text) = $0 { UInt64(text) } else { nil } }
+            .map { MemberID($0) }
+    }
+
     package static func members(fromPeerList bytes: [UInt8]) throws(JSONError) -> [Member] {
         guard case .array(let elements) = try JSONValue(parsing: bytes) else {
             throw JSONError(.wrongType(expected: "a list of members", field: "members"), at: 0)
         }
         var members: [Member] = []
-        for element in elements { members.append(try member(element)) }
+        for element in elements {
+            var member = try member(element)
+            member.isEtcdLearner = element["isLearner"] == .bool(true)
+            members.append(member)
+        }
         return members.sorted { $0.id < $1.id }
     }
 

@@ -114,12 +114,17 @@ package struct Membership: Equatable, Sendable {
     /// Validates and applies a committed conf change, and returns its effect. If the change is not
     /// allowed, it throws the error for the proposer and changes nothing.
     ///
-    /// - Parameter etcdLearnersMax: set if the rules are etcd 3's, whose changes name no limit.
+    /// - Parameters:
+    ///   - etcdLearnersMax: set if the rules are etcd 3's, whose changes name no limit.
+    ///   - release: set if the rules are those of one release.
     package mutating func apply(
-        _ change: ConfChange, etcdLearnersMax: Int? = nil
+        _ change: ConfChange, etcdLearnersMax: Int? = nil, release: EtcdRelease? = nil
     ) throws(MembershipError) -> Effect {
         let context = try Self.context(of: change)
         if change.isPromotion {
+            if release != nil, learner(change.member)?.isListedAsVoter == true {
+                throw MembershipError(.idExists, change.member)
+            }
             return .updated(try promote(change.member))
         }
         try validate(change.kind, change.member, context: context)
@@ -136,6 +141,9 @@ package struct Membership: Equatable, Sendable {
                 throw MembershipError(.idNotFound, change.member)
             }
             member.peerURLs = wanted.peerURLs
+            if member.isEtcdLearner, release?.forgetsUpdatedLearners == true {
+                member.isListedAsVoter = !MemberJSON.isLearner(raftAttributes: change.context)
+            }
             insertOrReplace(member)
             return .updated(member)
         case (.remove, _):
@@ -154,6 +162,14 @@ package struct Membership: Equatable, Sendable {
         guard var member = enrolled(id) else { return }
         (member.name, member.clientURLs) = (attributes.name, attributes.clientURLs)
         insertOrReplace(member)
+    }
+
+    /// Makes learners of the listed voters that Raft does not count: see `Member.isListedAsVoter`.
+    package mutating func limitVoters(to voters: [MemberID]) {
+        for var member in members where !voters.contains(member.id) {
+            (member.isEtcdLearner, member.isListedAsVoter) = (true, true)
+            insertOrReplace(member)
+        }
     }
 
     /// The effect of an applied conf change.
@@ -209,7 +225,7 @@ package struct Membership: Equatable, Sendable {
     /// none, and refuse a second learner.
     private func checkRoom(forLearnerIn change: ConfChange, limit: Int?) throws(MembershipError) {
         let limit = limit ?? MemberJSON.learnersMax(change.context)
-        guard learners.count(where: \.isEtcdLearner) < limit else {
+        guard learners.count(where: \.isListedAsLearner) < limit else {
             throw MembershipError(.tooManyLearners, change.member)
         }
         guard enrolled(change.member) == nil else {
@@ -220,7 +236,7 @@ package struct Membership: Equatable, Sendable {
     private mutating func promote(_ id: MemberID) throws(MembershipError) -> Member {
         guard var member = enrolled(id) else { throw MembershipError(.idNotFound, id) }
         guard member.isEtcdLearner else { throw MembershipError(.idExists, id) }
-        member.isEtcdLearner = false
+        (member.isEtcdLearner, member.isListedAsVoter) = (false, false)
         insertOrReplace(member)
         return member
     }

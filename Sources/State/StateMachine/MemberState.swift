@@ -39,6 +39,7 @@ package final class MemberState {
     private var isV2Used = false
     /// See `dropKeys`.
     package private(set) var lacksKeys = false
+    var ledger = FactLedger()
     private var endedWatches: [WatcherID] = []
 
     package init(options: StateOptions = StateOptions()) {
@@ -103,6 +104,7 @@ package final class MemberState {
         if case .conflict = applied { return applied }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
+        if !logMode.isOwn { recordFacts() }
         if case .unknown = applied { return .nothing }
         return applied
     }
@@ -265,6 +267,7 @@ package final class MemberState {
         guard let attributes = try? MemberJSON.attributes(from: Array(view.value)) else {
             return .attributesUnreadable(id)
         }
+        if membership[id]?.clientURLs.isEmpty == false { v3.etcdStarted() }
         membership.publish(attributes, of: id)
         return nil
     }
@@ -345,6 +348,9 @@ package final class MemberState {
             guard let command = announcement.command else { return .nothing }
             let id = (try? V3Entry.decode(entry.data).header.id) ?? 0
             let request = Entry(index: entry.index, data: command.entryData(id: id))
+            // Only kvds publish themselves in this form beside etcd 3.5.
+            let effect = v3.sharedLog.alarmEffect
+            defer { v3.sharedLog.alarmEffect = effect }
             return applyNormal(request, monotonic: monotonic, wall: wall)
         }
         switch EtcdLogSign(entry) {
@@ -362,10 +368,21 @@ package final class MemberState {
 
     private func adoptEtcdData() {
         v3.switchOn()
+        ledger = FactLedger()
+        relistLearners()
         guard let clusterVersion, clusterVersion >= RenumberedStore.firstVersion,
             let image = RenumberedStore.make(from: v2Store.image)
         else { return }
         endedWatches += v2Store.restore(image, isContinuation: false)
+    }
+
+    /// Ends `Member.isListedAsVoter`.
+    private func relistLearners() {
+        for var learner in membership.learners where learner.isListedAsVoter {
+            learner.isListedAsVoter = false
+            writeDown(.updated(learner), now: 0)
+            membership = ClusterFacts(v2Store.tree).membership
+        }
     }
 
     // MARK: Membership
@@ -381,7 +398,8 @@ package final class MemberState {
             let limit =
                 clusterVersion ?? .served < EtcdRelease.firstWithoutV2 ? 1 : flags.learnersMax
             let effect = try membership.apply(
-                change, etcdLearnersMax: logMode.admitsEtcds ? limit : nil)
+                change, etcdLearnersMax: logMode.admitsEtcds ? limit : nil, release: logMode.release
+            )
             writeDown(effect, now: now)
             // A forced cluster of one has only its own clock to go by. Its changes have no id.
             if membership.members.count > 1 || change.id != 0 { clock.membersChanged() }
@@ -389,6 +407,32 @@ package final class MemberState {
         } catch {
             return .confChange(nil, .failure(error))
         }
+    }
+
+    /// Takes the members that an etcd lists. Those that it lacks were removed, or never added.
+    ///
+    /// - Parameter learners: the members that have no vote in the etcd's Raft.
+    package func replaceMembers(by listed: [Member], learners: [MemberID]) {
+        for old in membership.listed where !listed.contains(where: { $0.id == old.id }) {
+            writeDown(.removed(old.id), now: 0)
+        }
+        for member in listed {
+            if let old = membership.enrolled(member.id) {
+                if attributes(old) != attributes(member) { writeDown(.updated(member), now: 0) }
+                continue
+            }
+            if membership.removed.contains(member.id) {
+                let path = Array(StorePath.removedMember(member.id).utf8)
+                applyLocally(Request(method: .delete, path: path), now: 0)
+            }
+            writeDown(.added(member), now: 0)
+            guard member.isStarted else { continue }
+            let published = MemberJSON.attributes(
+                MemberAttributes(name: member.name, clientURLs: member.clientURLs))
+            write(StorePath.attributes(member.id), published, exists: false, now: 0)
+        }
+        membership = ClusterFacts(v2Store.tree).membership
+        membership.limitVoters(to: membership.ids.filter { !learners.contains($0) })
     }
 
     /// Writes the change into the store. Each write raises the store's index by one, as in etcd.
@@ -407,7 +451,7 @@ package final class MemberState {
     }
 
     private func attributes(_ member: Member) -> [UInt8] {
-        MemberJSON.raftAttributes(peerURLs: member.peerURLs, isLearner: member.isEtcdLearner)
+        MemberJSON.raftAttributes(peerURLs: member.peerURLs, isLearner: member.isListedAsLearner)
     }
 
     private func write(_ path: String, _ value: [UInt8], exists: Bool, now: Int64) {
@@ -470,6 +514,8 @@ package final class MemberState {
         let facts = ClusterFacts(v2Store.tree)
         membership = facts.membership
         clusterVersion = facts.version
+        if v3.isShareable { membership.limitVoters(to: image.confState.members) }
+        ledger = FactLedger()
         authRevision += 1
         clock.restored(syncTime: image.clusterTime, monotonic: monotonic)
     }

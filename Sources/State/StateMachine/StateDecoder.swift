@@ -135,7 +135,8 @@ package struct StateDecoder: ~Copyable {
             case .dropped: readDropped(&reader)
             case .statistics: readStatistics(&reader)
             case .end: readEnd(&reader)
-            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog:
+            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog,
+                .alarmEffect:
                 break
             }
         } catch {
@@ -387,7 +388,8 @@ extension StateFormat.Part {
         case .event, .dropped, .statistics: .events
         case .end: .end
         case .v3Begins: .start
-        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog: .v3
+        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog, .alarmEffect:
+            .v3
         }
     }
 }

@@ -30,6 +30,7 @@ import V3Store
 ///     13 alarm, 14 user, 15 role   etcd's message
 ///     17 shared log etcd's release and downgrade target as texts, least TTL and most learners or
 ///                   -1; only while the `SharedLog` is not empty
+///     18 alarm effect   an `EtcdAlarmEffect`, unless it is `raised`
 ///     16 v3 ends    revision, `skipsThrough`, whether auth is on, auth revision
 ///
 /// Numbers are varints. Those that may be negative are zigzagged. Names, keys and values are their
@@ -56,7 +57,7 @@ enum StateFormat {
     enum Part: UInt8 {
         case file = 1
         case directory, close, treeEnds, event, statistics, end, dropped
-        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends, sharedLog
+        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends, sharedLog, alarmEffect
     }
 
     enum Source: UInt8 {

@@ -25,11 +25,11 @@ package final class RevisionStore {
     package var isWithinCommand: Bool { pending != nil }
 
     /// Applies a command wholly, or throws etcd's refusal and changes nothing.
-    package func apply(_ command: V3Command, ignoresNoSpace: Bool = false) throws(V3Error)
+    package func apply(_ command: V3Command, ignoring alarms: [AlarmType] = []) throws(V3Error)
         -> V3Result
     {
         var budget = Int.max
-        let outcome = try apply(command, ignoresNoSpace: ignoresNoSpace, budget: &budget)
+        let outcome = try apply(command, ignoring: alarms, budget: &budget)
         assert(outcome != nil, "the budget has no limit")
         return outcome?.resolved() ?? .done(revision: view.revision)
     }
@@ -39,11 +39,11 @@ package final class RevisionStore {
     ///
     /// - Parameter budget: counts deletions, or work that takes as long: about a microsecond each.
     ///   A call may overdraw it by one operation or by a transaction that `isShort`.
-    package func apply(_ command: V3Command, ignoresNoSpace: Bool = false, budget: inout Int)
+    package func apply(_ command: V3Command, ignoring alarms: [AlarmType] = [], budget: inout Int)
         throws(V3Error) -> CommandOutcome?
     {
         guard pending == nil else { return try resume(budget: &budget, isLong: true) }
-        if !view.alarms.isEmpty { try view.checkAlarms(for: command, ignoresNoSpace) }
+        if !view.alarms.isEmpty { try view.checkAlarms(for: command, ignoring: alarms) }
         guard var long = longForm(of: command, budget: budget) else {
             var step = Step(view.revision)
             defer { budget -= step.work }
@@ -150,7 +150,9 @@ extension RevisionView {
         return .done(revision: revision)
     }
 
-    fileprivate func checkAlarms(for command: V3Command, _ ignoresNoSpace: Bool) throws(V3Error) {
+    fileprivate func checkAlarms(for command: V3Command, ignoring ignored: [AlarmType])
+        throws(V3Error)
+    {
         let needsSpace: Bool
         switch command {
         case .put, .leaseGrant:
@@ -165,8 +167,8 @@ extension RevisionView {
         case .leaseCheckpoint, .alarm, .auth, .other:
             return
         }
-        if hasAlarm(.corrupt) { throw .corrupt }
-        if needsSpace, !ignoresNoSpace, hasAlarm(.noSpace) { throw .noSpace }
+        if !ignored.contains(.corrupt), hasAlarm(.corrupt) { throw .corrupt }
+        if needsSpace, !ignored.contains(.noSpace), hasAlarm(.noSpace) { throw .noSpace }
     }
 
     private mutating func grant(_ request: LeaseGrantRequest) throws(V3Error) -> LeaseGrantResponse

@@ -6,6 +6,9 @@ package struct RevisionView: Sendable {
     var leaseTable = LeaseTable()
     var alarmTable = AlarmTable()
     package internal(set) var revision: Int64 = 1
+    /// The revision of the empty record that `etcdutl snapshot restore --bump-revision` has left,
+    /// or 0. etcd keeps and hashes it like a key, for ever. It is no part of `contentHash`.
+    var raisedRevision: Int64 = 0
 
     package init() {}
 
@@ -95,6 +98,14 @@ package struct RevisionView: Sendable {
     /// `revision`. It takes `revision` as `keys(in:at:)` does.
     package func count(in range: KeyRange, at revision: Int64) -> Int {
         space.count(within: Bounds(range), at: revision)
+    }
+
+    /// Returns this version as a compaction leaves it.
+    package func compacted(at revision: Int64) throws(V3Error) -> RevisionView {
+        try checkIsKept(revision)
+        var view = self
+        view.space.compact(at: revision)
+        return view
     }
 
     package var history: HistoryView { HistoryView(history: space.history, revision: revision) }

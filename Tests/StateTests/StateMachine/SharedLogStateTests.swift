@@ -74,6 +74,127 @@ import V3Store
         #expect(writes(.deleteRange(DeleteRangeRequest(key: [2])), in: full) == isDeleted)
     }
 
+    private func reloaded(_ state: MemberState) throws -> MemberState {
+        let (image, restored) = (state.image(), MemberState())
+        var decoder = StateDecoder()
+        try StateEncoder.bytes(image).withUnsafeBytes { try decoder.append($0) }
+        let decoded = try decoder.finish(
+            index: image.index, term: image.term, confState: image.confState,
+            clusterTime: image.clusterTime)
+        restored.restore(decoded, monotonic: 0)
+        return restored
+    }
+
+    private func change(
+        _ kind: ConfChange.Kind, _ id: UInt64, isLearner: Bool = false, in state: MemberState
+    ) {
+        let member = Member(id: MemberID(id), peerURLs: ["http://a:\(id)"])
+        let plain = ConfChange(kind: kind, member: member.id, context: MemberJSON.context(member))
+        let data = (isLearner ? .adding(learner: member, learnersMax: 1) : plain).encoded()
+        var entry = Entry(term: 1, index: state.appliedIndex + 1, data: data)
+        entry.kind = .confChange
+        _ = state.apply(entry, monotonic: 0, wall: 0)
+    }
+
+    @Test func anEtcd35ThatRestartsUnderAnAlarmChecksRights() throws {
+        let full = try state("3.5.16", after: [Disputed.put(2), Disputed.put(4), Disputed.noSpace])
+        let attributes = MemberAttributes(name: "a", clientURLs: ["http://a:2"])
+        change(.add, 1, in: full)
+        for _ in 0..<2 { announce(.attributes(MemberID(1), attributes), to: full) }
+        #expect(writes(.deleteRange(DeleteRangeRequest(key: [2])), in: full), "a kvd has started")
+        apply(ClusterCommand.publish(MemberID(1), attributes).entryData(id: 1), to: full)
+        #expect(!writes(.deleteRange(DeleteRangeRequest(key: [4])), in: try reloaded(full)))
+    }
+
+    @Test(arguments: [("3.5.30", true), ("3.6.0", false)])
+    func onlyEtcd35ForgetsTheOtherAlarm(_ text: String, isWritten: Bool) throws {
+        let full = try state(text, after: [Disputed.noSpace])
+        _ = writes(.alarm(AlarmRequest(action: .activate, alarm: .corrupt)), in: full)
+        _ = writes(.alarm(AlarmRequest(action: .deactivate, alarm: .corrupt)), in: full)
+        #expect(writes(Disputed.put(1), in: try reloaded(full)) == isWritten)
+    }
+
+    @Test(arguments: [("3.5.30", 2), ("3.5.31", 1), ("3.6.11", 2), ("3.6.12", 1)])
+    func olderEtcdsDoNotCountAnUpdatedLearner(_ text: String, learnerCount: Int) throws {
+        var state = try state(text)
+        change(.add, 1, in: state)
+        change(.add, 2, isLearner: true, in: state)
+        change(.update, 2, in: state)
+        state = try reloaded(state)
+        change(.add, 3, isLearner: true, in: state)
+        #expect(
+            state.membership.ids == [MemberID(1)] && state.membership.learners.count == learnerCount
+        )
+    }
+
+    @Test func followersDropARangeAtANegativeRevision() throws {
+        let state = try state("3.5.16")
+        for id: UInt64 in [1, 2] { change(.add, id, in: state) }
+        let txn = V3Command.txn(
+            TxnRequest(success: [
+                .range(RangeRequest(key: [1], revision: -2)), .put(PutRequest(key: [1])),
+            ]))
+        #expect(throws: V3Error.compacted) {
+            try state.v3.view.checkIsUndisputed(V3Entry(txn, by: Disputed.user))
+        }
+        #expect(writes(txn, in: state))
+    }
+
+    // MARK: Comparing
+
+    @Test func theRecordOfARaisedRevisionStaysInTheHash() throws {
+        let hashes = try [false, true].map { isRaised in
+            var builder = RevisionBuilder(compactRevision: 9)
+            let empty = try [UInt8]().withUnsafeBytes { try KeyValue.decode($0) }
+            if isRaised { try builder.add(Record(main: 9, sub: 0, kv: empty)) }
+            let state = try state("3.5.16")
+            state.importEtcdData(
+                V3View(keys: try builder.finish(revision: 9), users: UserTable(), skipsThrough: 1),
+                missed: [])
+            for command in [Disputed.put(1), .compaction(CompactionRequest(revision: 10))] {
+                _ = writes(command, in: state)
+            }
+            return try reloaded(state).hashedKeys.hash(at: 10).hash
+        }
+        #expect(hashes[0] != hashes[1])
+    }
+
+    @Test func theHashOfACompactionLeavesTheLastDeletedKeyOut() throws {
+        let hashes = try [[1], [2]].map { (value: [UInt8]) in
+            let history: [V3Command] = [
+                .put(PutRequest(key: [1], value: value)),
+                .compaction(CompactionRequest(revision: 2)),
+                .deleteRange(DeleteRangeRequest(key: [1])),
+            ]
+            let keys = try state("3.5.16", after: history).hashedKeys
+            return (
+                plain: try keys.hash(at: 3).hash, compacting: try keys.hashOfCompaction(at: 3).hash
+            )
+        }
+        #expect(hashes[0].plain != hashes[1].plain && hashes[0].compacting == hashes[1].compacting)
+    }
+
+    @Test func onlyTwoSamplesProveADifference() throws {
+        let state = try state("3.5.16")
+        for _ in 0..<5 { _ = writes(Disputed.put(1), in: state) }
+        func sample(at index: UInt64, _ change: (inout EtcdFacts) -> Void) -> EtcdSample {
+            var facts = state.etcdFacts
+            change(&facts)
+            return EtcdSample(facts, appliedIndex: index, commitIndex: index)
+        }
+        let (early, late) = (sample(at: 3) { $0.revision = 4 }, sample(at: 5) { $0.revision = 6 })
+        #expect(state.judge(late, after: early) == .offset(1), "the etcd may have been applying")
+        #expect(state.judge(late, after: late) == .otherRevision("revision 5, and etcd has 6"))
+        #expect(state.judge(sample(at: 7) { _ in }, after: nil) == .unknown)
+        for other in [
+            sample(at: 6) { $0.authRevision += 1 }, sample(at: 6) { $0.alarms = ["NOSPACE"] },
+            sample(at: 6) { $0.members = ["1"] },
+        ] {
+            #expect(state.judge(other, after: late) == .doubtful)
+            #expect(state.judge(other, after: other).difference != nil)
+        }
+    }
+
     @Test func disputedEntriesAreKeptOut() throws {
         func error(_ command: V3Command, after commands: [V3Command] = []) throws -> V3Error? {
             let view = try state("3.5.16", after: commands).v3.view
@@ -161,14 +282,7 @@ import V3Store
 
     @Test func aSnapshotKeepsTheReleaseAndTheDowngrade() throws {
         let original = try downgrading()
-        let image = original.image()
-        var decoder = StateDecoder()
-        try StateEncoder.bytes(image).withUnsafeBytes { try decoder.append($0) }
-        let decoded = try decoder.finish(
-            index: image.index, term: image.term, confState: image.confState,
-            clusterTime: image.clusterTime)
-        let restored = MemberState()
-        restored.restore(decoded, monotonic: 0)
+        let restored = try reloaded(original)
         let expected = original.v3.sharedLog
         #expect(expected.downgradeTarget == SemanticVersion(3, 5) && expected.flags != nil)
         #expect(restored.logMode.admitsEtcds && restored.v3.sharedLog == expected)

@@ -131,6 +131,10 @@ extension ClientServer {
             answer.hasClusterID = true
             return answer
         case .failure(.membership(let error)): return answer(to: error, of: kind)
+        case .failure(.unreachable) where kind == .add:
+            return message(
+                "etcdserver: unhealthy cluster. Remove the unreachable members before you add one",
+                .json(.conflict))
         case .failure(.unreachable(let missing, let count)):
             return message(text: refusal(missing, of: count), .json(.conflict))
         case .failure(.refused), .failure(.tooFewStarted): return internalError()

@@ -33,7 +33,7 @@ package struct SimpleToken: Equatable, Sendable {
     package var text: String { "\(etcdProof).\(index)" }
 
     /// The text for an entry of a shared log.
-    var etcdProof: String { String(decoding: letters, as: UTF8.self) }
+    package var etcdProof: String { String(decoding: letters, as: UTF8.self) }
 
     /// Whether this is the token of a login. It compares hashes, so its duration tells nothing
     /// about the letters.

@@ -1,4 +1,6 @@
 import Passwords
+import Platform
+package import StateMachine
 import Synchronization
 package import V3Model
 package import V3Store
@@ -43,6 +45,16 @@ package struct TokenVerifier {
         known[token] = Known(
             caller: result.caller, usersRevision: users.revision, until: result.until)
         return result.caller
+    }
+
+    /// Throws unless auth is off, or the token is one of root.
+    package mutating func authorizeRoot(_ token: String?, in state: MemberState) throws(V3Error) {
+        let caller = token.flatMap {
+            self.caller(
+                of: $0, in: state.v3.users, now: MachineClock.monotonicNanoseconds,
+                unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
+        }
+        try state.v3.users.authorizeRoot(caller ?? Caller())
     }
 
     private func verify(simple text: String, _ users: UserTable, _ now: Int64) -> (Caller, Int64)? {

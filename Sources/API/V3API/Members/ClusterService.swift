@@ -102,7 +102,10 @@ final class ClusterService: V3Service {
         let member = Member(
             id: MemberID(request.id), peerURLs: try urls(request.peerURLs).map(\.description))
         asRoot(call, caller) { [self] in
-            let context = MemberJSON.context(member)
+            var member = member
+            // An older etcd would list the learner as a voter otherwise.
+            member.isEtcdLearner = v3.engine.membership.isEtcdLearner(member.id)
+            let context = MemberJSON.record(member)
             let change = ConfChange(kind: .update, member: member.id, context: context)
             propose(change, for: call) { [self] in call.reply(listing) }
         }

@@ -50,17 +50,23 @@ extension MemberDriver {
         }
     }
 
-    /// Only a kvd repairs a member.
-    func stopUnlessRepairable() {
-        guard engine.isDamaged || engine.isRejoining, !hasGivenUp,
-            abilities[engine.leader]?.isKvd == false
-        else { return }
-        hasGivenUp = true
-        log.critical("\(StopReason.notRepairedByEtcd)")
+    func tickBesideEtcds() {
+        // Only a kvd that leads repairs a log.
+        if engine.isRejoining, abilities[engine.leader]?.isKvd == false {
+            giveUp(for: .notRepairedByEtcd)
+        }
+        if let etcdIO { compareWithEtcds(etcdIO) }
+        let (confirmed, now) = (comparison.confirmedIndex, io.clocks.monotonic)
+        for release in heldDatabases.takeDue(confirmedIndex: confirmed, now: now) { release() }
+    }
+
+    func giveUp(for reason: StopReason) {
+        guard !exchange(&hasGivenUp, with: true) else { return }
+        log.critical("\(reason)")
         // The note about the damage is written first.
         io.run(.writeNote) {
         } then: { [weak self] in
-            self?.stopSoon(for: .notRepairedByEtcd)
+            self?.stopSoon(for: reason)
         }
     }
 
@@ -92,9 +98,31 @@ extension MemberDriver {
             return engine.reportSnapshot(member, succeeded: false)
         }
         let (image, version) = (state.image(), state.clusterVersion)
+        holds.restart(member, after: image.index, now: io.clocks.monotonic)
+        let current = engine.raftStatus.progress.filter { $0.mode != .snapshot }.map(\.id)
+        let witness = comparison.reachableEtcds.first {
+            $0.id != member && !$0.isEtcdLearner && current.contains($0.id)
+        }
+        guard let witness else {
+            return send(image, membership, version, to: member)
+        }
+        comparison.hurry()
+        heldDatabases.hold(at: image.index, now: io.clocks.monotonic) {
+            [weak self, term = engine.term] isConfirmed in
+            guard let self, engine.isLeader, engine.term == term else { return }
+            guard !isConfirmed else { return send(image, membership, version, to: member) }
+            log.warning("no etcd confirms the state for member \(member), so an etcd is to lead")
+            snapshotFinished(member, succeeded: false)
+            try? engine.handOverLeadership(to: witness.id)
+        }
+    }
+
+    private func send(
+        _ image: StateImage, _ membership: Membership, _ version: SemanticVersion?,
+        to member: MemberID
+    ) {
         var metadata = image.metadata
         metadata.confState.etcdLearners = membership.learners.map(\.id)
-        holds.restart(member, after: image.index, now: io.clocks.monotonic)
         files.urgency.hurry()
         io.run(.findSnapshot) {
             let stream = DatabaseStream(forPeer: image, membership, version: version)
@@ -116,18 +144,28 @@ extension MemberDriver {
         let isNeeded = engine.needsSnapshot(of: message)
         guard let release = engine.state.logMode.release, isNeeded, !engine.isTakingSnapshot else {
             if !isNeeded { engine.declineSnapshot(of: message) }
-            return io.run(.upkeep) {
-                database.abandon()
-            } then: { _ in
-            }
+            return discard(database)
         }
         let (files, createdAt) = (files, io.clocks.wall)
         let clusterTime = engine.state.clock.synced ?? 0
-        let job: SnapshotLoad = { memory in
+        load(database, snapshot, of: message) { memory in
             try files.importEtcdSnapshot(
                 snapshot, v3: (database, release), createdAt: createdAt, clusterTime: clusterTime,
                 within: memory)
         }
+    }
+
+    func discard(_ database: IncomingDatabase<IO.Disk>) {
+        io.run(.upkeep) {
+            database.abandon()
+        } then: { _ in
+        }
+    }
+
+    func load(
+        _ database: IncomingDatabase<IO.Disk>, _ snapshot: Snapshot, of message: Message,
+        by job: @escaping SnapshotLoad
+    ) {
         let fits = database.sizeBytes * Self.memoryPerDatabaseByte <= engine.roomForSnapshot ?? .max
         guard fits else { return reload(snapshot.metadata, of: message, by: job) }
         loadBesideKeys(snapshot, of: message, by: job)

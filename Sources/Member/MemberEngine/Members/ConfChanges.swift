@@ -39,6 +39,19 @@ struct ConfChanges {
         return .unreachable(missing, of: left.count)
     }
 
+    /// Returns why etcd 3 refuses to add a voter, or nil. In its log the new one counts at once.
+    func quorumError(beforeAddingTo membership: Membership, isReachable: (MemberID) -> Bool)
+        -> MemberChangeError?
+    {
+        let voters = membership.members
+        let missing = voters.filter { $0.id != member && !isReachable($0.id) }
+        guard !missing.isEmpty, voters.count - missing.count <= (voters.count + 1) / 2 else {
+            return nil
+        }
+        log.warning("re-configuration failed: remove the unreachable voters before you add one")
+        return .unreachable(missing, of: voters.count + 1)
+    }
+
     mutating func add(_ change: ConfChange, id: UInt64) {
         assert(id != 0, "0 is the id of the first configuration's changes")
         var change = change

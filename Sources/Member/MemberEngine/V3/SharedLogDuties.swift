@@ -67,7 +67,10 @@ struct SharedLogDuties {
     ) -> EtcdAnnouncement? {
         guard let release = state.logMode.release else { return nil }
         let (current, target) = (state.clusterVersion, state.downgradeTarget)
-        if let target, let current, current > target { return .version(target) }
+        // An etcd 3.5 exits at any version that is set during a downgrade.
+        if let target, let current, current > target, current >= EtcdRelease.firstWithoutV2 {
+            return .version(target)
+        }
         let minors = others.values.compactMap { $0?.server.withoutPatch }
         guard minors.count == others.count else { return nil }
         if let target { return minors.allSatisfy { $0 == target } ? .downgrade(nil) : nil }

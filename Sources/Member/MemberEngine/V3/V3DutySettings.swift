@@ -18,6 +18,8 @@ package struct V3DutySettings: Sendable {
     package var learnersMax = Defaults.learnersMax
     /// `--enable-v2`. An etcd without it may end at a snapshot with v2 keys.
     package var writesV2BesideEtcd = false
+    /// `--corrupt-check-time`, which also lets a leader raise CORRUPT for an etcd.
+    package var corruptCheckInterval: Duration?
 
     package init() {}
 }

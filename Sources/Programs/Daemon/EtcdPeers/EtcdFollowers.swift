@@ -2,12 +2,10 @@ import Cluster
 import MemberEngine
 import NIOCore
 import PeerTransport
-import Platform
 import RaftModel
 import StateMachine
 import V3API
 import V3Model
-import V3Store
 
 /// Serves the calls that etcds 3 send to their leader. Used on the engine's event loop.
 ///
@@ -76,14 +74,11 @@ final class EtcdFollowers {
         guard let request = try? LeaseEnvelope<LeaseTimeToLiveRequest>.decode(call.body).content
         else { return then(Self.malformed) }
         ask(.timeOfLease(request.id), then) { [engine] seconds in
-            let keys = engine.state.v3.view.keys
-            // etcd reads the header without a check, and an empty one would be left out.
+            // etcd needs a header that is not empty, and fills in its own revision.
             var response = LeaseTimeToLiveResponse(
-                header: ResponseHeader(revision: keys.revision), id: request.id, ttl: seconds,
-                grantedTTL: keys.lease(request.id)?.ttl ?? 0)
-            if request.keys {
-                response.keys = keys.keys(ofLease: request.id, from: []).map { Array($0) }
-            }
+                header: ResponseHeader(raftTerm: engine.term), id: request.id, ttl: seconds,
+                grantedTTL: engine.state.lease(request.id)?.ttl ?? 0)
+            if request.keys { response.keys = engine.state.keys(ofLease: request.id) }
             then(.init(200, LeaseEnvelope(response).encoded()))
         }
     }
@@ -91,14 +86,14 @@ final class EtcdFollowers {
     // MARK: Promotions
 
     func promote(_ id: MemberID, _ call: EtcdCall, then: @escaping Completion) {
-        do throws(V3Error) { try authorize(call.token) } catch {
+        do throws(V3Error) { try verifier.authorizeRoot(call.token, in: engine.state) } catch {
             return then(.init(500, text: error.message))
         }
         guard let member = engine.membership.enrolled(id) else {
             return then(.init(404, text: "membership: ID not found"))
         }
         // The sender tells these two by their texts.
-        guard member.isEtcdLearner else {
+        guard member.isListedAsLearner else {
             return then(.init(412, text: "membership: can only promote a learner member"))
         }
         ask(.isCaughtUp(id), then) { [self] isCaughtUp in
@@ -109,16 +104,6 @@ final class EtcdFollowers {
             wake()
             awaitPromotion(of: id, until: .now() + .seconds(3), then: then)
         }
-    }
-
-    private func authorize(_ token: String?) throws(V3Error) {
-        let users = engine.state.v3.users
-        let caller = token.flatMap {
-            verifier.caller(
-                of: $0, in: users, now: MachineClock.monotonicNanoseconds,
-                unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
-        }
-        try users.authorizeRoot(caller ?? Caller())
     }
 
     private func awaitPromotion(

@@ -6,30 +6,37 @@ import PeerTransport
 import RaftModel
 import StateMachine
 import V3API
+import V3Model
 
 /// The traffic with etcds 3 that is not Raft's. Used on the engine's event loop.
 ///
 ///     EtcdLeader      this member's questions to an etcd that leads
 ///     EtcdFollowers   the questions of etcds while this member leads
-///     KeyChecker      hashes, in both directions
+///     KeyHasher       this member's hashes, and `ConfirmedHash` those that an etcd may get
+///     EtcdSampler     an etcd's revisions and alarms, for the driver's comparison
+///     DatabaseFetch   an etcd's state, for a repair
 final class EtcdPeers: EtcdPeerIO {
-    let checker: KeyChecker
     private weak var driver: MemberDriver<ServerIO>?
     private let engine: Engine
     private let peers: PeerTransport
+    private let client: PeerClient
+    private let ports: EtcdClientPorts
+    private let login: MemberLogin
+    private let hasher: KeyHasher
     private let leader: EtcdLeader
     private let followers: EtcdFollowers
 
-    init(
-        _ driver: MemberDriver<ServerIO>, _ peers: PeerTransport, _ authenticator: Authenticator,
-        checkInterval: Duration?
-    ) {
+    init(_ driver: MemberDriver<ServerIO>, _ peers: PeerTransport, _ security: ServerSecurity) {
         (self.driver, engine, self.peers) = (driver, driver.engine, peers)
-        checker = KeyChecker(engine, peers, interval: checkInterval)
+        let (loop, authenticator) = (peers.eventLoop, security.authenticator)
+        let wake: () -> Void = { [weak driver] in driver?.needsTurn() }
+        client = PeerClient(eventLoop: loop, security: security.transport)
+        ports = EtcdClientPorts(security.files)
+        login = MemberLogin(
+            engine: engine, authenticator: authenticator, eventLoop: loop, wake: wake)
+        hasher = KeyHasher(engine, loop)
         leader = EtcdLeader(engine, peers)
-        followers = EtcdFollowers(engine, authenticator, peers.eventLoop) { [weak driver] in
-            driver?.needsTurn()
-        }
+        followers = EtcdFollowers(engine, authenticator, loop, wake: wake)
         driver.etcdIO = self
         followState()
     }
@@ -42,7 +49,7 @@ final class EtcdPeers: EtcdPeerIO {
 
     func tick() {
         followState()
-        if engine.state.logMode.release != nil { checker.tick() }
+        if engine.state.logMode.release != nil { hasher.tick() }
     }
 
     func answer(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void) {
@@ -50,7 +57,7 @@ final class EtcdPeers: EtcdPeerIO {
         case .renewLease: followers.renewLease(call, then: then)
         case .timeOfLease: followers.timeOfLease(call, then: then)
         case .promote(let id): followers.promote(id, call, then: then)
-        case .hashKV: checker.answer(call, then: then)
+        case .hashKV: tellHash(call, then: then)
         case .downgrade:
             // The asker takes the first response, so a member that may be behind gives none.
             guard engine.standing == .caughtUp else { return then(.init(500, text: "no leader")) }
@@ -58,7 +65,72 @@ final class EtcdPeers: EtcdPeerIO {
         }
     }
 
+    private func tellHash(_ call: EtcdCall, then: @escaping (EtcdCall.Response) -> Void) {
+        let space = engine.state.v3Space
+        // An etcd asks for 0 only after a compaction at 0, and compares with a hash of that time.
+        guard let (asked, isOfKvd) = KeyHash.request(in: call),
+            asked > 0 || isOfKvd || space.compactRevision < 0
+        else { return then(.init(400, text: "name a revision")) }
+        let revision = asked > 0 ? asked : space.revision
+        let etcds = engine.membership.listed.map(\.id)
+            .filter { $0 != engine.memberID && !engine.isKvd($0) }
+        // A member that is joining does not know the etcds yet.
+        let isFree = isOfKvd || (etcds.isEmpty && engine.isMember)
+        let confirmed = isFree ? nil : ConfirmedHash(at: revision, respond: then)
+        for etcd in etcds where !isFree && engine.isReachable(etcd) {
+            hash(of: etcd, at: revision) { confirmed?.take(ofEtcd: $0) }
+        }
+        hasher.hash(at: revision) { [loop = peers.eventLoop] result in
+            switch (result, confirmed) {
+            case (.success(let own), let confirmed?): confirmed.take(own: own, on: loop)
+            case (.success(let own), nil): then(own.response(at: revision, newest: space.revision))
+            case (.failure(let error), _):
+                then(.init(400, text: error.message.replacing("etcdserver: ", with: "")))
+            }
+        }
+    }
+
+    private func members(
+        of etcd: Member, then: @escaping (Result<[Member], EtcdAccessError>) -> Void
+    ) {
+        client.fetchMembers(from: Peer(etcd)?.urls ?? [], timeout: EtcdSampler.timeout)
+            .flatMapThrowing { [cluster = engine.clusterID] listing in
+                if listing.cluster == cluster { return listing.members }
+                throw EtcdAccessError("its peer URL leads to the cluster \(listing.cluster)")
+            }.assumeIsolated().whenComplete { then($0.mapError { EtcdAccessError("\($0)") }) }
+    }
+
     // MARK: EtcdPeerIO
+
+    func sample(_ etcd: Member, then: @escaping (Result<EtcdSample, EtcdAccessError>) -> Void) {
+        members(of: etcd) { [ports, loop = peers.eventLoop] result in
+            switch result {
+            case .failure(let error): then(.failure(error))
+            case .success(let members):
+                let sample = {
+                    EtcdSampler(member: etcd.id, route: $0, eventLoop: loop).sample(
+                        members: members)
+                }
+                ports.call(etcd.id, at: etcd.clientURLs, sample, then: then)
+            }
+        }
+    }
+
+    func hash(of member: MemberID, at revision: Int64, then: @escaping (KeyHash?) -> Void) {
+        guard member != engine.memberID else {
+            return hasher.hash(at: revision) { then(try? $0.get()) }
+        }
+        peers.send(KeyHash.call(at: revision), to: member) { then(KeyHash($0)) }
+    }
+
+    func fetchDatabase(
+        of etcd: Member, into sink: @escaping DatabaseSink,
+        then: @escaping (Result<[Member], EtcdAccessError>) -> Void
+    ) {
+        DatabaseFetch(of: etcd, ports, login, write: sink).run { [self] error in
+            if let error { then(.failure(error)) } else { members(of: etcd, then: then) }
+        }
+    }
 
     func ask(_ batch: QuestionBatch, of member: MemberID) {
         leader.ask(batch, of: member) { [weak self] answers in

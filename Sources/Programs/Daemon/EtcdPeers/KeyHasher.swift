@@ -3,12 +3,11 @@ import NIOCore
 import NIOPosix
 import StateMachine
 import V3Model
-import V3Store
 
 /// Computes this member's `KeyHash`es on other threads. Used on the engine's event loop.
 final class KeyHasher {
     /// Each job keeps a version of the keys in memory.
-    private static let jobsMax = 2
+    private static let jobsMax = 4
     /// As many as an etcd keeps.
     private static let compactionsMax = 10
 
@@ -23,9 +22,11 @@ final class KeyHasher {
     }
 
     func tick() {
-        guard let (keys, revision) = engine.state.v3.takeCompacted() else { return }
+        if engine.isDamaged { compactions = [] }
+        guard let keys = engine.state.takeKeysBeforeCompaction(), let revision = keys.nextCompaction
+        else { return }
         hash(keys, at: revision) { [self] result in
-            guard let hash = try? result.get() else { return }
+            guard let hash = try? result.get(), !engine.isDamaged else { return }
             compactions = compactions.suffix(Self.compactionsMax - 1) + [(revision, hash)]
         }
     }
@@ -34,11 +35,11 @@ final class KeyHasher {
         if let kept = compactions.last(where: { $0.revision == revision }) {
             return then(.success(kept.hash))
         }
-        hash(engine.state.v3.view.keys, at: revision, then: then)
+        hash(engine.state.hashedKeys, at: revision, then: then)
     }
 
     private func hash(
-        _ keys: RevisionView, at revision: Int64, then: @escaping (Result<KeyHash, V3Error>) -> Void
+        _ keys: HashedKeys, at revision: Int64, then: @escaping (Result<KeyHash, V3Error>) -> Void
     ) {
         guard jobCount < Self.jobsMax, !engine.memory.isFull, !engine.needsStateTransfer else {
             return then(.failure(.tooManyRequests))
@@ -46,7 +47,7 @@ final class KeyHasher {
         jobCount += 1
         NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
             Result { () throws(V3Error) in
-                KeyHash(hash: try keys.hashKV(at: revision), compactRevision: keys.compactRevision)
+                try keys.hash(at: revision)
             }
         }.assumeIsolated().whenSuccess { [self] result in
             jobCount -= 1

@@ -30,7 +30,8 @@ struct PrefixSizes {
             return Array(key[..<end])
         }
         var rows: [[UInt8]: Row] = [:]
-        for record in keys.records() where record.kv.key.starts(with: start) {
+        for record in keys.records()
+        where !record.kv.key.isEmpty && record.kv.key.starts(with: start) {
             rows[prefix(of: record.kv.key), default: Row()].bytes += record.kv.bytes.count
         }
         var cursor = keys.keys(in: KeyRange(prefix: start), at: keys.revision)

@@ -22,7 +22,6 @@ extension Kvctl {
             The cluster shares its log by etcd's rules. When kvd adopts it, it gains:
             - kvd's own rules and faster paths
             - v2 writes
-            - members that repair themselves
             - hash checks that are ordered by the log
             - a NOSPACE alarm that ends by itself
             No etcd can join afterwards. The only way back is then a snapshot.
@@ -68,6 +67,12 @@ extension Kvctl {
                 throw CommandError("no kvd tells its status. See kvctl status")
             }
             let sharing = statuses.filter { $0.status.sharedLog != nil }
+            for (_, status) in sharing
+            where status.sharedLog?.etcd != nil && status.sharedLog?.hasAgreed != true {
+                Console.error(
+                    "warning: the comparison of \(status.name) has not agreed yet. See kvctl status"
+                )
+            }
             let leader = sharing.first { $0.status.leader == $0.status.member }
             return (leader ?? sharing.first)?.url
         }

@@ -37,7 +37,8 @@ extension Kvctl {
             let lines =
                 [report.wayOut, report.v3Refusal].compactMap(\.self)
                 + report.problems.map { $0.text + $0.adviceWithQuorum }
-            let comparisons: [String] = report.members.compactMap(\.comparison)
+            let comparisons = (report.members.map(\.comparison) + [report.migrationAdvice])
+                .compactMap(\.self)
             Console.print(lines: (lines + comparisons).map { Array("- \($0)".utf8) } + [[]])
             var table = Table(
                 "NAME", "ID", "STATE", "TERM", "RAFT INDEX", "STORE INDEX", "CLIENT URL",

@@ -9,7 +9,8 @@ struct ClusterReport {
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
     private static let kindsByWeight: [Substring?] = [
         Disagreement.splitKind[...], Disagreement.divergenceKind[...], "history",
-        "alarm-corrupt", "state-void", "damage", "disk-full", "memory-full", "alarm-nospace",
+        "alarm-corrupt", "repair", "state-void", "damage", "disk-full", "memory-full",
+        "alarm-nospace",
         "disk-stalled", "down", "memory-too-small",
         "no-leader", "memory", "snapshot", "unreachable", "little-space", "little-memory", nil,
         "catching-up", "not-started", "slow-disk", "lag", "connections", "clock", "learner",
@@ -62,6 +63,18 @@ struct ClusterReport {
     var v3Refusal: String? {
         guard hasQuorum else { return nil }
         return members.compactMap(\.v3Refusal).first.map { "v3 writes are refused: \($0)" }
+    }
+
+    /// The next step of a move from etcd 3. It advises one only after comparisons that agreed.
+    var migrationAdvice: String? {
+        let kvds = members.filter { $0.sharedLog?.etcd != nil }
+        let etcds = members.filter { $0.sharedLog == nil }
+        guard !kvds.isEmpty, etcds.count < 2, members.allSatisfy(\.answers) else { return nil }
+        let step =
+            etcds.first.map { "replace \($0.name), the last etcd" } ?? "run kvctl cluster adopt"
+        return kvds.allSatisfy { $0.sharedLog?.hasAgreed == true }
+            ? "All comparisons agree, so you can \(step)."
+            : "Wait until all comparisons agree before you \(step)."
     }
 
     /// The gravest problem first. A problem that several members report is listed once.
@@ -119,4 +132,8 @@ struct ClusterReport {
         guard !problems.isEmpty else { return "All is well." }
         return "\(works). \(problems.count) \(problems.count == 1 ? "problem" : "problems"):"
     }
+}
+
+extension KVClient.Status.SharedLog {
+    var hasAgreed: Bool { check == "equal" && differing.isEmpty }
 }

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import KVClient
+internal import TextFormats
 
 /// The current state of one member, as the member reports it.
 struct MemberReport: Encodable, Sendable {
@@ -88,8 +89,16 @@ struct MemberReport: Encodable, Sendable {
 
     var answers: Bool { state != .unreachable && state != .unstarted }
 
-    /// A sentence on whether this kvd has the keys of the members that it shares the log with.
+    /// Sentences on whether this kvd has the state of the members that it shares the log with.
     var comparison: String? {
+        let details = [
+            sharedLog?.lastDifference.map { " Its last difference: \($0)." },
+            sharedLog?.accessFailure.map { " It compares only the keys: \($0)." },
+        ]
+        return verdict.map { $0 + details.compactMap(\.self).joined() }
+    }
+
+    private var verdict: String? {
         guard let sharedLog else { return nil }
         guard let etcd = sharedLog.etcd else {
             return "\(name) has taken over from an etcd, and waits to hear the other members."
@@ -103,6 +112,7 @@ struct MemberReport: Encodable, Sendable {
         return switch sharedLog.check {
         case "equal": "\(start), and has kept equal up to \(revision)."
         case "pending": "\(start), and has not compared its keys yet."
+        case "differs": "\(start), and is being repaired."
         default: "\(start). Its last comparison of keys had no clear result."
         }
     }
@@ -183,20 +193,15 @@ struct MemberReport: Encodable, Sendable {
         }
     }
 
-    /// An etcd has these figures only in its metrics.
+    /// An etcd has some figures only in its metrics, and tells its role there to any user.
     private mutating func readMetrics(_ endpoint: String, _ client: KVClient) async {
-        guard let page = try? await client.ask(endpoint, "/metrics") else { return }
-        let lines = page.body.split(separator: UInt8(ascii: "\n"))
-        func number(_ name: String) -> Double? {
-            guard let line = lines.first(where: { $0.starts(with: "\(name) ".utf8) }) else {
-                return nil
-            }
-            let text = String(decoding: line.dropFirst(name.count + 1), as: UTF8.self)
-            return Double(text).flatMap { $0.isFinite ? $0 : nil }
-        }
+        guard let answer = try? await client.ask(endpoint, "/metrics") else { return }
+        let number = MetricsText(answer.body).value
         func value(_ name: String) -> Int? {
             number(name).flatMap { $0 > 0 ? Int(exactly: $0.rounded()) : nil }
         }
+        if value("etcd_server_is_leader") != nil { state = .leader }
+        if value("etcd_server_is_learner") != nil { state = .learner }
         cpuSeconds = number("process_cpu_seconds_total")
         memoryBytes = value("process_resident_memory_bytes")
         quotaBytes = quotaBytes ?? value("etcd_server_quota_backend_bytes")

@@ -9,8 +9,18 @@ extension DatabaseContents {
     package func view(after index: UInt64, keys: RevisionView? = nil, release: EtcdRelease? = nil)
         -> V3View
     {
-        V3View(
+        view(after: index, keys: keys, sharing: SharedLog(release: release))
+    }
+
+    /// - Parameter log: the rules that the member has followed so far.
+    package func view(after index: UInt64, keys: RevisionView? = nil, sharing log: SharedLog)
+        -> V3View
+    {
+        var log = log
+        log.downgradeTarget = downgradeTarget
+        if self.keys.alarms.isEmpty { log.alarmEffect = .raised }
+        return V3View(
             keys: keys ?? self.keys, users: users, skipsThrough: max(1, consistentIndex, index),
-            sharedLog: SharedLog(release: release, downgradeTarget: downgradeTarget))
+            sharedLog: log)
     }
 }

@@ -1,5 +1,6 @@
 package import Cluster
 import Platform
+package import RaftModel
 package import StorageIO
 import V3Model
 package import V3Store
@@ -19,6 +20,8 @@ package struct DatabaseContents: Sendable {
     package private(set) var hasChecksum = false
     package private(set) var fileBytes = 0
     package private(set) var downgradeTarget: SemanticVersion?
+    /// The members without a vote in etcd's Raft.
+    package private(set) var learners: [MemberID] = []
 
     private static let stepBytes = 256 << 10
     private static let stepLeaseCount = 8192
@@ -55,6 +58,11 @@ package struct DatabaseContents: Sendable {
         try database.forEach(in: DatabaseFormat.cluster) { key, value in
             guard key.elementsEqual(DatabaseFormat.downgrade) else { return true }
             downgradeTarget = MemberJSON.downgradeTarget(in: Array(value))
+            return false
+        }
+        try database.forEach(in: DatabaseFormat.meta) { key, value in
+            guard key.elementsEqual("confState".utf8) else { return true }
+            learners = MemberJSON.learners(inConfState: Array(value))
             return false
         }
         let accounts: [User] = try database.messages(in: DatabaseFormat.users)

@@ -57,7 +57,9 @@ package struct EtcdReplay: Sendable {
         let version = release?.version ?? version
         let isStrict = version.map { $0 >= Self.strictVersion } ?? false
         var entry = entry
-        if let release, !view.keys.alarms.isEmpty, release.version < Self.rightsUnderAlarmVersion {
+        if release?.obeysLastAlarm == true, !view.keys.alarms.isEmpty,
+            view.sharedLog.alarmEffect.waivesRights
+        {
             entry.waiveRights()
         }
         switch entry.command {
@@ -88,7 +90,7 @@ package struct EtcdReplay: Sendable {
         switch entry.command {
         case .txn(let txn):
             if rules.refusesNestedPutWithoutSpace, view.keys.hasAlarm(.noSpace),
-                txn.hasOnlyNestedPuts
+                view.sharedLog.alarmEffect != .lifted, txn.hasOnlyNestedPuts
             {
                 return .failure(.noSpace)
             }
@@ -200,7 +202,7 @@ extension TxnRequest {
             guard case .range(let request) = operation else { return false }
             let revision = request.revision
             return revision > view.keys.revision
-                || (revision > 0 && revision < view.keys.compactRevision)
+                || (revision != 0 && revision < view.keys.compactRevision)
                 || (try? view.users.authorize(reading: request.range, by: caller)) == nil
         }
     }

@@ -16,6 +16,7 @@ package struct SharedLog: Equatable, Sendable {
     package var downgradeTarget: SemanticVersion?
     /// Set with the release. A tool that replays the log does not have them otherwise.
     package internal(set) var flags: Flags?
+    package var alarmEffect = EtcdAlarmEffect.raised
 
     package init(release: EtcdRelease? = nil, downgradeTarget: SemanticVersion? = nil) {
         (self.release, self.downgradeTarget) = (release, downgradeTarget)

@@ -38,6 +38,9 @@ struct V3PartReader {
                 release: versions[0].flatMap(EtcdRelease.init), downgradeTarget: versions[1])
             let (ttl, count) = (reader.zigzag(), Int(clamping: reader.zigzag()))
             sharedLog.flags = count < 0 ? nil : .init(leaseTTLMin: ttl, learnersMax: count)
+        case .alarmEffect:
+            let effect = EtcdAlarmEffect(rawValue: reader.byte())
+            if let effect { sharedLog.alarmEffect = effect } else { reader.fail() }
         default: return try readEnd(&reader)
         }
         return nil

@@ -79,6 +79,9 @@ struct V3PartWriter {
         }
         bytes.zigzag(view.sharedLog.flags?.leaseTTLMin ?? -1)
         bytes.zigzag(Int64(view.sharedLog.flags?.learnersMax ?? -1))
+        guard view.sharedLog.alarmEffect != .raised else { return }
+        bytes.byte(StateFormat.Part.alarmEffect.rawValue)
+        bytes.byte(view.sharedLog.alarmEffect.rawValue)
     }
 
     private func writeEnd(to bytes: inout PieceWriter) {

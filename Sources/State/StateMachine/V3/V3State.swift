@@ -1,3 +1,4 @@
+import Cluster
 import V3Model
 package import V3Store
 
@@ -12,8 +13,8 @@ package final class V3State {
     package internal(set) var sharedLog = SharedLog() { didSet { newest = nil } }
     /// Whether the cluster's version is one whose log kvd can share.
     var isShareable = false { didSet { newestOutline = nil } }
-    /// The keys before the last compaction of a shared log, and its revision.
-    private var compacted: (keys: RevisionView, revision: Int64)?
+    /// The keys before the last compaction of a shared log.
+    var compacted: HashedKeys?
     package private(set) var counts = V3Counts()
     /// Dropped before each change, so that the store need not copy what only this refers to.
     private var newest: V3View? = .off { didSet { newestOutline = nil } }
@@ -51,8 +52,15 @@ package final class V3State {
         return sharedLog.release.map(LogMode.shared) ?? (isShareable ? .awaitingPeers : .imported)
     }
 
-    /// etcds compare the hashes that they take just before each compaction.
-    package func takeCompacted() -> (keys: RevisionView, revision: Int64)? { compacted.take() }
+    var alarmKinds: Set<AlarmType> { Set(store.view.alarms.map(\.alarm)) }
+
+    /// See `EtcdAlarmEffect`.
+    private var obeysLastAlarm: Bool { sharedLog.release?.obeysLastAlarm == true }
+
+    /// The log shows that an etcd has started.
+    func etcdStarted() {
+        if obeysLastAlarm, !alarmKinds.isEmpty { sharedLog.alarmEffect = .restarted }
+    }
 
     /// Whether a command has begun and goes on in the next turn.
     package var isWithinCommand: Bool { store.isWithinCommand }
@@ -102,23 +110,32 @@ package final class V3State {
         -> CommandOutcome?
     {
         switch command {
-        case .auth(let command): try users.apply(command, index: index)
+        case .auth(let command): try users.apply(command, index: index, sortsAsEtcd: !mode.isOwn)
         case .other: break
         case .compaction(let request):
             keepForWatchers()
             if sharedLog.release != nil, request.revision > store.view.compactRevision {
-                compacted = (store.view, request.revision)
+                compacted = HashedKeys(keys: store.view, nextCompaction: request.revision)
             }
-            return try store.apply(command, budget: &budget)
+            return try store.apply(command, ignoring: ignoredAlarms(by: command), budget: &budget)
+        case .alarm where obeysLastAlarm:
+            let old = alarmKinds
+            let outcome = try store.apply(command, budget: &budget)
+            if let effect = EtcdAlarmEffect(from: old, to: alarmKinds) {
+                sharedLog.alarmEffect = effect
+            }
+            return outcome
         default:
-            // etcd refuses a mark under NOSPACE, and its entries must have the effect that they
-            // had.
-            let isMark =
-                store.hasAlarm(.noSpace) && mode == .own
-                && CompactionMark.isAllowed(command, in: store)
-            return try store.apply(command, ignoresNoSpace: isMark, budget: &budget)
+            return try store.apply(command, ignoring: ignoredAlarms(by: command), budget: &budget)
         }
         return .ready(.done(revision: store.view.revision))
+    }
+
+    private func ignoredAlarms(by command: V3Command) -> [AlarmType] {
+        // etcd refuses a mark under NOSPACE, and its entries must have the effect that they had.
+        guard mode.isOwn else { return obeysLastAlarm ? sharedLog.alarmEffect.ignoredAlarms : [] }
+        let isMark = store.hasAlarm(.noSpace) && CompactionMark.isAllowed(command, in: store)
+        return isMark ? [.noSpace] : []
     }
 
     /// A watcher that is up to date must get the changes that the same turn compacts.

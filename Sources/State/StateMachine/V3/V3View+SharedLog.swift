@@ -19,7 +19,7 @@ extension V3View {
     private func checkIsUndisputed(_ txn: TxnRequest) throws(V3Error) {
         if keys.hasAlarm(.noSpace), txn.hasOnlyNestedPuts { throw .noSpace }
         for branch in [txn.success, txn.failure] {
-            for case .range(let request) in branch where request.revision > 0 {
+            for case .range(let request) in branch where request.revision != 0 {
                 if request.revision > keys.revision { throw .futureRevision }
                 if request.revision < keys.compactRevision { throw .compacted }
             }

@@ -13,6 +13,8 @@ struct ChangeRules {
 
     let isEnabled: Bool
     let index: UInt64
+    /// See `PermissionOrder`.
+    let sortsAsEtcd: Bool
 
     func change(for command: AuthCommand, _ accounts: Accounts) throws(V3Error) -> Change {
         switch command {
@@ -142,6 +144,8 @@ struct ChangeRules {
         // etcd looks only at the first permission with this key.
         if let first = old.firstIndex(where: { $0.key == new.key }), old[first].range == new.range {
             role.keyPermission[first] = new
+        } else if sortsAsEtcd, PermissionOrder.unstableCounts.contains(old.count + 1) {
+            role.keyPermission = PermissionOrder.sorted(old + [new])
         } else {
             let next = old.firstIndex { new.key.lexicographicallyPrecedes($0.key) }
             role.keyPermission.insert(new, at: next ?? old.count)

@@ -64,9 +64,13 @@ package struct UserTable: Sendable {
 
     /// Changes nothing if it throws. The caller has to `authorize` the command first.
     ///
-    /// - Parameter index: of the command's entry in the log.
-    package mutating func apply(_ command: AuthCommand, index: UInt64) throws(V3Error) {
-        let rules = ChangeRules(isEnabled: isEnabled, index: index)
+    /// - Parameters:
+    ///   - index: of the command's entry in the log.
+    ///   - sortsAsEtcd: for an entry that etcds apply, too. Otherwise permissions keep their order.
+    package mutating func apply(_ command: AuthCommand, index: UInt64, sortsAsEtcd: Bool = false)
+        throws(V3Error)
+    {
+        let rules = ChangeRules(isEnabled: isEnabled, index: index, sortsAsEtcd: sortsAsEtcd)
         let change = try rules.change(for: command, content.accounts)
         if !isKnownUniquelyReferenced(&content) {
             content = Content(content.accounts, content.logins)

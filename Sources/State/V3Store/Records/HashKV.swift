@@ -6,11 +6,16 @@ extension RevisionView {
     ///
     /// The CRC-32C runs over the bucket's name, and then over key and value of each record. Up to
     /// the compacted revision it takes only the versions that still hold at `revision`.
-    package func hashKV(at revision: Int64) throws(V3Error) -> UInt32 {
+    ///
+    /// - Parameter isOfCompaction: for the hash that etcd takes while it compacts at `revision`.
+    package func hashKV(at revision: Int64, isOfCompaction: Bool = false) throws(V3Error) -> UInt32
+    {
         let revision = revision > 0 ? revision : self.revision
         try checkIsKept(revision)
         // If no key exists at the revision, etcd takes all versions that the compaction has kept.
-        let hasKeys = space.count(within: .all, at: revision) > 0
+        // A compaction counts a deletion at its revision as a key.
+        let hasKeys =
+            isOfCompaction || raisedRevision > 0 || space.count(within: .all, at: revision) > 0
         let records = RecordCursor(
             self, keysAt: hasKeys ? revision : compactRevision, changesFrom: compactRevision + 1)
         var crc = Array("key".utf8).withUnsafeBytes { kvd_crc32c(0, $0.baseAddress, $0.count) }

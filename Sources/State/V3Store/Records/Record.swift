@@ -38,6 +38,10 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
     private let firstRevision: Int64
     /// An array that grows would need three times its size. Pages that stay untouched cost nothing.
     private let keyCountMax: Int
+    /// The record of `RevisionView.raisedRevision`, until it is yielded.
+    private var mark: Record?
+    /// The record after the mark.
+    private var held: Record?
 
     /// Yields the versions at `keysRevision` that are below `firstRevision`, and then all changes
     /// from `firstRevision` on.
@@ -45,9 +49,20 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
         if firstRevision > 1 { keys = view.space.keys(within: .all, at: keysRevision) }
         changes = view.changes(from: firstRevision)
         (self.firstRevision, keyCountMax) = (firstRevision, view.keyCount + view.eventCount)
+        guard view.raisedRevision > 0 else { return }
+        mark = (try? [UInt8]().withUnsafeBytes { try KeyValue.decode($0) }).map {
+            Record(main: view.raisedRevision, sub: 0, kv: $0)
+        }
     }
 
     package mutating func next() -> Record? {
+        let record = held.take() ?? nextOfKeys()
+        guard let main = mark?.main, main <= record?.main ?? .max else { return record }
+        held = record
+        return mark.take()
+    }
+
+    private mutating func nextOfKeys() -> Record? {
         if let keys = keys.take() { sortOldVersions(of: keys) }
         guard let old = oldVersions.popLast() else { return changes.nextChange().map(Record.init) }
         if oldVersions.isEmpty { oldVersions = [] }

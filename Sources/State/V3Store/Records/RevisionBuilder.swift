@@ -78,7 +78,10 @@ package struct RevisionBuilder {
         }
         last = (main, record.sub)
         // etcdutl marks a raised revision by a record without a key.
-        guard hasKey else { return }
+        guard hasKey else {
+            if sub == 0 { view.raisedRevision = main }
+            return
+        }
         record.kv.withKey { key in
             let isDeletion = record.isDeletion
             let (kv, sum) = (record.kv, summary.sum)

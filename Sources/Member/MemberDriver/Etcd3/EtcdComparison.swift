@@ -1,0 +1,222 @@
+import Cluster
+import Logging
+import MemberEngine
+import Platform
+import RaftModel
+import StateMachine
+
+/// Compares this member with the others while the log is shared. Times are monotonic nanoseconds.
+///
+///     sample the etcds ─▶ apply as far as they have ─▶ hash all members, if due ─▶ ComparisonTally
+///
+/// A difference counts when two rounds have shown it. An etcd compacts in the background, and its
+/// hash can be another one meanwhile.
+struct EtcdComparison {
+    /// This member has to be repaired.
+    struct Difference {
+        let text: String
+        /// The etcds that have shown it.
+        let sources: [MemberID]
+    }
+
+    private struct Record {
+        var sample: EtcdSample?
+        var finding = SampleFinding.unknown
+        /// The hashes in a row that were not this member's; nil if the last could not be compared.
+        var mismatchCount: Int?
+    }
+
+    private static let pause: Int64 = 2_000_000_000
+
+    private(set) var check = KeyCheck()
+    /// An etcd has had this member's keys of this index or later, and its other facts.
+    var confirmedIndex: UInt64 { min(confirmed.keys, confirmed.facts) }
+    private var confirmed: (keys: UInt64, facts: UInt64) = (0, 0)
+    private let engine: Engine
+    private var schedule: HashSchedule
+    private var records: [MemberID: Record] = [:]
+    private var round: ComparisonRound?
+    private var dueAt = Int64.min
+    /// The last index at which the samples of all etcds were equal.
+    private var equalIndex: UInt64?
+    private var isOutvoted = false
+    /// See `ComparisonTally.Peer.isTrusted`.
+    private var trusted: Set<MemberID> = []
+
+    init(_ engine: Engine) {
+        self.engine = engine
+        let interval = engine.configuration.v3.corruptCheckInterval ?? .seconds(60)
+        schedule = HashSchedule(interval: interval.inNanoseconds)
+    }
+
+    private var others: [Member] {
+        engine.membership.listed.filter { $0.id != engine.memberID && !$0.clientURLs.isEmpty }
+    }
+
+    var reachableEtcds: [Member] {
+        others.filter { !engine.isKvd($0.id) && engine.isReachable($0.id) }
+    }
+
+    /// The next round begins at once, and hashes.
+    mutating func hurry() {
+        (round, dueAt) = (nil, .min)
+        schedule.hurry()
+    }
+
+    mutating func tick(_ io: any EtcdPeerIO, now: Int64) -> Difference? {
+        guard engine.isComparable else {
+            self = EtcdComparison(engine)
+            return nil
+        }
+        guard let round else {
+            beginIfDue(io, now: now)
+            return nil
+        }
+        guard !round.isWaiting else { return nil }
+        if round.hashing == nil {
+            let isBehind = round.samples.values.contains { $0.commitIndex > engine.appliedIndex }
+            guard !isBehind || now - round.startedAt > Self.pause else { return nil }
+            judgeSamples(of: round, now: now)
+            if beginHashing(round, io, now: now) { return nil }
+        } else {
+            judgeHashes(of: round, now: now)
+        }
+        return conclude(round, now: now)
+    }
+
+    private mutating func beginIfDue(_ io: any EtcdPeerIO, now: Int64) {
+        guard now >= dueAt else { return }
+        let isHashDue = schedule.isDue(revision: engine.state.v3Space.revision, now: now)
+        guard isHashDue || equalIndex != engine.appliedIndex else { return }
+        round = ComparisonRound(sampling: reachableEtcds, engine, io, now: now)
+    }
+
+    private mutating func judgeSamples(of round: ComparisonRound, now: Int64) {
+        let old = exchange(&records, with: [:])
+        for id in others.map(\.id) where engine.isReachable(id) {
+            var record = old[id] ?? Record()
+            let earlier = exchange(&record.sample, with: round.samples[id])
+            let finding = record.sample.map { engine.state.judge($0, after: earlier) } ?? .unknown
+            if case .offset = finding, finding == record.finding { schedule.suspect(now: now) }
+            if finding.difference != nil, !check.differing.contains(id) { schedule.hurry() }
+            record.finding = finding
+            records[id] = record
+        }
+        if round.samples.keys.allSatisfy({ records[$0]?.finding == .equal }) {
+            equalIndex = round.samples.values.map(\.appliedIndex).min()
+        }
+        let failure = round.samples.isEmpty ? round.sampleFailure : nil
+        if let failure, check.accessFailure == nil {
+            engine.configuration.serverLog.warning(
+                "only the keys are compared, because no etcd's metrics can be read: \(failure)")
+        }
+        check.accessFailure = failure
+    }
+
+    /// The revisions of the etcds that are known to have another one than this member.
+    private var otherRevisions: [Int64] {
+        records.values.compactMap {
+            if case .otherRevision = $0.finding { $0.sample?.facts.revision } else { nil }
+        }
+    }
+
+    private func beginHashing(_ round: ComparisonRound, _ io: any EtcdPeerIO, now: Int64) -> Bool {
+        guard schedule.isDue(revision: round.revision, now: now) else { return false }
+        let revision = otherRevisions.reduce(round.revision, min)
+        round.hash([engine.memberID] + records.keys.sorted(), at: max(1, revision), io, now: now)
+        return true
+    }
+
+    private mutating func judgeHashes(of round: ComparisonRound, now: Int64) {
+        guard let (revision, since) = round.hashing else { return }
+        let own = round.hashes[engine.memberID]
+        // Equal hashes leave out a last write. A kvd's revision shows whose side it is on.
+        let etcdsOwn = engine.appliedIndex == round.index ? otherRevisions : []
+        for (id, record) in records {
+            var isSame = own.flatMap { round.hashes[id]?.matches($0) }
+            if let newest = round.hashes[id]?.newestRevision, newest != round.revision,
+                engine.isKvd(id), etcdsOwn.contains(newest)
+            {
+                isSame = false
+            }
+            records[id]?.mismatchCount = isSame.map { $0 ? 0 : (record.mismatchCount ?? 0) + 1 }
+        }
+        let voters = engine.membership.ids
+        let foreign = voters.filter { records[$0]?.mismatchCount ?? 0 > 1 }
+            .compactMap { round.hashes[$0]?.hash }
+        isOutvoted = foreign.contains { hash in 2 * foreign.count { $0 == hash } > voters.count }
+        // The responses wait for the next tick.
+        let duration = max(0, now - since - engine.configuration.heartbeatInterval.inNanoseconds)
+        let isComplete = others.allSatisfy { records[$0.id]?.mismatchCount != nil }
+        schedule.hashed(isComplete ? round.revision : nil, taking: duration, now: now)
+        if records.values.contains(where: { $0.mismatchCount == 1 }) { schedule.hurry() }
+        if own != nil, tally.verdict(isOutvoted: isOutvoted) != .pending {
+            check.revision = revision
+        }
+    }
+
+    private var tally: ComparisonTally {
+        let peers = others.map { member in
+            let record = records[member.id] ?? Record()
+            return ComparisonTally.Peer(
+                id: member.id, isEtcd: !engine.isKvd(member.id), isVoter: !member.isEtcdLearner,
+                finding: record.finding,
+                hasSameKeys: record.mismatchCount.flatMap { $0 == 1 ? nil : $0 == 0 },
+                isTrusted: trusted.contains(member.id))
+        }
+        return ComparisonTally(peers: peers, isVoter: engine.membership[engine.memberID] != nil)
+    }
+
+    private mutating func conclude(_ round: ComparisonRound, now: Int64) -> Difference? {
+        // An offset without a write in between is no effect of the load.
+        let isInDoubt = records.values.contains {
+            if case .offset = $0.finding, round.index == engine.appliedIndex { return true }
+            return $0.finding == .doubtful || $0.mismatchCount == 1
+        }
+        (self.round, dueAt) = (nil, now + (isInDoubt ? Self.pause / 4 : Self.pause))
+        let tally = tally
+        let verdict = tally.verdict(isOutvoted: isOutvoted)
+        guard verdict != .differs else { return difference(from: tally.opponents) }
+        trusted = Set(
+            tally.peers.filter {
+                $0.agrees || ($0.isTrusted && !($0.differs && tally.witnessCount > 0))
+            }.map(\.id))
+        guard verdict != .pending, !isInDoubt else { return nil }
+        report(tally, isAccusing: round.hashing != nil)
+        check.verdict = verdict
+        if verdict == .equal { confirm(round, by: tally.peers.filter { $0.isEtcd && $0.agrees }) }
+        return nil
+    }
+
+    private mutating func confirm(_ round: ComparisonRound, by etcds: [ComparisonTally.Peer]) {
+        if round.hashing?.revision == round.revision { confirmed.keys = round.index }
+        if round.samples.isEmpty { confirmed.facts = round.index }
+        for etcd in etcds where etcd.finding != .unknown {
+            confirmed.facts = max(confirmed.facts, round.samples[etcd.id]?.appliedIndex ?? 0)
+        }
+    }
+
+    private mutating func report(_ tally: ComparisonTally, isAccusing: Bool) {
+        let known = exchange(&check.differing, with: tally.peers.filter(\.differs).map(\.id))
+        for id in check.differing where !known.contains(id) {
+            engine.configuration.serverLog.error("member \(id) differs: \(detail(of: id))")
+        }
+        guard isAccusing, engine.isLeader, engine.configuration.v3.corruptCheckInterval != nil
+        else { return }
+        for id in tally.corrupt { engine.accuse(id) }
+    }
+
+    private func detail(of id: MemberID?) -> String {
+        guard let id, let text = records[id]?.finding.difference,
+            let index = records[id]?.sample?.appliedIndex
+        else { return "this member has other v3 keys at revision \(check.revision)" }
+        let fact = "at index \(index) this member has \(text)"
+        guard let first = equalIndex.map({ $0 + 1 }), first <= index else { return fact }
+        return "\(fact). The cause is "
+            + (first == index ? "entry \(index)" : "one of the entries \(first) to \(index)")
+    }
+
+    private func difference(from opponents: [ComparisonTally.Peer]) -> Difference {
+        Difference(text: detail(of: opponents.first?.id), sources: opponents.map(\.id))
+    }
+}

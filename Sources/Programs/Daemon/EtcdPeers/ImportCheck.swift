@@ -1,0 +1,63 @@
+import Cluster
+import Logging
+import NIOCore
+import PeerTransport
+import Platform
+import RaftModel
+import StateMachine
+import StateRecovery
+import Storage
+
+/// Compares a trial import of etcd's data dir with the running members, before kvd changes the dir.
+/// Blocks the starting thread.
+struct ImportCheck {
+    private let keys: HashedKeys
+    private let client: PeerClient
+
+    static func run(_ memory: StartMemory, as release: EtcdRelease, _ client: PeerClient)
+        throws(StartError)
+    {
+        defer { Heap.trim() }
+        // The start reports a dir that cannot be read.
+        guard let preview = try? memory.preview(as: release) else { return }
+        let check = ImportCheck(keys: preview.keys, client: client)
+        let peers = preview.peers.compactMap(Peer.init)
+        var results = peers.map(check.matches)
+        if results.contains(false) {
+            // A hash can be another one while its etcd compacts.
+            for _ in 0..<50 { StartupReservation.rest() }
+            results = peers.map(check.matches)
+        }
+        let differing = zip(peers, results).filter { $1 == false }.map { "\($0.0.id)" }
+        let (revision, equalCount) = (check.keys.revision, results.count { $0 == true })
+        guard differing.count <= equalCount else {
+            throw StartError(
+                "etcdmain",
+                """
+                kvd reads other v3 keys from this data dir at revision \(revision) than these \
+                members have: \(differing.joined(separator: ", ")). The dir is unchanged, so etcd \
+                can go on with it. Start etcd, and compare `etcdctl endpoint hashkv --cluster`
+                """)
+        }
+        Logger(label: "etcdmain").notice(
+            equalCount > 0
+                ? "the keys in etcd's data dir equal those of \(equalCount) running members"
+                : "no member has a hash of revision \(revision): the keys are compared later")
+    }
+
+    /// Returns nil if the peer is down, or has compacted beyond this dir.
+    private func matches(_ peer: Peer) -> Bool? {
+        // A peer that lacks this revision is compared at its own.
+        for asked in [keys.revision, 0] {
+            let response = try? client.send(KeyHash.call(at: asked), to: peer).wait()
+            guard response != nil else { return nil }
+            guard let other = KeyHash(response) else { continue }
+            let revision = asked > 0 ? asked : other.newestRevision
+            let own = try? keys.hash(at: revision, after: other.compactRevision)
+            // The peer may have compacted at this very revision since.
+            guard own?.matches(other) == false else { return own?.matches(other) }
+            return (try? keys.hashOfCompaction(at: revision))?.matches(other) == true
+        }
+        return nil
+    }
+}
