@@ -26,7 +26,7 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case diskStall
         /// A member is near or at its memory limit for four times `duration`.
         case memoryShort
-        /// Bits in a file of a stopped member flip.
+        /// Bits in a file of a stopped member flip. In a `MixedSite`, a running state changes.
         case rot
         /// A process does nothing for `duration`, as after SIGSTOP.
         case pause

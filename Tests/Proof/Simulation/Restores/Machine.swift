@@ -72,11 +72,8 @@ final class Machine {
 
     private func start(_ mounted: Volume) throws {
         let directory = try DataDirectory.open(Host.dataDirectory, storage: mounted.storage)
-        var options = Recovery<SimulatedStorage>.Options(
-            store: StateOptions(), wal: site.conditions.walOptions, monotonic: clocks.monotonic,
-            unixSeconds: site.wall / Simulation.second, logger: Host.silent)
-        (options.walLog, options.forcesNewCluster) = (Host.silent, mounted.start == .forced)
-        options.keptTail.entryCount = site.conditions.keptTailEntries
+        var options = site.conditions.plainRecovery(clocks)
+        options.forcesNewCluster = mounted.start == .forced
         options.directoryTag = site.random.next() | 1
         var origin = Flags(volume: mounted, site: site)
         let start = try MemberStart.run(directory, options, &origin)
@@ -112,18 +109,8 @@ final class Machine {
     }
 
     private func configuration(_ identity: WALMetadata) -> EngineConfiguration {
-        var options = EngineConfiguration(
-            member: identity.memberID, cluster: identity.clusterID,
-            attributes: MemberAttributes(name: name, clientURLs: ["http://\(name):2379"]),
-            electionTicks: site.conditions.electionTicks, heartbeatInterval: .milliseconds(100),
-            seed: site.random.next())
-        options.snapshotEntryCount = site.conditions.snapshotEntries
-        options.catchUpEntries = site.conditions.catchUpEntries
-        options.trimLogBytes = site.conditions.trimLogBytes
-        options.flow.cachedBytes = site.conditions.flow.cachedBytes
-        options.flow.catchUpSlackBytes = site.conditions.flow.catchUpSlackBytes
-        (options.serverLog, options.raftLog) = (Host.silent, Host.silent)
-        return options
+        site.conditions.plainConfiguration(
+            of: identity.memberID, named: name, in: identity.clusterID, seed: site.random.next())
     }
 }
 

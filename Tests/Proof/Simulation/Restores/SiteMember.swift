@@ -143,12 +143,6 @@ final class SiteMember {
             site.require(volume.storage.isPoweredOff, "disks that work are enough", "\(error)")
         }
     }
-
-    private func maintainSegments() {
-        let wal = group.wal
-        if let job = wal.nextPreparation() { wal.prepared(try? job.run(), by: job) }
-        if let job = wal.nextRelease() { wal.released(job.run()) }
-    }
 }
 
 extension SiteMember: MemberIO {
@@ -165,7 +159,7 @@ extension SiteMember: MemberIO {
         batches.append(batch)
         guard batches.count == 1 else { return }
         later(site.random.around(Int64(site.conditions.syncMicroseconds) * 1000)) {
-            $0.maintainSegments()
+            $0.group.wal.maintainSegments()
             $0.commitBatches()
         }
     }

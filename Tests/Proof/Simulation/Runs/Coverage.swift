@@ -11,7 +11,7 @@ package struct Coverage: Sendable {
         // Disks.
         case diskSlow, diskStalled, diskFull, diskBackAgain, diskError, memberStoppedByDisk
         case rotPlanted, rotRange, rotLostFile, rotRefused, rotSalvaged, rotHarmless, memberReplaced
-        case storeReplaced, storeDiverged, volumeShort
+        case storeReplaced, storeDiverged, leaderDiverged, volumeShort
         // Memory limits.
         case growthRefused, growthRefusedForOther, replacementRefused, deletedWhileFull
         case keysDropped

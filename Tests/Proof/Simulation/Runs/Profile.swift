@@ -3,7 +3,7 @@ package struct Profile: Sendable {
     /// A workload or a condition that only some profiles have.
     package enum Feature: Sendable {
         case feeds, auth, cancellations, locks, compares, space, ceiling, etcdImport, divergence
-        case histories
+        case histories, etcdPeers
     }
 
     package var name: String
@@ -32,7 +32,7 @@ package struct Profile: Sendable {
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
         memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
-        etcdImport, repair, restores,
+        etcdImport, repair, restores, mixed,
     ]
 
     static let everything = Profile(
@@ -258,6 +258,16 @@ package struct Profile: Sendable {
         name: "repair", purpose: "a follower's v3 keys change behind its back", members: [3],
         faults: [], network: false, snapshots: false, v3Clients: 2, features: [.divergence],
         requiredEvents: [.storeDiverged, .storeReplaced, .v3WatchEndedByRepair])
+
+    static let mixed = Profile(
+        name: "mixed", purpose: "the state of a kvd among etcds 3 is made to differ",
+        members: [3, 3, 4, 5],
+        faults: [
+            (.rot, 2000), (.transfer, 1500), (.split, 5000), (.kill, 20_000), (.powerLoss, 20_000),
+            (.powerLossAtCall, 15_000), (.snapshot, 1000),
+        ],
+        network: true, snapshots: true, features: [.etcdPeers],
+        requiredEvents: [.storeDiverged, .leaderDiverged, .storeReplaced, .snapshotSent])
 
     static let restores = Profile(
         name: "restores", purpose: "an operator restores, recovers, wipes and brings old dirs back",

@@ -27,8 +27,13 @@ package struct Run: Sendable {
     package init(_ scenario: Scenario, notes: Int = 0, messages: Int = 0) {
         let trace = Trace(notes: notes, messages: messages)
         let simulator: any World =
-            scenario.profile.has(.histories)
-            ? Site(scenario, trace: trace) : Simulator(scenario, trace: trace)
+            if scenario.profile.has(.histories) {
+                Site(scenario, trace: trace)
+            } else if scenario.profile.has(.etcdPeers) {
+                MixedSite(scenario, trace: trace)
+            } else {
+                Simulator(scenario, trace: trace)
+            }
         var violation: Violation?
         do throws(Violation) { try simulator.run() } catch { violation = error }
         self.init(simulator, violation)

@@ -171,7 +171,7 @@ package struct RunConditions: Equatable, Sendable {
         case .etcdImport:
             isRestored = random.chance(percent: 25)
             swapMilliseconds = members > 1 ? random.pick([0, 0, 4000]) : 0
-        case .histories:
+        case .histories, .etcdPeers:
             archiveSeconds = random.pick([nil, 4, 15])
             (segmentBytes, delayMax) = (16 << 10, min(delayMax, 30_000))
         case .divergence: verifyEntries = random.pick([100, 1 << 30])

@@ -80,7 +80,7 @@ extension Simulator {
         case .space: [SpaceLimits(self)]
         case .ceiling: [MemoryCeiling(self)]
         case .divergence: [Divergence(self)]
-        case .etcdImport, .histories: []
+        case .etcdImport, .histories, .etcdPeers: []
         }
     }
 }
