@@ -27,7 +27,7 @@ final class MixedCluster {
     init(etcd: URL? = etcd3) throws {
         let folder = try TemporaryDirectory()
         (self.folder, self.etcd) = (folder, etcd)
-        setups = try (0..<3).map { try MemberSetup("m\($0)", in: folder) }
+        setups = try (0..<4).map { try MemberSetup("m\($0)", in: folder) }
     }
 
     deinit { processes = [:] }
@@ -73,6 +73,8 @@ final class MixedCluster {
         try start(n, asKvd: asKvd ?? kvds.contains(n))
         _ = try keys(on: n)
     }
+
+    func stop(_ n: Int) { processes.removeValue(forKey: n)?.stop(SIGKILL) }
 
     /// Returns the new member's id.
     @discardableResult
@@ -163,6 +165,13 @@ final class MixedCluster {
 
     // MARK: Auth
 
+    func useWebTokens() throws {
+        let path = folder.path("jwt.key")
+        try String(repeating: "k", count: 32).write(
+            toFile: path, atomically: false, encoding: .utf8)
+        flags.append("--auth-token=jwt,sign-method=HS256,priv-key=\(path)")
+    }
+
     /// Adds root, and the user `u`, who may read and write the keys that begin with `u`.
     func enableAuth(on n: Int) throws {
         for name in ["root", "u"] {
@@ -215,6 +224,17 @@ final class MixedCluster {
             }
             let hashes = responses.map { $0?.json["hash"] as? Int }
             return hashes.allSatisfy { $0 != nil && $0 == hashes[0] }
+        }
+    }
+
+    /// Waits until all members list the same number of learners on their peer ports.
+    func requireEqualMembers() throws {
+        try requireEqualHashes()
+        try wait("equal members") {
+            let lists = members.map {
+                exchange("GET", "/members", [:], port: setups[$0].peerPort)?.text
+            }
+            return Set(lists.map { $0?.ranges(of: "isLearner").count }).count == 1
         }
     }
 

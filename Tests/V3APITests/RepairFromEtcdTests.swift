@@ -1,0 +1,103 @@
+import Foundation
+import ProcessSupport
+import TestSupport
+import TestTraits
+import Testing
+
+/// A kvd that differs from the etcd in `ETCD3_BIN`, which has its corruption check on.
+@Suite(.enabled(if: MixedCluster.etcd3 != nil, "no etcd in ETCD3_BIN"))
+struct RepairFromEtcdTests {
+    private typealias JSON = MixedCluster.JSON
+
+    enum Role: CaseIterable { case learner, voter, leader }
+
+    private let cluster: MixedCluster
+
+    init() throws {
+        cluster = try MixedCluster()
+        cluster.flags.append("--experimental-corrupt-check-time=1s")
+    }
+
+    /// Up to etcd 3.6 the proposer refuses this transaction, and all others apply its put.
+    private func split(at etcd: Int) throws {
+        let key = MixedCluster.bytes("extra")
+        let branch: [JSON] = [
+            ["request_range": ["key": key, "revision": 99_999]], ["request_put": ["key": key]],
+        ]
+        try cluster.call("kv/txn", ["success": branch], on: etcd, or: "future revision")
+    }
+
+    /// The learner has no auth, the voter simple tokens, and the leader JWTs.
+    @Test(arguments: Role.allCases)
+    func anExtraWriteIsRepaired(role: Role) throws {
+        if role == .leader { try cluster.useWebTokens() }
+        try cluster.found(count: 2)
+        try cluster.restart(1, after: SIGTERM, asKvd: true)
+        if role == .learner {
+            try cluster.add(2, asLearner: true, through: 0)
+            try cluster.start(2, asKvd: true)
+        } else {
+            try cluster.enableAuth(on: 0)
+            try cluster.makeLeader(role == .leader ? 1 : 0)
+        }
+        try cluster.requireEqualHashes()
+        try split(at: 0)
+        try cluster.wait("the repair") {
+            cluster.kvds.map(cluster.sharing).allSatisfy {
+                $0?["lastDifference"] != nil && $0?["check"] as? String == "equal"
+            }
+        }
+        try cluster.requireEqualHashes()
+        #expect(try cluster.keys(on: 0) == ["mark"])
+        #expect(try cluster.call("maintenance/alarm", on: 0)["alarms"] == nil)
+        let evidence = "\(cluster.setups[1].dataDirectory)/member/difference"
+        #expect(try FileManager.default.contentsOfDirectory(atPath: evidence).count == 2)
+
+        cluster.processes[1]?.stop(SIGKILL)
+        try cluster.start(1, asKvd: true)
+        try cluster.requireEqualHashes()
+        #expect(cluster.sharing(on: 1)?["lastDifference"] == nil)
+    }
+
+    @Test func theLastEtcdNeitherOverrulesAMajorityNorLosesItsDir() throws {
+        try cluster.found(count: 3)
+        for n in 1...2 { try cluster.restart(n, after: SIGTERM, asKvd: true) }
+        try cluster.makeLeader(1)
+        try split(at: 0)
+        try cluster.put("k", on: 0)
+        for n in 1...2 {
+            try cluster.wait("the dispute") {
+                cluster.sharing(on: n)?["check"] as? String == "unclear"
+            }
+            #expect(try cluster.keys(on: n) == ["extra", "k"])
+        }
+        #expect(try cluster.call("maintenance/alarm", on: 0)["alarms"] == nil)
+
+        cluster.processes[0]?.stop(SIGTERM)
+        try cluster.start(0, asKvd: true)
+        try cluster.processes[0]?.waitForLog("kvd reads other v3 keys from this data dir")
+        try cluster.restart(0, after: SIGKILL, asKvd: false)
+        #expect(try cluster.keys(on: 0) == ["k"])
+    }
+
+    @Test func kvdRefusesAVoterThatWouldEndTheQuorumAndSurvivesADowngrade() throws {
+        try cluster.found(count: 3)
+        cluster.flags.append("--strict-reconfig-check=true")
+        try cluster.restart(2, after: SIGTERM, asKvd: true)
+        try cluster.call(
+            "maintenance/downgrade", ["action": "ENABLE", "version": "3.4"], on: 0,
+            or: "in progress")
+        try cluster.makeLeader(2)
+        try cluster.requireEqualHashes()
+        cluster.stop(1)
+        try cluster.wait("the loss") {
+            "\(cluster.get("/v2/status", on: 2) ?? [:])".contains("unreachable")
+        }
+        let response = cluster.attempt(
+            "cluster/member/add", ["peerURLs": [cluster.setups[3].peerURL]], on: 2)
+        #expect(response?.text.contains("unhealthy cluster") == true)
+        try cluster.put("k", on: 0)
+        let page = try HTTPConnection(port: cluster.setups[2].clientPort).request("GET", "/metrics")
+        #expect(page.text.contains("kvd_raft_all_members_are_kvd 0"))
+    }
+}
