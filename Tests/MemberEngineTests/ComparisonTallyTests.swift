@@ -6,14 +6,15 @@ import Testing
 @testable import MemberDriver
 
 @Suite struct ComparisonTallyTests {
-    /// Each word is a voter: `e` for an etcd, `t` for a trusted one or `k` for a kvd, and then `=`
-    /// for equal, `k` for other keys, `s` for other settings, or `?`.
+    /// Each word is a voter: `e` for an etcd, `t` for a trusted and steady one or `k` for a kvd,
+    /// and then `=` for equal, `k` for other keys, `s` for other settings, or `?`.
     private func tally(_ words: String) -> ComparisonTally {
         let peers = words.split(separator: " ").enumerated().map { place, word in
             ComparisonTally.Peer(
                 id: MemberID(UInt64(place + 1)), isEtcd: word.first != "k", isVoter: true,
                 finding: word.last == "s" ? .otherSettings("") : .unknown,
-                hasSameKeys: word.last == "?" ? nil : word.last != "k", isTrusted: word.first == "t"
+                hasSameKeys: word.last == "?" ? nil : word.last != "k",
+                isTrusted: word.first == "t", isSteady: word.first == "t"
             )
         }
         return ComparisonTally(peers: peers, isVoter: true)
@@ -21,7 +22,7 @@ import Testing
 
     @Test(arguments: [
         ("e= e=", KeyCheck.Verdict.equal), ("e= ek", .equal), ("ek ek", .differs),
-        ("tk e?", .differs), ("ek e?", .unclear),
+        ("tk e?", .differs), ("ek e?", .unclear), ("tk k=", .differs),
         ("ek", .differs), ("e? k=", .pending), ("k= k?", .equal), ("ek k=", .unclear),
         ("ek k?", .unclear), ("ek kk", .differs), ("es k=", .differs), ("ek ek k= k=", .differs),
     ])
@@ -32,6 +33,16 @@ import Testing
     @Test func onlyAnotherEtcdCanShowThatOneIsCorrupt() {
         #expect(tally("e= ek").corrupt == [MemberID(2)])
         #expect(tally("k= ek").corrupt == [] && tally("e= es").corrupt == [])
+    }
+
+    @Test func onlyAGapThatLastsWhileTheLogRestsIsADifference() {
+        var gap = RevisionGap()
+        for index in [nil, nil, nil, 8, 9, 9] as [UInt64?] { gap.note(4, own: 5, restingAt: index) }
+        #expect(gap.revision == 4 && gap.finding == .unknown)
+        gap.note(4, own: 5, restingAt: 9)
+        #expect(gap.finding == .otherRevision("revision 5, and etcd has 4"))
+        gap.note(5, own: 5, restingAt: 9)
+        #expect(gap.revision == nil && gap.finding == .unknown)
     }
 
     @Test func aLargeStoreIsHashedSeldom() {

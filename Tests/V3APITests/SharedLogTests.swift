@@ -53,7 +53,7 @@ struct SharedLogTests {
         try expectService(under: 0, lease: 10)
         try expectService(under: 1, lease: 20)
 
-        // A kvd that leads starts each etcd from a snapshot.
+        // A kvd that leads leaves the snapshot for a new etcd to another etcd.
         try cluster.call("kv/compaction", ["revision": 10], on: 1)
         let second = try cluster.add(2, asLearner: true, through: 1)
         try cluster.start(2, asKvd: false)

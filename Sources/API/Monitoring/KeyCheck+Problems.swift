@@ -6,8 +6,8 @@ extension KeyCheck {
         var found = differing.map {
             Problem(
                 "keys-differ \($0)", "member \($0) has another state at revision \(revision)",
-                help: "compare etcdctl endpoint hashkv on all members. Remove the one that "
-                    + "differs, and add it again with an empty data dir")
+                help: "either side can be wrong, so save a snapshot of each and compare their "
+                    + "keys. Then replace the members whose keys you do not want")
         }
         if let repairFailure {
             found.append(

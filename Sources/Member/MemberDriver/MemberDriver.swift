@@ -81,7 +81,8 @@ package final class MemberDriver<IO: MemberIO> {
     var dialect: Etcd3Dialect
     var comparison: EtcdComparison
     var repair = EtcdRepair()
-    var heldDatabases = HeldDatabases()
+    /// See `sendDatabase`. In monotonic nanoseconds.
+    var nextHandOverAt = Int64.min
     /// Set by `giveUp`.
     var hasGivenUp = false
 

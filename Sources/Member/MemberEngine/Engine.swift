@@ -19,6 +19,8 @@ package final class Engine {
     package var onRaftEvent: ((Raft.Event) -> Void)?
     /// Returns whether another member can be reached.
     package var isReachable: (MemberID) -> Bool = { _ in true }
+    /// Like `isReachable`, without patience for a connection that has just ended.
+    package var isConnected: (MemberID) -> Bool = { _ in true }
     /// Whether this member names the history when it leads. All voters must keep a name.
     package var mayNameHistory = false
     /// Whether a majority of the voters has another history.
@@ -434,7 +436,7 @@ extension Engine {
     private func quorumError(after change: ConfChange) -> MemberChangeError? {
         let error = confChanges.quorumError(after: change, membership, isReachable: isReachable)
         guard error == nil, change.kind == .add, state.logMode.admitsEtcds else { return error }
-        return confChanges.quorumError(beforeAddingTo: membership, isReachable: isReachable)
+        return confChanges.quorumError(beforeAddingTo: membership, isReachable: isConnected)
     }
 
     /// Withdraws a command or conf change: it is not proposed, or not proposed again. Its ticket

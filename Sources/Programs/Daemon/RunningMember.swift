@@ -54,6 +54,9 @@ final class RunningMember {
         engine.isReachable = { [weak peers = parts.peers] in
             !(peers?.statistics(of: $0)?.isMissing(for: patience) ?? true)
         }
+        engine.isConnected = { [weak peers = parts.peers] in
+            peers?.statistics(of: $0)?.isActive == true
+        }
         driver.begin()
         placeholder.update(driver, files.directory)
         parts.peers.join(hosts)

@@ -326,6 +326,8 @@ package final class MemberState {
             )
         }
         (v3.sharedLog.release, v3.sharedLog.flags) = (release, etcdReplay.ownFlags)
+        // The effect of an imported alarm is unknown, and this one lets nobody in.
+        if before.release == nil { v3.etcdStarted() }
         return v3.sharedLog != before
     }
 

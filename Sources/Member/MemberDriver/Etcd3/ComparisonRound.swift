@@ -12,6 +12,8 @@ final class ComparisonRound {
     private(set) var samples: [MemberID: EtcdSample] = [:]
     private(set) var sampleFailure: String?
     private(set) var hashes: [MemberID: KeyHash] = [:]
+    /// The revisions that the members have reached, also if they have refused the hash.
+    private(set) var newest: [MemberID: Int64] = [:]
     private(set) var hashing: (revision: Int64, since: Int64)?
     private var openCount = 0
 
@@ -31,11 +33,23 @@ final class ComparisonRound {
         }
     }
 
-    func hash(_ members: [MemberID], at revision: Int64, _ io: any EtcdPeerIO, now: Int64) {
+    /// - Parameter isCompacted: an etcd tells an older hash for the revision of its compaction,
+    ///   unless it is asked for the newest.
+    func hash(
+        _ members: [MemberID], at revision: Int64, isCompacted: Bool, _ io: any EtcdPeerIO,
+        now: Int64
+    ) {
+        func take(_ hash: KeyHash?, of member: MemberID, isOfNewest: Bool) {
+            if !isOfNewest || hash?.newestRevision == revision { hashes[member] = hash }
+            (newest[member], openCount) = (hash?.newestRevision, openCount - 1)
+        }
         (hashing, openCount) = ((revision, now), members.count)
         for member in members {
-            io.hash(of: member, at: revision) { [self] hash in
-                (hashes[member], openCount) = (hash, openCount - 1)
+            io.hash(of: member, at: isCompacted ? 0 : revision) { hash in
+                guard hash == nil, !isCompacted else {
+                    return take(hash, of: member, isOfNewest: isCompacted)
+                }
+                io.hash(of: member, at: 0) { take($0, of: member, isOfNewest: true) }
             }
         }
     }

@@ -5,7 +5,7 @@ import StateMachine
 /// Decides from the last comparison with each member whether this one has to be repaired.
 ///
 /// The etcds are the reference, because all kvds can make the same mistake. But a single etcd may
-/// have lost data, so its keys do not replace those of a majority.
+/// have lost data, so its keys replace those of a majority only if it has run since it was equal.
 struct ComparisonTally {
     struct Peer {
         let id: MemberID
@@ -16,6 +16,8 @@ struct ComparisonTally {
         var hasSameKeys: Bool?
         /// Whether it has agreed since this member's start, and no etcd has contradicted it since.
         var isTrusted = false
+        /// Whether it has stayed connected since it was equal.
+        var isSteady = false
 
         var hasOtherKeys: Bool {
             if case .otherRevision = finding { true } else { hasSameKeys == false }
@@ -52,12 +54,15 @@ struct ComparisonTally {
     private func isDoubted(_ only: Peer) -> Bool {
         let silent = peers.filter { $0.isEtcd && $0.isVoter && $0.id != only.id }
         return silent.contains { !only.isTrusted || $0.finding == .equal }
-            || (only.hasOtherKeys && isMajority { !$0.isEtcd && !$0.differs })
+            || (only.hasOtherKeys && !(only.isTrusted && only.isSteady)
+                && isMajority { !$0.isEtcd && !$0.differs })
     }
 
     /// The etcds whose keys differ from those of a majority that includes another etcd.
     var corrupt: [MemberID] {
-        guard witnessCount > 0, isMajority(with: \.agrees) else { return [] }
+        guard peers.contains(where: { $0.isEtcd && $0.isVoter && $0.agrees }),
+            isMajority(with: \.agrees)
+        else { return [] }
         return opponents.filter { $0.hasSameKeys == false }.map(\.id)
     }
 }

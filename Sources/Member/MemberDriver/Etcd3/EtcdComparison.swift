@@ -24,14 +24,13 @@ struct EtcdComparison {
         var finding = SampleFinding.unknown
         /// The hashes in a row that were not this member's; nil if the last could not be compared.
         var mismatchCount: Int?
+        /// Stands in for the samples of an etcd whose metrics cannot be read.
+        var gap = RevisionGap()
     }
 
     private static let pause: Int64 = 2_000_000_000
 
     private(set) var check = KeyCheck()
-    /// An etcd has had this member's keys of this index or later, and its other facts.
-    var confirmedIndex: UInt64 { min(confirmed.keys, confirmed.facts) }
-    private var confirmed: (keys: UInt64, facts: UInt64) = (0, 0)
     private let engine: Engine
     private var schedule: HashSchedule
     private var records: [MemberID: Record] = [:]
@@ -42,6 +41,10 @@ struct EtcdComparison {
     private var isOutvoted = false
     /// See `ComparisonTally.Peer.isTrusted`.
     private var trusted: Set<MemberID> = []
+    /// See `ComparisonTally.Peer.isSteady`.
+    private var steady: Set<MemberID> = []
+    /// The rounds in a row whose hashes have shown nothing.
+    private var blindCount = 0
 
     init(_ engine: Engine) {
         self.engine = engine
@@ -57,17 +60,12 @@ struct EtcdComparison {
         others.filter { !engine.isKvd($0.id) && engine.isReachable($0.id) }
     }
 
-    /// The next round begins at once, and hashes.
-    mutating func hurry() {
-        (round, dueAt) = (nil, .min)
-        schedule.hurry()
-    }
-
     mutating func tick(_ io: any EtcdPeerIO, now: Int64) -> Difference? {
         guard engine.isComparable else {
             self = EtcdComparison(engine)
             return nil
         }
+        steady = steady.filter(engine.isConnected)
         guard let round else {
             beginIfDue(io, now: now)
             return nil
@@ -96,7 +94,9 @@ struct EtcdComparison {
         for id in others.map(\.id) where engine.isReachable(id) {
             var record = old[id] ?? Record()
             let earlier = exchange(&record.sample, with: round.samples[id])
-            let finding = record.sample.map { engine.state.judge($0, after: earlier) } ?? .unknown
+            if record.sample != nil { record.gap = RevisionGap() }
+            let finding =
+                record.sample.map { engine.state.judge($0, after: earlier) } ?? record.gap.finding
             if case .offset = finding, finding == record.finding { schedule.suspect(now: now) }
             if finding.difference != nil, !check.differing.contains(id) { schedule.hurry() }
             record.finding = finding
@@ -116,14 +116,22 @@ struct EtcdComparison {
     /// The revisions of the etcds that are known to have another one than this member.
     private var otherRevisions: [Int64] {
         records.values.compactMap {
-            if case .otherRevision = $0.finding { $0.sample?.facts.revision } else { nil }
+            if case .otherRevision = $0.finding {
+                $0.sample?.facts.revision ?? $0.gap.revision
+            } else {
+                nil
+            }
         }
     }
 
     private func beginHashing(_ round: ComparisonRound, _ io: any EtcdPeerIO, now: Int64) -> Bool {
         guard schedule.isDue(revision: round.revision, now: now) else { return false }
-        let revision = otherRevisions.reduce(round.revision, min)
-        round.hash([engine.memberID] + records.keys.sorted(), at: max(1, revision), io, now: now)
+        let compacted = engine.state.v3Space.compactRevision
+        let known = otherRevisions + records.values.compactMap(\.gap.revision)
+        let revision = max(1, known.filter { $0 > compacted }.reduce(round.revision, min))
+        round.hash(
+            [engine.memberID] + records.keys.sorted(), at: revision,
+            isCompacted: revision == compacted, io, now: now)
         return true
     }
 
@@ -141,17 +149,32 @@ struct EtcdComparison {
             }
             records[id]?.mismatchCount = isSame.map { $0 ? 0 : (record.mismatchCount ?? 0) + 1 }
         }
+        noteGaps(in: round)
         let voters = engine.membership.ids
         let foreign = voters.filter { records[$0]?.mismatchCount ?? 0 > 1 }
             .compactMap { round.hashes[$0]?.hash }
         isOutvoted = foreign.contains { hash in 2 * foreign.count { $0 == hash } > voters.count }
         // The responses wait for the next tick.
         let duration = max(0, now - since - engine.configuration.heartbeatInterval.inNanoseconds)
-        let isComplete = others.allSatisfy { records[$0.id]?.mismatchCount != nil }
+        let isComplete = others.allSatisfy {
+            records[$0.id]?.mismatchCount != nil && records[$0.id]?.gap.revision == nil
+        }
         schedule.hashed(isComplete ? round.revision : nil, taking: duration, now: now)
         if records.values.contains(where: { $0.mismatchCount == 1 }) { schedule.hurry() }
         if own != nil, tally.verdict(isOutvoted: isOutvoted) != .pending {
             check.revision = revision
+        }
+    }
+
+    private mutating func noteGaps(in round: ComparisonRound) {
+        let isIdle = engine.commitIndex == round.index && engine.standing == .caughtUp
+        let current = engine.raftStatus.progress.filter { $0.match == round.index }.map(\.id)
+        for (id, newest) in round.newest where !engine.isKvd(id) && round.samples[id] == nil {
+            let isCurrent =
+                newest > round.revision || newest == round.newest[engine.leader]
+                || (engine.isLeader && current.contains(id))
+            records[id]?.gap.note(
+                newest, own: round.revision, restingAt: isIdle && isCurrent ? round.index : nil)
         }
     }
 
@@ -162,7 +185,7 @@ struct EtcdComparison {
                 id: member.id, isEtcd: !engine.isKvd(member.id), isVoter: !member.isEtcdLearner,
                 finding: record.finding,
                 hasSameKeys: record.mismatchCount.flatMap { $0 == 1 ? nil : $0 == 0 },
-                isTrusted: trusted.contains(member.id))
+                isTrusted: trusted.contains(member.id), isSteady: steady.contains(member.id))
         }
         return ComparisonTally(peers: peers, isVoter: engine.membership[engine.memberID] != nil)
     }
@@ -181,19 +204,15 @@ struct EtcdComparison {
             tally.peers.filter {
                 $0.agrees || ($0.isTrusted && !($0.differs && tally.witnessCount > 0))
             }.map(\.id))
+        if round.hashing != nil {
+            steady.formUnion(tally.peers.filter { $0.agrees && $0.finding == .equal }.map(\.id))
+            blindCount = verdict == .pending ? blindCount + 1 : 0
+        }
+        if blindCount >= 3, check.verdict == .equal { check.verdict = .pending }
         guard verdict != .pending, !isInDoubt else { return nil }
         report(tally, isAccusing: round.hashing != nil)
         check.verdict = verdict
-        if verdict == .equal { confirm(round, by: tally.peers.filter { $0.isEtcd && $0.agrees }) }
         return nil
-    }
-
-    private mutating func confirm(_ round: ComparisonRound, by etcds: [ComparisonTally.Peer]) {
-        if round.hashing?.revision == round.revision { confirmed.keys = round.index }
-        if round.samples.isEmpty { confirmed.facts = round.index }
-        for etcd in etcds where etcd.finding != .unknown {
-            confirmed.facts = max(confirmed.facts, round.samples[etcd.id]?.appliedIndex ?? 0)
-        }
     }
 
     private mutating func report(_ tally: ComparisonTally, isAccusing: Bool) {

@@ -56,8 +56,6 @@ extension MemberDriver {
             giveUp(for: .notRepairedByEtcd)
         }
         if let etcdIO { compareWithEtcds(etcdIO) }
-        let (confirmed, now) = (comparison.confirmedIndex, io.clocks.monotonic)
-        for release in heldDatabases.takeDue(confirmedIndex: confirmed, now: now) { release() }
     }
 
     func giveUp(for reason: StopReason) {
@@ -91,36 +89,34 @@ extension MemberDriver {
 
     // MARK: Snapshots
 
-    /// An etcd gets the present state, because an older one may not name it.
+    /// An etcd gets its state from another etcd if one can lead, so that no difference spreads.
     func sendDatabase(to member: MemberID) {
-        let (state, membership) = (engine.state, engine.membership)
-        guard !state.isWithinEntry, !engine.needsStateTransfer else {
-            return engine.reportSnapshot(member, succeeded: false)
-        }
-        let (image, version) = (state.image(), state.clusterVersion)
-        holds.restart(member, after: image.index, now: io.clocks.monotonic)
-        let current = engine.raftStatus.progress.filter { $0.mode != .snapshot }.map(\.id)
-        let witness = comparison.reachableEtcds.first {
-            $0.id != member && !$0.isEtcdLearner && current.contains($0.id)
-        }
-        guard let witness else {
-            return send(image, membership, version, to: member)
-        }
-        comparison.hurry()
-        heldDatabases.hold(at: image.index, now: io.clocks.monotonic) {
-            [weak self, term = engine.term] isConfirmed in
-            guard let self, engine.isLeader, engine.term == term else { return }
-            guard !isConfirmed else { return send(image, membership, version, to: member) }
-            log.warning("no etcd confirms the state for member \(member), so an etcd is to lead")
+        // A new leader does not know yet which members are up to date.
+        io.wait(engine.configuration.heartbeatInterval * 3) { [weak self, term = engine.term] in
+            guard let self else { return }
+            advance()
+            defer { needsTurn() }
+            guard engine.isLeader, engine.term == term else { return }
+            let current = engine.raftStatus.progress.filter { $0.isVoter && $0.mode == .replicate }
+            guard let heir = current.first(where: { isEtcd3($0.id) && engine.isConnected($0.id) })
+            else { return sendState(to: member) }
             snapshotFinished(member, succeeded: false)
-            try? engine.handOverLeadership(to: witness.id)
+            // Writes wait during each attempt.
+            guard io.clocks.monotonic >= nextHandOverAt else { return }
+            nextHandOverAt = io.clocks.monotonic + 10_000_000_000
+            log.notice("member \(member) needs a snapshot, so the etcd \(heir.id) is to lead")
+            try? engine.handOverLeadership(to: heir.id)
         }
     }
 
-    private func send(
-        _ image: StateImage, _ membership: Membership, _ version: SemanticVersion?,
-        to member: MemberID
-    ) {
+    /// Sends the present state, because an older one may not name the member.
+    private func sendState(to member: MemberID) {
+        let (state, membership) = (engine.state, engine.membership)
+        let isDisputed = comparison.check.verdict == .unclear
+        guard !state.isWithinEntry, !engine.needsStateTransfer, !engine.isHandingOver, !isDisputed
+        else { return snapshotFinished(member, succeeded: false) }
+        let (image, version) = (state.image(), state.clusterVersion)
+        holds.restart(member, after: image.index, now: io.clocks.monotonic)
         var metadata = image.metadata
         metadata.confState.etcdLearners = membership.learners.map(\.id)
         files.urgency.hurry()

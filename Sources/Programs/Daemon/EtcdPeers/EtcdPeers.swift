@@ -71,6 +71,10 @@ final class EtcdPeers: EtcdPeerIO {
         guard let (asked, isOfKvd) = KeyHash.request(in: call),
             asked > 0 || isOfKvd || space.compactRevision < 0
         else { return then(.init(400, text: "name a revision")) }
+        // `ImportCheck` takes a lower revision for a difference.
+        guard asked > 0 || engine.standing == .caughtUp else {
+            return then(.init(503, text: "this member may be behind"))
+        }
         let revision = asked > 0 ? asked : space.revision
         let etcds = engine.membership.listed.map(\.id)
             .filter { $0 != engine.memberID && !engine.isKvd($0) }
@@ -80,7 +84,7 @@ final class EtcdPeers: EtcdPeerIO {
         for etcd in etcds where !isFree && engine.isReachable(etcd) {
             hash(of: etcd, at: revision) { confirmed?.take(ofEtcd: $0) }
         }
-        hasher.hash(at: revision) { [loop = peers.eventLoop] result in
+        hasher.hash(at: isOfKvd ? asked : revision) { [loop = peers.eventLoop] result in
             switch (result, confirmed) {
             case (.success(let own), let confirmed?): confirmed.take(own: own, on: loop)
             case (.success(let own), nil): then(own.response(at: revision, newest: space.revision))

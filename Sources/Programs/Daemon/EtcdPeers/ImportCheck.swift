@@ -47,16 +47,18 @@ struct ImportCheck {
 
     /// Returns nil if the peer is down, or has compacted beyond this dir.
     private func matches(_ peer: Peer) -> Bool? {
-        // A peer that lacks this revision is compared at its own.
+        // A peer may lack this revision, or tell its hash from before a compaction.
         for asked in [keys.revision, 0] {
             let response = try? client.send(KeyHash.call(at: asked), to: peer).wait()
             guard response != nil else { return nil }
             guard let other = KeyHash(response) else { continue }
+            // A peer that is only behind has caught up at the second attempt.
+            guard other.newestRevision >= keys.revision else { return false }
             let revision = asked > 0 ? asked : other.newestRevision
             let own = try? keys.hash(at: revision, after: other.compactRevision)
+            guard let isSame = own?.matches(other) else { continue }
             // The peer may have compacted at this very revision since.
-            guard own?.matches(other) == false else { return own?.matches(other) }
-            return (try? keys.hashOfCompaction(at: revision))?.matches(other) == true
+            return isSame || (try? keys.hashOfCompaction(at: revision))?.matches(other) == true
         }
         return nil
     }

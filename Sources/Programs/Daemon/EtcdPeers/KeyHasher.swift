@@ -32,7 +32,7 @@ final class KeyHasher {
     }
 
     func hash(at revision: Int64, then: @escaping (Result<KeyHash, V3Error>) -> Void) {
-        if let kept = compactions.last(where: { $0.revision == revision }) {
+        if revision > 0, let kept = compactions.last(where: { $0.revision == revision }) {
             return then(.success(kept.hash))
         }
         hash(engine.state.hashedKeys, at: revision, then: then)

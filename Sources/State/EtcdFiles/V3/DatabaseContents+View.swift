@@ -1,5 +1,6 @@
 package import Cluster
 package import StateMachine
+import V3Model
 package import V3Store
 
 extension DatabaseContents {
@@ -18,7 +19,8 @@ extension DatabaseContents {
     {
         var log = log
         log.downgradeTarget = downgradeTarget
-        if self.keys.alarms.isEmpty { log.alarmEffect = .raised }
+        let kinds = log.release?.obeysLastAlarm == true ? Set(self.keys.alarms.map(\.alarm)) : []
+        log.alarmEffect = kinds.isEmpty ? .raised : log.alarmEffect.nextGuess(under: kinds)
         return V3View(
             keys: keys ?? self.keys, users: users, skipsThrough: max(1, consistentIndex, index),
             sharedLog: log)

@@ -22,6 +22,15 @@ package enum EtcdAlarmEffect: UInt8, Sendable {
         }
     }
 
+    /// A database does not show the effect, so each repair under an alarm tries another one.
+    package func nextGuess(under kinds: Set<AlarmType>) -> EtcdAlarmEffect {
+        switch self {
+        case .restarted: kinds.count > 1 ? .onlyNoSpace : .lifted
+        case .onlyNoSpace, .lifted: .raised
+        case .raised: .restarted
+        }
+    }
+
     var waivesRights: Bool { self == .raised || self == .onlyNoSpace }
 
     package var ignoredAlarms: [AlarmType] {

@@ -68,7 +68,7 @@ struct PermissionOrder {
     private mutating func scatter(_ part: Range<Int>) {
         var random = UInt64(part.count)
         let (mask, middle) = (UInt64.max >> random.leadingZeroBitCount, part.count / 4 * 2)
-        for place in middle - 2...middle {
+        for place in middle - 1...middle + 1 {
             random ^= random << 13
             random ^= random >> 7
             random ^= random << 17

@@ -50,6 +50,7 @@ final class MixedMember {
     private func begin() {
         site.note("the kvd starts at index \(engine.appliedIndex)")
         engine.isReachable = { [unowned self] in !site.isCut(engine.memberID, $0) }
+        engine.isConnected = engine.isReachable
         driver?.etcdIO = self
         driver?.begin()
         var abilities = PeerAbilities(

@@ -267,7 +267,7 @@ package struct Profile: Sendable {
             (.powerLossAtCall, 15_000), (.snapshot, 1000),
         ],
         network: true, snapshots: true, features: [.etcdPeers],
-        requiredEvents: [.storeDiverged, .leaderDiverged, .storeReplaced, .snapshotSent])
+        requiredEvents: [.storeDiverged, .leaderDiverged, .storeReplaced])
 
     static let restores = Profile(
         name: "restores", purpose: "an operator restores, recovers, wipes and brings old dirs back",
