@@ -16,6 +16,8 @@ package struct PeerAbilities: Equatable, Sendable {
     package var ordersProposals: Bool
     /// Can share a log with etcd 3. False for a kvd before 0.4.
     package var sharesLogs = false
+    /// See `EtcdRelease.isExact`.
+    package var hasExactRules = false
     /// The version in its headers, which a response to a POST lacks. A kvd names its
     /// `SharedLog.release` there.
     package var version: SemanticVersion?

@@ -20,7 +20,7 @@ package struct SharedLogFile<IO: FileStorage>: Sendable {
         }
         guard let bytes else { return nil }
         let line = String(decoding: bytes, as: UTF8.self).filter { !$0.isWhitespace }
-        if let release = SemanticVersion(line).flatMap(EtcdRelease.init) { return release }
+        if let release = EtcdRelease(text: line) { return release }
         throw RecoveryError(
             "etcdserver",
             "\(path) is damaged. Write the version of the cluster's etcds into it, such as 3.5.30")
@@ -28,6 +28,6 @@ package struct SharedLogFile<IO: FileStorage>: Sendable {
 
     /// Replaces the file, durably. A crash leaves either the old or the new one.
     package func save(_ release: EtcdRelease) throws(StorageError) {
-        try storage.replaceText(at: path, with: "\(release)\n")
+        try storage.replaceText(at: path, with: "\(release.text)\n")
     }
 }

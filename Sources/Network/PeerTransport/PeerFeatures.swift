@@ -42,6 +42,9 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
     /// Can share a log with etcd 3, and waits for its adoption.
     package static let sharedLog = PeerFeatures(rawValue: 1 << 21)
 
+    /// Applies the shared log by exact rules: see `EtcdRelease.isExact`.
+    package static let exactRules = PeerFeatures(rawValue: 1 << 22)
+
     /// Everything that this version supports.
     package static let supported = baseline.union([
         .orderedProposals, .expirySteps, .v3, .byteNames, .sharedLog,
@@ -61,6 +64,7 @@ package struct PeerFeatures: OptionSet, Hashable, Sendable {
         ("transfer", .leaderTransfer), ("batch", .batchedProposals), ("snapshots", .snapshots),
         ("newcomers", .learners), ("ordered", .orderedProposals), ("steps", .expirySteps),
         ("v3", .v3), ("bytenames", .byteNames), ("sharedlog", .sharedLog),
+        ("exact", .exactRules),
     ]
 
     init(in headers: HTTPHeaders) { self.init(header: headers.first(name: Self.headerName)) }

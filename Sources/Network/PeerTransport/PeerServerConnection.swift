@@ -25,7 +25,7 @@ enum PeerServerConnection: ~Copyable {
         let local: MemberID
         let cluster: ClusterID
         var compatibility: PeerCompatibility
-        let features: PeerFeatures
+        var features: PeerFeatures
         let bodyBytesMax: Int
         /// Longer bodies are decoded on another thread.
         let promptBodyBytesMax: Int

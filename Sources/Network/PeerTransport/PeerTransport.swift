@@ -94,6 +94,9 @@ package final class PeerTransport {
         set {
             guard newValue != compatibility else { return }
             (configuration.compatibility, rules.compatibility) = (newValue, newValue)
+            configuration.features.remove(.exactRules)
+            if newValue.hasExactRules { configuration.features.insert(.exactRules) }
+            rules.features = configuration.features
             fixedHeaders = configuration.requestHeaders
         }
     }

@@ -166,7 +166,11 @@ extension MemberStartup: MemberOrigin {
             try checkFlags()
             let found = try inquiry.runningCluster(configuration)
             (identity, hosts, told) = (found.own, found.hosts, found.mode)
-            if let etcd = found.etcd { try Self.note(etcd, in: directory) }
+            if var etcd = found.etcd {
+                // The first leader tells its rules before it sends an entry.
+                etcd.isExact = false
+                try Self.note(etcd, in: directory)
+            }
         } else {
             let members: [Member]
             (identity, members) = try foundingMembers()

@@ -156,6 +156,7 @@ extension RunningMember: PeerTransportDelegate {
         abilities.supportsV3 = features.contains(.v3)
         abilities.keepsByteNames = features.contains(.byteNames)
         (abilities.sharesLogs, abilities.version) = (features.contains(.sharedLog), version)
+        abilities.hasExactRules = features.contains(.exactRules)
         driver.learnt(abilities, of: peer)
         io.parts?.etcds.followState()
     }

@@ -13,6 +13,10 @@ package struct EtcdRelease: Hashable, Comparable, Sendable, CustomStringConverti
     package static let firstWithoutV2 = SemanticVersion(3, 6)
 
     package let version: SemanticVersion
+    /// False for the rules of kvd up to 0.4.2. Those lack the order of permissions, updated
+    /// learners, alarm effects and negative revisions. A log keeps them until an etcd is heard,
+    /// because kvds that are alone with it must apply all of it alike.
+    package var isExact = true
 
     /// Returns nil for a release beside which kvd has not been run.
     package init?(_ version: SemanticVersion) {
@@ -33,10 +37,12 @@ package struct EtcdRelease: Hashable, Comparable, Sendable, CustomStringConverti
     }
 
     /// Whether only the last change of the alarms counts until a restart.
-    package var obeysLastAlarm: Bool { version.minor < 6 }
+    package var obeysLastAlarm: Bool { isExact && waivesRightsUnderAlarms }
+
+    package var waivesRightsUnderAlarms: Bool { version.minor < 6 }
 
     /// See `Member.isListedAsVoter`.
-    package var forgetsUpdatedLearners: Bool { !isAtLeast(31, 12, 0) }
+    package var forgetsUpdatedLearners: Bool { isExact && !isAtLeast(31, 12, 0) }
 
     /// Takes a patch release of 3.5, of 3.6 and of 3.7.
     private func isAtLeast(_ patches: Int...) -> Bool {
@@ -46,4 +52,15 @@ package struct EtcdRelease: Hashable, Comparable, Sendable, CustomStringConverti
     package var description: String { version.description }
 
     package static func < (a: EtcdRelease, b: EtcdRelease) -> Bool { a.version < b.version }
+}
+
+extension EtcdRelease {
+    /// The form in files: `3.5.30+exact`. Earlier versions ignore all from the plus on.
+    package var text: String { description + (isExact ? "+exact" : "") }
+
+    package init?(text: String) {
+        guard let version = SemanticVersion(text) else { return nil }
+        self.init(version)
+        isExact = text.split(separator: "+").contains("exact")
+    }
 }

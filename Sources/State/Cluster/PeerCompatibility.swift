@@ -16,10 +16,12 @@ package struct PeerCompatibility: Equatable, Sendable {
     package let local: SemanticVersion
     /// Whether an `EtcdRelease` may connect.
     package let acceptsEtcd3: Bool
+    package let hasExactRules: Bool
     package let minimum = SemanticVersion.minimumCluster
 
     package init(release: EtcdRelease? = nil, acceptsEtcd3: Bool = false) {
         (local, self.acceptsEtcd3) = (release?.version ?? .served, acceptsEtcd3)
+        hasExactRules = release?.isExact == true
     }
 
     /// Checks `X-Server-Version` and `X-Min-Cluster-Version`, either of which may be absent (nil).

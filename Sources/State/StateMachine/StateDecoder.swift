@@ -135,8 +135,7 @@ package struct StateDecoder: ~Copyable {
             case .dropped: readDropped(&reader)
             case .statistics: readStatistics(&reader)
             case .end: readEnd(&reader)
-            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog,
-                .alarmEffect:
+            case .v3Begins, .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog:
                 break
             }
         } catch {
@@ -388,8 +387,7 @@ extension StateFormat.Part {
         case .event, .dropped, .statistics: .events
         case .end: .end
         case .v3Begins: .start
-        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog, .alarmEffect:
-            .v3
+        case .version, .deletion, .lease, .alarm, .user, .role, .v3Ends, .sharedLog: .v3
         }
     }
 }

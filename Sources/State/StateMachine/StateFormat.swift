@@ -29,8 +29,8 @@ import V3Store
 ///     12 lease      id, TTL, remaining TTL             to the last one
 ///     13 alarm, 14 user, 15 role   etcd's message
 ///     17 shared log etcd's release and downgrade target as texts, least TTL and most learners or
-///                   -1; only while the `SharedLog` is not empty
-///     18 alarm effect   an `EtcdAlarmEffect`, unless it is `raised`
+///                   -1; only while the `SharedLog` is not empty. The release ends with a plus
+///                   and the `EtcdAlarmEffect`, unless that is `raised`
 ///     16 v3 ends    revision, `skipsThrough`, whether auth is on, auth revision
 ///
 /// Numbers are varints. Those that may be negative are zigzagged. Names, keys and values are their
@@ -57,7 +57,7 @@ enum StateFormat {
     enum Part: UInt8 {
         case file = 1
         case directory, close, treeEnds, event, statistics, end, dropped
-        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends, sharedLog, alarmEffect
+        case v3Begins, version, deletion, lease, alarm, user, role, v3Ends, sharedLog
     }
 
     enum Source: UInt8 {

@@ -24,13 +24,16 @@ import V3Store
         apply(ClusterCommand.announce(announcement).entryData(id: 9), to: state)
     }
 
-    private func state(_ text: String, after commands: [V3Command] = []) throws -> MemberState {
+    private func state(_ text: String, after commands: [V3Command] = [], isImport: Bool = false)
+        throws -> MemberState
+    {
         let (state, store, release) = (MemberState(), RevisionStore(), try release(text))
         apply(ClusterCommand.setVersion(release.version.withoutPatch).entryData(id: 1), to: state)
         for command in commands { _ = try store.apply(command) }
         let view = V3View(keys: store.view, users: Disputed.users, skipsThrough: 1)
         state.importEtcdData(view, missed: [])
         state.shareLog(with: release)
+        if !isImport { state.v3.sharedLog.alarmEffect = .raised }
         return state
     }
 
@@ -125,6 +128,24 @@ import V3Store
         #expect(
             state.membership.ids == [MemberID(1)] && state.membership.learners.count == learnerCount
         )
+    }
+
+    @Test func aLogOfAnEarlierKvdKeepsItsRules() throws {
+        var state = try state("3.5.16", after: [Disputed.noSpace])
+        state.v3.sharedLog = SharedLog(release: EtcdRelease(text: "3.5.16"))
+        state = try reloaded(state)
+        change(.add, 1, in: state)
+        change(.add, 2, isLearner: true, in: state)
+        change(.update, 2, in: state)
+        #expect(state.membership.learners.map(\.isListedAsLearner) == [true])
+        _ = writes(.alarm(AlarmRequest(action: .activate, alarm: .corrupt)), in: state)
+        _ = writes(.alarm(AlarmRequest(action: .deactivate, alarm: .corrupt)), in: state)
+        #expect(!writes(Disputed.put(1), in: state))
+    }
+
+    @Test func anImportedAlarmLetsNobodyIn() throws {
+        let full = try state("3.5.16", after: [Disputed.put(2), Disputed.noSpace], isImport: true)
+        #expect(!writes(.deleteRange(DeleteRangeRequest(key: [2])), in: full))
     }
 
     @Test func followersDropARangeAtANegativeRevision() throws {

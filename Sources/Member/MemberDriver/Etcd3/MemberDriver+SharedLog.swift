@@ -37,7 +37,8 @@ extension MemberDriver {
             own == nil || $0.version.withoutPatch == state.clusterVersion
         }
         guard let found = etcds.min() ?? (told + [own].compactMap(\.self)).max() else { return }
-        let release = mayRise ? found : min(found, own ?? found)
+        var release = mayRise ? found : min(found, own ?? found)
+        release.isExact = own?.isExact == true || heard.contains { !$0.isKvd || $0.hasExactRules }
         engine.shareLog(with: release, highest: etcds.max())
         if release != own { note(release) }
     }

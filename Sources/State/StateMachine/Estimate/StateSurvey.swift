@@ -54,7 +54,7 @@ package struct StateSurvey {
         case .lease:
             _ = (reader.zigzag(), reader.zigzag(), reader.zigzag())
             if reader.isFine { estimate.addLease() }
-        case .alarm, .user, .role, .sharedLog, .alarmEffect, .v3Ends:
+        case .alarm, .user, .role, .sharedLog, .v3Ends:
             guard let view = try rest.read(part, &reader) else { return }
             estimate.advance(to: view.keys.revision)
             skipsThrough = view.skipsThrough

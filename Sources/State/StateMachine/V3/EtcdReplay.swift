@@ -57,7 +57,7 @@ package struct EtcdReplay: Sendable {
         let version = release?.version ?? version
         let isStrict = version.map { $0 >= Self.strictVersion } ?? false
         var entry = entry
-        if release?.obeysLastAlarm == true, !view.keys.alarms.isEmpty,
+        if release?.waivesRightsUnderAlarms == true, !view.keys.alarms.isEmpty,
             view.sharedLog.alarmEffect.waivesRights
         {
             entry.waiveRights()
@@ -201,8 +201,9 @@ extension TxnRequest {
         operations.contains { operation in
             guard case .range(let request) = operation else { return false }
             let revision = request.revision
+            let isChecked = view.sharedLog.release?.isExact == false ? revision > 0 : revision != 0
             return revision > view.keys.revision
-                || (revision != 0 && revision < view.keys.compactRevision)
+                || (isChecked && revision < view.keys.compactRevision)
                 || (try? view.users.authorize(reading: request.range, by: caller)) == nil
         }
     }

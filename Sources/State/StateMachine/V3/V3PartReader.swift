@@ -31,16 +31,13 @@ struct V3PartReader {
         case .user: if let user: User = try message(&reader) { users.append(user) }
         case .role: if let role: Role = try message(&reader) { roles.append(role) }
         case .sharedLog:
-            let versions = [reader.sized(), reader.sized()].map {
-                SemanticVersion(String(decoding: $0, as: UTF8.self))
-            }
+            let texts = [reader.sized(), reader.sized()].map { String(decoding: $0, as: UTF8.self) }
             sharedLog = SharedLog(
-                release: versions[0].flatMap(EtcdRelease.init), downgradeTarget: versions[1])
+                release: EtcdRelease(text: texts[0]), downgradeTarget: SemanticVersion(texts[1]))
+            let effect = texts[0].split(separator: "+").last.flatMap { UInt8($0) }
+            sharedLog.alarmEffect = effect.flatMap { EtcdAlarmEffect(rawValue: $0) } ?? .raised
             let (ttl, count) = (reader.zigzag(), Int(clamping: reader.zigzag()))
             sharedLog.flags = count < 0 ? nil : .init(leaseTTLMin: ttl, learnersMax: count)
-        case .alarmEffect:
-            let effect = EtcdAlarmEffect(rawValue: reader.byte())
-            if let effect { sharedLog.alarmEffect = effect } else { reader.fail() }
         default: return try readEnd(&reader)
         }
         return nil

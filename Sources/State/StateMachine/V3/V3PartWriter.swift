@@ -74,14 +74,13 @@ struct V3PartWriter {
     private func writeSharedLog(to bytes: inout PieceWriter) {
         guard view.sharedLog != SharedLog() else { return }
         bytes.byte(StateFormat.Part.sharedLog.rawValue)
-        for version in [view.sharedLog.release?.version, view.sharedLog.downgradeTarget] {
-            Array((version?.description ?? "").utf8).withUnsafeBytes { bytes.sized($0) }
+        let log = view.sharedLog
+        let effect = log.alarmEffect == .raised ? "" : "+\(log.alarmEffect.rawValue)"
+        for text in [log.release.map { $0.text + effect }, log.downgradeTarget?.description] {
+            Array((text ?? "").utf8).withUnsafeBytes { bytes.sized($0) }
         }
         bytes.zigzag(view.sharedLog.flags?.leaseTTLMin ?? -1)
         bytes.zigzag(Int64(view.sharedLog.flags?.learnersMax ?? -1))
-        guard view.sharedLog.alarmEffect != .raised else { return }
-        bytes.byte(StateFormat.Part.alarmEffect.rawValue)
-        bytes.byte(view.sharedLog.alarmEffect.rawValue)
     }
 
     private func writeEnd(to bytes: inout PieceWriter) {

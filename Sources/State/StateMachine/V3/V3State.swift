@@ -110,7 +110,9 @@ package final class V3State {
         -> CommandOutcome?
     {
         switch command {
-        case .auth(let command): try users.apply(command, index: index, sortsAsEtcd: !mode.isOwn)
+        case .auth(let command):
+            try users.apply(
+                command, index: index, sortsAsEtcd: mode.release?.isExact ?? !mode.isOwn)
         case .other: break
         case .compaction(let request):
             keepForWatchers()
