@@ -1,4 +1,5 @@
 import Foundation
+import Platform
 import ProcessSupport
 import TestSupport
 import TestTraits
@@ -59,11 +60,49 @@ struct RepairFromEtcdTests {
         #expect(cluster.sharing(on: 1)?["lastDifference"] == nil)
     }
 
-    @Test func theLastEtcdNeitherOverrulesAMajorityNorLosesItsDir() throws {
+    @Test func aKvdSendsItsStateIfNoEtcdCan() throws {
+        cluster.flags.append("--snapshot-count=5")
+        try cluster.found(count: 2)
+        for n in 0..<20 { try cluster.put("k\(n)", on: 0) }
+        for n in 0...1 { try cluster.restart(n, after: SIGTERM, asKvd: true) }
+        try cluster.add(2, asLearner: false, through: 0)
+        try cluster.start(2, asKvd: false)
+        try cluster.processes[2]?.waitForLog("applied snapshot")
+        try cluster.requireEqualHashes()
+        #expect(try cluster.keys(on: 2).count == 21)
+    }
+
+    /// The order of equal keys decides whether a later grant replaces a permission.
+    @Test func aLongRoleHasEtcdsOrder() throws {
+        try cluster.found(count: 2)
+        try cluster.restart(1, after: SIGTERM, asKvd: true)
+        var random = SplitMix64(seed: 3)
+        for name in ["a", "b", "c"] {
+            try cluster.call("auth/role/add", ["name": name], on: 0, or: "exists")
+            for _ in 0..<50 {
+                let range = ["key": "k\(random.next() % 3)", "range_end": "z\(random.next() % 4)"]
+                let grant: JSON = ["name": name, "perm": range.mapValues(MixedCluster.bytes)]
+                try cluster.call("auth/role/grant", grant, on: 0)
+            }
+            let lists = try (0...1).map {
+                try cluster.call("auth/role/get", ["role": name], on: $0)["perm"]
+                    as? [[String: String]]
+            }
+            #expect(lists[0] == lists[1] && lists[0]?.count ?? 0 > 12)
+        }
+        #expect(cluster.sharing(on: 1)?["lastDifference"] == nil)
+    }
+
+    @Test func anEtcdThatWasNeverEqualNeitherOverrulesAMajorityNorLosesItsDir() throws {
+        let check = cluster.flags.removeLast()
         try cluster.found(count: 3)
-        for n in 1...2 { try cluster.restart(n, after: SIGTERM, asKvd: true) }
-        try cluster.makeLeader(1)
         try split(at: 0)
+        cluster.flags.append(check)
+        for n in 1...2 {
+            _ = try cluster.keys(on: n)
+            try cluster.restart(n, after: SIGTERM, asKvd: true)
+        }
+        try cluster.makeLeader(1)
         try cluster.put("k", on: 0)
         for n in 1...2 {
             try cluster.wait("the dispute") {

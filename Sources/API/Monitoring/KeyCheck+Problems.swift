@@ -13,7 +13,11 @@ extension KeyCheck {
             found.append(
                 Problem(
                     "repair", "the state of an etcd cannot be fetched: \(repairFailure)",
-                    help: "fix that, or remove this member and add it again with an empty data dir")
+                    help:
+                        "the etcds' client ports must accept --cert-file or --peer-cert-file as a "
+                        + "client certificate. With auth on, a user with the role root needs a "
+                        + "password, or that certificate's name. Otherwise remove this member, and "
+                        + "add it again with an empty data dir")
             )
         }
         return found

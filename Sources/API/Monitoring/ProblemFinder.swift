@@ -43,7 +43,7 @@ struct ProblemFinder {
             found.append(
                 Problem(
                     "state-void", "the store differs from the other members' and is being fetched",
-                    help: "ask another member meanwhile; if it lasts, see the leader's log"))
+                    help: "ask another member meanwhile; if it lasts, see the logs"))
         } else if !engine.isReadable {
             found.append(
                 Problem(

@@ -82,7 +82,7 @@ extension KVClient {
             public let differing: [String]
             /// The reason for the last repair since the member's start.
             public let lastDifference: String?
-            /// Why the member can read no etcd's metrics, and compares only the keys.
+            /// Why the member cannot read the etcds' metrics or roles.
             public let accessFailure: String?
         }
 

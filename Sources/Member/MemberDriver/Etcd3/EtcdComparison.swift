@@ -2,6 +2,7 @@ import Cluster
 import Logging
 import MemberEngine
 import Platform
+import Raft
 import RaftModel
 import StateMachine
 
@@ -26,6 +27,7 @@ struct EtcdComparison {
         var mismatchCount: Int?
         /// Stands in for the samples of an etcd whose metrics cannot be read.
         var gap = RevisionGap()
+        let auth = AuthComparison()
     }
 
     private static let pause: Int64 = 2_000_000_000
@@ -75,6 +77,8 @@ struct EtcdComparison {
             let isBehind = round.samples.values.contains { $0.commitIndex > engine.appliedIndex }
             guard !isBehind || now - round.startedAt > Self.pause else { return nil }
             judgeSamples(of: round, now: now)
+            if !isBehind, engine.standing == .caughtUp { compareAuth(io, now: now) }
+            noteFailure(in: round)
             if beginHashing(round, io, now: now) { return nil }
         } else {
             judgeHashes(of: round, now: now)
@@ -85,7 +89,8 @@ struct EtcdComparison {
     private mutating func beginIfDue(_ io: any EtcdPeerIO, now: Int64) {
         guard now >= dueAt else { return }
         let isHashDue = schedule.isDue(revision: engine.state.v3Space.revision, now: now)
-        guard isHashDue || equalIndex != engine.appliedIndex else { return }
+        let isAuthOpen = records.values.contains { $0.auth.isOpen(engine.state) }
+        guard isHashDue || isAuthOpen || equalIndex != engine.appliedIndex else { return }
         round = ComparisonRound(sampling: reachableEtcds, engine, io, now: now)
     }
 
@@ -105,10 +110,31 @@ struct EtcdComparison {
         if round.samples.keys.allSatisfy({ records[$0]?.finding == .equal }) {
             equalIndex = round.samples.values.map(\.appliedIndex).min()
         }
-        let failure = round.samples.isEmpty ? round.sampleFailure : nil
+    }
+
+    private mutating func compareAuth(_ io: any EtcdPeerIO, now: Int64) {
+        // A learner refuses these calls, so it counts as the voters do.
+        for etcd in reachableEtcds where !etcd.isEtcdLearner {
+            guard let record = records[etcd.id], record.finding.difference == nil else { continue }
+            record.auth.advance(engine.state, asking: etcd, io, now: now)
+        }
+        let asked = reachableEtcds.filter { !$0.isEtcdLearner }
+        let texts = asked.compactMap { records[$0.id]?.auth.difference }
+        guard 2 * texts.count > asked.count else { return }
+        for etcd in reachableEtcds
+        where etcd.isEtcdLearner || records[etcd.id]?.auth.difference != nil {
+            records[etcd.id]?.finding = .otherSettings(texts[0])
+        }
+    }
+
+    private mutating func noteFailure(in round: ComparisonRound) {
+        let roles = reachableEtcds.compactMap { records[$0.id]?.auth.failure }.first
+        let failure =
+            (round.samples.isEmpty ? round.sampleFailure : nil).map { "no metrics: \($0)" }
+            ?? roles.map { "no roles: \($0)" }
         if let failure, check.accessFailure == nil {
             engine.configuration.serverLog.warning(
-                "only the keys are compared, because no etcd's metrics can be read: \(failure)")
+                "the comparison is incomplete, because the etcds give \(failure)")
         }
         check.accessFailure = failure
     }
@@ -226,6 +252,7 @@ struct EtcdComparison {
     }
 
     private func detail(of id: MemberID?) -> String {
+        if let id, let text = records[id]?.auth.difference { return "this member has \(text)" }
         guard let id, let text = records[id]?.finding.difference,
             let index = records[id]?.sample?.appliedIndex
         else { return "this member has other v3 keys at revision \(check.revision)" }

@@ -20,6 +20,11 @@ package protocol EtcdPeerIO: AnyObject {
     /// Gets the hash of any member, this one included, or nil.
     func hash(of member: MemberID, at revision: Int64, then: @escaping (KeyHash?) -> Void)
 
+    /// Gets the responses in the order of the probes.
+    func ask(
+        _ probes: [AuthProbe], of etcd: Member,
+        then: @escaping (Result<[[UInt8]], EtcdAccessError>) -> Void)
+
     /// Gets the file of `etcdctl snapshot save`, and then the etcd's list of members.
     func fetchDatabase(
         of etcd: Member, into sink: @escaping DatabaseSink,

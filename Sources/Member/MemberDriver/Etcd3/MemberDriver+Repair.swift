@@ -9,7 +9,7 @@ import StorageIO
 
 /// The progress of a repair from an etcd. Times are monotonic nanoseconds.
 struct EtcdRepair {
-    /// So many repairs without an equal comparison in between end the member.
+    /// So many repairs in a row that do not help end the member.
     static let countMax = 3
 
     fileprivate var count = 0
@@ -22,6 +22,15 @@ struct EtcdRepair {
     /// nil during an attempt.
     fileprivate var nextAttemptAt: Int64? = .min
     fileprivate var failure: String?
+    private var firstEqual: (revision: Int64, at: Int64)?
+
+    /// A repair has helped if the member stays equal over later writes, or for ten seconds.
+    fileprivate mutating func follow(_ check: KeyCheck, now: Int64) {
+        guard check.verdict == .equal else { return firstEqual = nil }
+        let first = firstEqual ?? (check.revision, now)
+        firstEqual = first
+        if check.revision > first.revision || now - first.at > 10_000_000_000 { count = 0 }
+    }
 }
 
 /// Replaces a state that differs by that of an etcd.
@@ -46,7 +55,7 @@ extension MemberDriver {
             beginRepair(after: difference)
         }
         if repair.isHandingOver, !engine.isLeader || !engine.isHandingOver { giveUpState() }
-        if comparison.check.verdict == .equal { repair.count = 0 }
+        repair.follow(comparison.check, now: io.clocks.monotonic)
         guard engine.isDamaged else {
             (repair.base, repair.attemptCount, repair.failure) = (nil, 0, nil)
             return

@@ -20,7 +20,7 @@ package struct KeyCheck: Equatable, Sendable {
     package var difference: String?
     /// Why the last attempt to fetch an etcd's state has failed.
     package var repairFailure: String?
-    /// Why no etcd's client port can be read. A repair would need it.
+    /// Why the etcds' metrics or roles cannot be read.
     package var accessFailure: String?
 
     package init() {}

@@ -3,7 +3,7 @@ internal import CNghttp2
 package import NIOCore
 internal import Sockets
 
-/// One gRPC call with an empty request, on a connection of its own. It reads on only when its owner
+/// One gRPC call with one request, on a connection of its own. It reads on only when its owner
 /// has consumed the last responses, so a slow disk fills no memory.
 package final class GRPCDownload: ChannelInboundHandler {
     package typealias InboundIn = ByteBuffer
@@ -25,17 +25,21 @@ package final class GRPCDownload: ChannelInboundHandler {
     private var session: OpaquePointer?
     private var timer: Scheduled<Void>?
     private var consumed: EventLoopFuture<Void>
+    private var unsent = ByteBuffer()
     private var unread = ByteBuffer()
     private var (status, reason) = ("", "")
     private var hasEnded = false
 
     /// Must be called on the channel's event loop. Closes the channel at the end.
     package static func run(
-        _ method: String, token: String?, on channel: any Channel, to url: EndpointURL,
+        _ method: String, _ request: [UInt8], token: String?, on channel: any Channel,
+        to url: EndpointURL,
         consume: @escaping Consumer
     ) -> EventLoopFuture<Void> {
         let promise = channel.eventLoop.makePromise(of: Void.self)
         let download = GRPCDownload(channel, url, promise, consume)
+        download.unsent.writeMultipleIntegers(UInt8(0), UInt32(clamping: request.count))
+        download.unsent.writeBytes(request)
         do {
             try channel.syncOptions?.setOption(.autoRead, value: false)
             try channel.pipeline.syncOperations.addHandler(download)
@@ -108,11 +112,14 @@ package final class GRPCDownload: ChannelInboundHandler {
                 ("content-type", "application/grpc"), ("te", "trailers"),
             ] + (token.map { [("token", $0)] } ?? [])
         var bytes = Array(fields.map { $0 + $1 }.joined().utf8)
-        // An empty message is five zeros, which fit into the first window.
-        var body = nghttp2_data_provider(source: .init()) { _, _, room, capacity, flags, _, _ in
-            room?.update(repeating: 0, count: min(5, capacity))
-            flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue
-            return min(5, capacity)
+        var body = nghttp2_data_provider(source: .init()) {
+            _, _, room, capacity, flags, _, context in
+            guard let owner = GRPCDownload.owner(context) else { return 0 }
+            let piece =
+                owner.unsent.readBytes(length: min(capacity, owner.unsent.readableBytes)) ?? []
+            room?.update(from: piece, count: piece.count)
+            if owner.unsent.readableBytes == 0 { flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue }
+            return piece.count
         }
         var window = nghttp2_settings_entry(
             settings_id: Int32(NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE.rawValue),

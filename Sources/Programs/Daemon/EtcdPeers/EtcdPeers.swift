@@ -14,7 +14,7 @@ import V3Model
 ///     EtcdFollowers   the questions of etcds while this member leads
 ///     KeyHasher       this member's hashes, and `ConfirmedHash` those that an etcd may get
 ///     EtcdSampler     an etcd's revisions and alarms, for the driver's comparison
-///     DatabaseFetch   an etcd's state, for a repair
+///     RootCalls       an etcd's roles, and its state for a repair
 final class EtcdPeers: EtcdPeerIO {
     private weak var driver: MemberDriver<ServerIO>?
     private let engine: Engine
@@ -131,9 +131,17 @@ final class EtcdPeers: EtcdPeerIO {
         of etcd: Member, into sink: @escaping DatabaseSink,
         then: @escaping (Result<[Member], EtcdAccessError>) -> Void
     ) {
-        DatabaseFetch(of: etcd, ports, login, write: sink).run { [self] error in
-            if let error { then(.failure(error)) } else { members(of: etcd, then: then) }
+        RootCalls(to: etcd, ports, login).fetchDatabase(into: sink) { [self] result in
+            if case .failure(let error) = result { return then(.failure(error)) }
+            members(of: etcd, then: then)
         }
+    }
+
+    func ask(
+        _ probes: [AuthProbe], of etcd: Member,
+        then: @escaping (Result<[[UInt8]], EtcdAccessError>) -> Void
+    ) {
+        RootCalls(to: etcd, ports, login).ask(probes, then: then)
     }
 
     func ask(_ batch: QuestionBatch, of member: MemberID) {

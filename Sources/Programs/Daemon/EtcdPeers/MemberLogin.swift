@@ -8,8 +8,8 @@ import StateMachine
 import V3API
 import V3Model
 
-/// Gives this member a token of root, without which an etcd sends no database. Each member issues
-/// tokens for its clients in the same way. Used on the engine's event loop.
+/// Gives this member a token of root, without which an etcd sends no database or role. Each member
+/// issues tokens for its clients in the same way. Used on the engine's event loop.
 struct MemberLogin {
     private static let pause = TimeAmount.milliseconds(100)
     private static let pausesMax = 50
@@ -23,7 +23,7 @@ struct MemberLogin {
     /// Calls `then` with nil if this member cannot issue a token now.
     func issueToken(then: @escaping (String?) -> Void) {
         let user = engine.state.administrator
-        engine.configuration.serverLog.notice("logging in as \(user.username) for the repair")
+        engine.configuration.serverLog.info("logging in at an etcd as \(user.username)")
         switch authenticator.tokens {
         case .off: then(nil)
         case .web(let key):

@@ -93,7 +93,9 @@ struct MemberReport: Encodable, Sendable {
     var comparison: String? {
         let details = [
             sharedLog?.lastDifference.map { " Its last difference: \($0)." },
-            sharedLog?.accessFailure.map { " It compares only the keys: \($0)." },
+            sharedLog?.accessFailure.map {
+                " Its comparison is incomplete, because it gets \($0)."
+            },
         ]
         return verdict.map { $0 + details.compactMap(\.self).joined() }
     }

@@ -171,6 +171,20 @@ extension MixedMember: EtcdPeerIO {
         call(member) { then(try? $0?.engine.state.hashedKeys.hash(at: revision)) }
     }
 
+    func ask(
+        _ probes: [AuthProbe], of etcd: Member,
+        then: @escaping (Result<[[UInt8]], EtcdAccessError>) -> Void
+    ) {
+        call(etcd.id) { model in
+            let known = model?.engine.state.authProbes ?? []
+            let found = probes.compactMap { probe in known.first { $0.request == probe.request } }
+            guard found.count == probes.count else {
+                return then(.failure(EtcdAccessError("it is cut off, or lacks a role")))
+            }
+            then(.success(found.map(\.response)))
+        }
+    }
+
     func fetchDatabase(
         of etcd: Member, into sink: @escaping DatabaseSink,
         then: @escaping (Result<[Member], EtcdAccessError>) -> Void

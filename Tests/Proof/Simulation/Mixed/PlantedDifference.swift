@@ -5,7 +5,7 @@ import V3Store
 
 /// The result of an entry that kvd has applied otherwise than etcd.
 enum PlantedDifference: CaseIterable {
-    case extraWrite, skippedWrite, extraRole, alarm, otherPeerURL
+    case extraWrite, skippedWrite, extraRole, wrongPermission, alarm, otherPeerURL
 
     func plant(in state: MemberState) {
         let (old, store) = (state.v3.view, RevisionStore())
@@ -16,6 +16,10 @@ enum PlantedDifference: CaseIterable {
         case .skippedWrite: store.restore((try? Self.beforeLastWrite(old.keys)) ?? old.keys)
         case .extraRole:
             try? users.apply(.roleAdd(.init(name: "planted")), index: state.appliedIndex)
+        case .wrongPermission:
+            var roles = users.roles
+            if !roles.isEmpty { roles[0].keyPermission = [Permission(key: [1])] }
+            users = UserTable(isEnabled: false, revision: users.revision, users: [], roles: roles)
         case .alarm: _ = try? store.apply(.alarm(AlarmRequest(action: .activate, alarm: .noSpace)))
         case .otherPeerURL:
             var members = state.membership.listed
