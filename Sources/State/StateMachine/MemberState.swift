@@ -326,7 +326,7 @@ package final class MemberState {
             )
         }
         (v3.sharedLog.release, v3.sharedLog.flags) = (release, etcdReplay.ownFlags)
-        // The effect of an imported alarm is unknown, and this one lets nobody in.
+        // The effect of an imported alarm is unknown, and this one checks rights.
         if before.release == nil { v3.etcdStarted() }
         return v3.sharedLog != before
     }
