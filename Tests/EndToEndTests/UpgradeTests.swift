@@ -24,6 +24,8 @@ struct UpgradeTests {
         defer { _ = writers.stop() }
         func restart(_ n: Int, isUpgraded: Bool) throws {
             cluster.killNine(n)
+            // The manual has this step for a downgrade.
+            if !isUpgraded { unlink("\(cluster.setups[n].dataDirectory)/member/snap/db") }
             let count = writers.count
             try waitUntil("load on two", within: .seconds(60)) { writers.count > count + 500 }
             try cluster.start(n, executable: isUpgraded ? current : nil)
