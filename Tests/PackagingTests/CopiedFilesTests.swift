@@ -15,6 +15,11 @@ import Testing
         _ = try Invocation(["/bin/sh", "-ec", command], in: cluster.folder.url.path).output()
     }
 
+    /// cp fails if a running member renames a temporary file meanwhile.
+    private func copyDataDirectory() throws {
+        try waitUntil("a copy") { (try? shell("rm -rf copy; cp -r m1.etcd copy")) != nil }
+    }
+
     private func start(_ flags: String...) throws {
         try cluster.start(0, adding: flags)
         try cluster.waitReady()
@@ -57,7 +62,7 @@ import Testing
     @Test func aCopyOfARunningMemberStartsOnlyOverItsOwnDir() throws {
         try start()
         try put("a", count: 5)
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try put("b", count: 5)
         // A tick writes the mark, and the first change can be one that began before the copy.
         let path = cluster.folder.path("m1.etcd/member/mark")
@@ -82,7 +87,7 @@ import Testing
         try start()
         try put("a", count: 5)
         stop()
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try start()
         try put("b", count: 30)
         try shell("cp -r copy/. m1.etcd")
@@ -98,7 +103,7 @@ import Testing
         try start()
         try put("a", count: 5)
         stop()
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try start("--snapshot-count", snapshotCount)
         let padding = "value=" + String(repeating: "x", count: 1 << 20)
         let log = cluster.folder.path("m1.etcd/member/wal")
@@ -119,7 +124,7 @@ import Testing
         try start()
         try put("a", count: 5)
         stop()
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try start("--snapshot-count", "20")
         try put("b", count: 25)
         try waitUntil("a snapshot") { (try? shell("ls m1.etcd/member/snap/*.ksnap")) != nil }
@@ -136,7 +141,7 @@ import Testing
     @Test func aLaterCopyOverAnEarlierOneKeepsAllWrites() throws {
         try start()
         try put("a", count: 5)
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try put("b", count: 5)
         stop()
         try shell("cp -r m1.etcd/. copy; rm -r m1.etcd; mv copy m1.etcd")
@@ -212,7 +217,7 @@ import Testing
         try etcd.waitReady()
         etcd.kill(SIGTERM)
         etcd.wait()
-        try shell("cp -r m1.etcd copy")
+        try copyDataDirectory()
         try start("--snapshot-count", "10")
         try put("b", count: 30)
         stop()
