@@ -164,7 +164,7 @@ import Testing
         #expect(try Self.start(storage, forced: true).log.lastIndex == 14)
         let old = member.end.path.replacing("/wal/", with: "/wal.copied-1/")
         #expect(storage.contents(of: old) == copy.files[member.end.path])
-        #expect(try copy.restore().notes.first?.hasPrefix("the data end at index 13;") == true)
+        #expect(try copy.restore().notes.first?.hasPrefix("the data ends at index 13;") == true)
     }
 
     /// The reader has passed the writer inside one write.

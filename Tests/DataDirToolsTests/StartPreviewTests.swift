@@ -48,7 +48,7 @@ import Testing
         let header = SnapshotHeader(
             image, member: member.member.id, cluster: ClusterID(0xbad), createdAt: 0)
         _ = try SnapshotSave(image, header, in: member.snapshots, pace: .unlimited).run()
-        #expect(refusal(of: member)?.contains("is of cluster bad, but the log") == true)
+        #expect(refusal(of: member)?.contains("belongs to cluster bad, but the log") == true)
     }
 
     @Test func namesADamagedSnapshotAndLeavesItInPlace() throws {
@@ -61,7 +61,7 @@ import Testing
         #expect(refusal(of: member) == nil)
         try member.storage.remove("\(member.walPath)/\(WALSegmentName(sequence: 0, firstIndex: 0))")
         let text = try #require(refusal(of: member))
-        #expect(text.contains("is missing") && text.contains("Passed over: \(path)"))
+        #expect(text.contains("is missing") && text.contains("Skipped: \(path)"))
         #expect(try member.snapshots.list() == names)
     }
 }

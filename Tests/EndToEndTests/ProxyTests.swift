@@ -238,7 +238,7 @@ import Testing
         try cluster.start(0, adding: ["--proxy", "on"])
         let member = try #require(cluster.members[0])
         try member.waitReady()
-        try member.waitForLog("W | etcdmain: --proxy HAS NO EFFECT: a member of a cluster")
+        try member.waitForLog("W | etcdmain: --proxy HAS NO EFFECT: a cluster member")
         #expect(!member.log.contains("THIS PROCESS IS A PROXY"))
         // A data dir of a proxy starts the proxy.
         let first = try startProxy(["--proxy", "on", "--initial-cluster", peers])

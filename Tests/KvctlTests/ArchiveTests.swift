@@ -136,7 +136,7 @@ import Testing
         let place = try TemporaryDirectory()
         let (cluster, _) = try member(
             in: place.path, command: "sh -c 'echo S3CRET; false'", problem: "ended with 1")
-        try #require(cluster.members[0]).waitForLog(": S3CRET. It is tried again")
+        try #require(cluster.members[0]).waitForLog(": S3CRET. It will be retried")
         for path in ["/v2/status", "/v2/status/members", "/debug/vars"] {
             #expect(try !cluster.client(0).request("GET", path).text.contains("S3CRET"), "\(path)")
         }
@@ -156,7 +156,7 @@ import Testing
         try Data().write(to: URL(fileURLWithPath: segment))
         let flags = MemberSetup.fastTiming + ["--wal-archive", place.path]
         let cluster = try KvdCluster(size: 1, extra: flags).started()
-        try #require(cluster.members[0]).waitForLog("has .wal.lz4 files of a kvd before 0.4")
+        try #require(cluster.members[0]).waitForLog("has .wal.lz4 files from kvd before 0.4")
     }
 
     @Test func checkRefusesWhatCannotWork() throws {
@@ -164,8 +164,8 @@ import Testing
         let check = "\(ProcessSupport.executable("kvd").path) --check"
         let cases = [
             "--wal-archive /dev/null/x": "cannot write in \"/dev/null\"",
-            "--wal-archive a --wal-archive-command 'no-such %p'": "which is no program here",
-            "--wal-archive a --wal-archive-command \"cp 'x\"": "a quote that does not end",
+            "--wal-archive a --wal-archive-command 'no-such %p'": "which is not an executable",
+            "--wal-archive a --wal-archive-command \"cp 'x\"": "an unterminated quote",
             "--wal-archive a --wal-archive-command 'gzip <%p >/b/%f'": "has < outside quotes",
             "--wal-archive a --wal-archive-command 'true && cp %p /b'": "has & outside quotes",
             "--wal-archive s3://bucket/kvd": "takes a local directory",

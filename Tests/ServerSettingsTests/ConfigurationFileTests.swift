@@ -128,7 +128,7 @@ import Testing
         ("a: b\n\u{1}", "f:2: not valid YAML: control characters"),
         ("ETCD_NAME=a\nETCD_DEBUG=1", "f:1: the file is not a list of keys and values"),
         ("name: [a, b]", "f:1: name needs one value"),
-        ("name: {{ host }}", "f:1: a list or a section stands in the place of a key"),
+        ("name: {{ host }}", "f:1: a list or a section is used as a key"),
         ("name: \"a\\0\"", "f:1: name has a byte that is not text"),
         ("\npeer-transport-security: true", "f:2: peer-transport-security is a section"),
         ("\n\nheartbeat-interval: 300", "See heartbeat-interval (f:3)."),

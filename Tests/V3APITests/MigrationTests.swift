@@ -163,7 +163,7 @@ struct MigrationTests {
         try waitUntil("kvd's campaign") { kvd.log.contains("candidate") }
         etcds = try (0..<2).map { try start($0, of: 0..<3, asEtcd: true) }
         try put("new", on: 0)
-        try waitUntil("kvd's end: \(kvd.log)") { kvd.log.contains("etcd can go on with it") }
+        try waitUntil("kvd's end: \(kvd.log)") { kvd.log.contains("etcd can still use it") }
         kvd.wait()
         etcds.append(try start(2, of: 0..<3, asEtcd: true))
         #expect(try keys(on: 2) == keys(on: 0))

@@ -17,30 +17,30 @@ struct MemoryReport {
                 Problem(
                     "memory-too-small",
                     "the cluster's keys do not fit into the memory limit of "
-                        + "\(use.limitBytes >> 20) MB: this member stays behind",
-                    help: "raise this member's limit; it then catches up by itself")
+                        + "\(use.limitBytes >> 20) MB: this member cannot catch up",
+                    help: "raise this member's limit; it then catches up automatically")
             ]
         }
         guard engine.memory.level > .ample else { return [] }
         guard engine.memory.isFull else {
             return [
                 Problem(
-                    "little-memory", "\(use.summary): the history for watches is cut",
+                    "little-memory", "\(use.summary): the event history is truncated",
                     help: "delete keys or raise the memory limit: at \(MemoryLevel.fullPercent) % "
                         + "of it, writes that would grow the store are refused")
             ]
         }
         let effect =
             engine.memory.level == .exhausted
-            ? "only deletions and refreshes are taken"
+            ? "only deletions and refreshes are accepted"
             : "writes that would grow the store are refused"
         let isFragmented = use.usedBytes < use.bytes(percent: MemoryLevel.fullPercent - 5)
         let restart =
-            isFragmented ? ". A restart also helps, as the free memory is in small pieces" : ""
+            isFragmented ? ". A restart also helps, as the free memory is fragmented" : ""
         return [
             Problem(
                 "memory-full", "the memory limit is reached (\(use.summary)): \(effect)",
-                help: "delete keys or raise the limit; the member goes on by itself\(restart)")
+                help: "delete keys or raise the limit; the member resumes automatically\(restart)")
         ]
     }
 

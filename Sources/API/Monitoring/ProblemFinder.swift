@@ -28,36 +28,38 @@ struct ProblemFinder {
         if engine.isDiskFull {
             found.append(
                 Problem(
-                    "disk-full", "the disk is full: this member takes no writes",
-                    help: "free some space; it goes on by itself"))
+                    "disk-full", "the disk is full: this member refuses writes",
+                    help: "free some space; the member resumes automatically"))
         }
         if engine.isDiskStalled {
             found.append(
                 Problem(
                     "disk-stalled",
-                    "a sync of the log does not end: this member answers no reads and takes no "
+                    "a sync of the log is stalled: this member serves no reads and accepts no "
                         + "entries",
-                    help: "ask another member; check the disk and what else uses it. The member "
-                        + "goes on by itself"))
+                    help: "use another member; check the disk and what else uses it. The member "
+                        + "resumes automatically"))
         } else if engine.isDamaged {
             found.append(
                 Problem(
                     "state-void", "the store differs from the other members' and is being fetched",
-                    help: "ask another member meanwhile; if it lasts, see the logs"))
+                    help: "use another member meanwhile; if this persists, check the logs"))
         } else if !engine.isReadable {
             found.append(
                 Problem(
                     "catching-up",
                     "reads wait until this member has caught up with the others",
-                    help: "wait; if it lasts, see whether a majority of members runs"))
+                    help: "wait; if this persists, check that a majority of members is running"))
         }
         if engine.leadership.leader == .none {
             found.append(
                 Problem(
-                    "no-leader", "this member knows no leader: writes and quorum reads wait",
-                    help: "see that a majority of the \(engine.membership.ids.count) members "
-                        + "runs and that they reach each other's peer URLs. If a majority is lost "
-                        + "for good, stop one survivor and run kvctl recover on its data dir"))
+                    "no-leader", "this member has no leader: writes and quorum reads wait",
+                    help: """
+                        check that a majority of the \(engine.membership.ids.count) members is \
+                        running and that they can reach each other's peer URLs. If a majority is \
+                        permanently lost, stop one survivor and run kvctl recover on its data dir
+                        """))
         }
         return found
     }
@@ -65,11 +67,14 @@ struct ProblemFinder {
     private func alarmProblems() -> [Problem] {
         let alarms = engine.state.v3.view.keys.alarms.map(\.alarm)
         let noSpace = Problem(
-            "alarm-nospace", "the alarm NOSPACE is raised: the v3 API takes no puts",
-            help: "delete keys and compact, or raise --quota-backend-bytes; it ends by itself")
+            "alarm-nospace", "the NOSPACE alarm is raised: the v3 API refuses puts",
+            help: "delete keys and compact, or raise --quota-backend-bytes; the alarm then clears")
         let corrupt = Problem(
-            "alarm-corrupt", "the alarm CORRUPT is raised: the v3 API serves no keys",
-            help: "kvd never raises it by itself. When the data is right, run etcdctl alarm disarm")
+            "alarm-corrupt", "the CORRUPT alarm is raised: the v3 API serves no keys",
+            help: """
+                kvd never raises it automatically. Once the data is correct, run etcdctl alarm \
+                disarm
+                """)
         return (alarms.contains(.noSpace) ? [noSpace] : [])
             + (alarms.contains(.corrupt) ? [corrupt] : [])
     }
@@ -126,7 +131,7 @@ struct ProblemFinder {
                     "not-started \(member.id)",
                     "member \(member.id) (\(member.peerURLs.joined(separator: ","))) was added and "
                         + "has not started: it "
-                        + (counts ? "counts for the quorum" : "does not vote yet"),
+                        + (counts ? "counts towards the quorum" : "does not vote yet"),
                     help: "start it" + (engine.leadership.leader == .none ? "" : removal)))
         }
         return found
@@ -137,8 +142,9 @@ struct ProblemFinder {
         guard count >= limit - limit / 10, count > 0 else { return [] }
         return [
             Problem(
-                "connections", "\(count) of \(limit) client connections are taken",
-                help: "raise --max-connections (and the limit of open files), or close idle ones")
+                "connections", "\(count) of \(limit) client connections are in use",
+                help: "raise --max-connections (and the open file limit), or close idle connections"
+            )
         ]
     }
 

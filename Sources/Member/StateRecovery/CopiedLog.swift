@@ -98,12 +98,13 @@ package struct CopiedLog {
     private static func notes(_ signs: [String], lastIndex: UInt64) -> [String] {
         guard !signs.isEmpty else { return [] }
         return [
-            "the data end at index \(lastIndex); \(signs.joined(separator: "; "))",
+            "the data ends at index \(lastIndex); \(signs.joined(separator: "; "))",
             """
-            a copy of a running member's dir looks like this. It has all that the member had \
-            saved before the copying began, unless the copier reported a .wal file as vanished
+            a copy of a running member's data dir looks like this. It has everything the member \
+            had saved before the copying began, unless the copy tool reported a .wal file as \
+            vanished
             """,
-            "if this dir is no such copy, acknowledged writes after index \(lastIndex) may be lost",
+            "if this is not such a copy, acknowledged writes after index \(lastIndex) may be lost",
         ]
     }
 }

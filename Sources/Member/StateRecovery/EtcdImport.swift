@@ -75,7 +75,7 @@ package struct EtcdImport {
         if case .failure(let error) = found { throw Self.refusal("\(error)", path) }
         guard log.reachesBase || database?.hasV3Data == false else {
             throw Self.refusal(
-                "\(path) ends at index \(index), but the log goes on only from index \(base.index)",
+                "\(path) ends at index \(index), but the log starts only at index \(base.index)",
                 path)
         }
         fate = hasData || log.decision == .adopted ? .imported : .noData
@@ -153,9 +153,10 @@ package struct EtcdImport {
         RecoveryError(
             "etcdserver",
             """
-            \(problem.withFullStop) kvd does not go on without etcd's v3 data. Restore a snapshot \
-            with `kvd-dump restore`, or remove this member from its cluster and add it again with \
-            an empty data dir. If only the v2 API was in use, move \(path) out of the data dir
+            \(problem.withFullStop) kvd refuses to start without etcd's v3 data. Restore a \
+            snapshot with `kvd-dump restore`, or remove this member from its cluster and add it \
+            again with an empty data dir. If only the v2 API was in use, move \(path) out of the \
+            data dir
             """)
     }
 }

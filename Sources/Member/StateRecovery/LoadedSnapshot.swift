@@ -83,7 +83,7 @@ package struct LoadedSnapshot: Sendable {
         let last = path.split(separator: "/").last.map(String.init) ?? path
         guard let name = SnapshotName(last), name != header.name else { return }
         throw .damaged(
-            "\(path) holds the snapshot \(header.name): it was renamed. Give it back its name.")
+            "\(path) holds the snapshot \(header.name): it was renamed. Restore its original name.")
     }
 }
 
@@ -187,8 +187,8 @@ extension StateImage {
             UInt64(image.eventCount) == header.eventCount
         else {
             throw .damaged(
-                "\(path): its header tells other counts than its state has. Use another snapshot "
-                    + "or a backup.")
+                "\(path): the counts in its header do not match its state. Use another snapshot or "
+                    + "a backup.")
         }
     }
 

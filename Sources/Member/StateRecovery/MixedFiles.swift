@@ -60,7 +60,7 @@ package struct MixedFiles<IO: FileStorage> {
         {
             throw RecoveryError(
                 "etcdserver",
-                "the log is a restored one, but \(snapshots.path(of: log.snapshot)) is missing. "
+                "the log is from a restore, but \(snapshots.path(of: log.snapshot)) is missing. "
                     + advice)
         }
         let database = EtcdDatabaseName.etcdsPath(in: directory.path)
@@ -68,13 +68,14 @@ package struct MixedFiles<IO: FileStorage> {
             try appliedIndex() > log.snapshot.index
         {
             throw RecoveryError(
-                "etcdserver", "the log is a restored one, but \(database) is not. \(advice)")
+                "etcdserver", "the log is from a restore, but \(database) is not. \(advice)")
         }
         guard (try? storage.kind(of: directory.markPath)) != nil else { return }
         if !isEtcds, try !isUnstarted(log.snapshot) { return }
         options.logger.notice(
-            "the log is a restored one, so the notes of the member that was here are dropped")
-        try setAside(try names().filter { $0 != log.snapshot }, because: "it is not the restore's")
+            "the log is from a restore, so the previous member's metadata is discarded")
+        try setAside(
+            try names().filter { $0 != log.snapshot }, because: "it is not part of the restore")
         // A mark at the snapshot is this restore's own, from a start without a quorum.
         if try appliedIndex() > log.snapshot.index { try dropHistory() }
         try dropEarlierRun(hasOwnDatabase: isEtcds)
@@ -139,12 +140,13 @@ package struct MixedFiles<IO: FileStorage> {
             WALSegmentName($0)?.sequence == 0
         }
         guard isWhole == true || names.contains(where: { $0.format == .etcd }) else { return }
-        try setAside(names.filter { $0.format == .kvd }, because: "etcd has written the log's end")
+        try setAside(
+            names.filter { $0.format == .kvd }, because: "etcd has written the last log entries")
         guard isPutBack else { return }
         options.logger.warning(
             """
             etcd's files were copied over \(directory.path). The member starts from them, without \
-            the writes that kvd has taken here
+            the writes that kvd accepted here
             """)
         try dropHistory()
         try dropEarlierRun(hasOwnDatabase: true)
@@ -160,14 +162,15 @@ package struct MixedFiles<IO: FileStorage> {
         else {
             return options.logger.warning(
                 """
-                \(situation). If its cluster has gone on since, remove this member and add it \
-                again with an empty data dir. To take all members back, restore each from one backup
+                \(situation). If its cluster has advanced since, remove this member and add it \
+                again with an empty data dir. To roll back all members, restore each from one \
+                backup
                 """)
         }
         options.logger.warning(
             """
             \(situation). The member starts with the copy's log, which ends at index \
-            \(copy.lastIndex). The writes after it are gone
+            \(copy.lastIndex). Later writes are lost
             """)
         try setAside(
             try names().filter { $0.index > copy.lastIndex }, because: "it is later than the copy")

@@ -85,7 +85,8 @@ extension Recovery {
             copy.metadata, snapshot, copy.hardState, copy.entries, in: directory,
             options: options.wal)
         let old = replacement.moveOldSegments(to: "\(path).\(tag)")
-        options.logger.notice("the copied log is kept in \(old). Remove it when all is well")
+        options.logger.notice(
+            "the copied log is kept in \(old). Remove it once the member is healthy")
     }
 }
 

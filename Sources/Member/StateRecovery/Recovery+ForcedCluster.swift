@@ -53,7 +53,7 @@ extension Recovery {
         if isRejoining {
             logger.warning(
                 """
-                --force-new-cluster: this member's log had lost its end. Writes that were \
+                --force-new-cluster: this member's log had lost its last entries. Writes that were \
                 acknowledged after its last entry are lost, unless a backup has them
                 """)
         }
@@ -61,7 +61,7 @@ extension Recovery {
             logger.warning(
                 """
                 --force-new-cluster: this member's store had differed from the others'. It is \
-                made again from this member's files: compare it with a backup
+                rebuilt from this member's files: compare it with a backup
                 """)
         }
         try RecoveryError.disk { () throws(StorageError) in

@@ -103,7 +103,7 @@ package struct Recovery<IO: FileStorage> {
         _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> Recovery {
         if try Salvage.isInterrupted(directory) {
-            options.logger.warning("--rejoin: the last start did not finish; beginning again")
+            options.logger.warning("--rejoin: the last start did not finish; starting over")
             try Salvage.run(directory, options)
             return try load(directory, options)
         }
@@ -117,7 +117,7 @@ package struct Recovery<IO: FileStorage> {
             if !found.isRejoining, !found.isFounding, !isCopy {
                 try found.log.checkNothingIsMissing(in: directory)
                 if options.rejoins {
-                    options.logger.notice("--rejoin: the log is whole; starting as without it")
+                    options.logger.notice("--rejoin: the log is intact; starting normally")
                 }
             }
             return found
@@ -204,7 +204,7 @@ extension RecoveredLog {
             applied entries up to \(applied) (\(directory.markPath)): entries that were \
             acknowledged are missing at its end. Start it with --rejoin to fetch them from its \
             peers, or restore the data dir from a backup. If this is a copy of a running member's \
-            dir, --force-new-cluster makes a new cluster from it
+            data dir, --force-new-cluster makes a new cluster from it
             """, isDamage: true)
     }
 }

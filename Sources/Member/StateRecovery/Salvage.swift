@@ -34,8 +34,8 @@ struct Salvage<IO: FileStorage> {
             throw RecoveryError(
                 "etcdserver",
                 """
-                --rejoin: nothing in \(directory.walPath) says any more whose log it was. Remove \
-                this member from the cluster and add it again with an empty data dir
+                --rejoin: nothing in \(directory.walPath) identifies the log's member. Remove this \
+                member from the cluster and add it again with an empty data dir
                 """)
         }
         try Salvage(directory: directory, options: options, metadata: found).rebuild()
@@ -83,12 +83,12 @@ struct Salvage<IO: FileStorage> {
             metadata, snapshot, hardState, entries, in: directory, options: options.wal)
         let old = replacement.moveOldSegments(to: "\(directory.memberPath)/wal.\(tag)")
         let rest =
-            "; the rest comes from the leader, and until it is here this member does not vote"
+            "; the rest comes from the leader, and until then this member does not vote"
         options.logger.notice(
             """
-            --rejoin: kept \(entries.count) entries behind the snapshot at index \
+            --rejoin: kept \(entries.count) entries after the snapshot at index \
             \(snapshot.index)\(options.forcesNewCluster ? "" : rest). The damaged log is kept in \
-            \(old): remove it when it is not needed any more
+            \(old): remove it when it is no longer needed
             """)
     }
 
@@ -127,9 +127,9 @@ struct Salvage<IO: FileStorage> {
             "etcdserver",
             """
             --rejoin: nothing that is left of \(directory.memberPath) names another member, so \
-            there is nobody to fetch the rest from. Restore this member from a backup (kvd-dump \
-            restore), or remove it from its cluster and add it again with an empty data dir. To go \
-            on with the writes before the damage, add --force-new-cluster
+            there is no peer to fetch the rest from. Restore this member from a backup (kvd-dump \
+            restore), or remove it from its cluster and add it again with an empty data dir. To \
+            continue with the writes before the damage, add --force-new-cluster
             """)
     }
 
@@ -143,9 +143,8 @@ struct Salvage<IO: FileStorage> {
             throw RecoveryError(
                 "etcdserver",
                 """
-                --rejoin: \(directory.votePath) does not say what this member has promised, so it \
-                could vote twice. Remove it from the cluster and add it again with an empty data \
-                dir
+                --rejoin: \(directory.votePath) does not record this member's vote, so it could \
+                vote twice. Remove it from the cluster and add it again with an empty data dir
                 """)
         }
         return promise

@@ -23,7 +23,7 @@ package struct SharedLogFile<IO: FileStorage>: Sendable {
         if let release = EtcdRelease(text: line) { return release }
         throw RecoveryError(
             "etcdserver",
-            "\(path) is damaged. Write the version of the cluster's etcds into it, such as 3.5.30")
+            "\(path) is damaged. Write the etcd version of the cluster into it, such as 3.5.30")
     }
 
     /// Replaces the file, durably. A crash leaves either the old or the new one.

@@ -57,7 +57,7 @@ package struct StartPreview {
         do throws(RecoveryError) {
             point = try StartingPoint.find(among: snapshots, in: directory, options) {
                 _, problem throws(RecoveryError) in
-                damaged.append(" Passed over: \(problem)")
+                damaged.append(" Skipped: \(problem)")
             }
         } catch {
             guard !error.isMemoryShortage else { throw error }

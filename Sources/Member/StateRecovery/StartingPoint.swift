@@ -30,7 +30,7 @@ struct StartingPoint<IO: FileStorage> {
         // the log are all that it ever acknowledged.
         func passesOver(_ name: SnapshotName, _ verification: LogVerification<IO>) -> Bool {
             guard let error = verification.missingSnapshot() else { return false }
-            options.logger.warning("snapshot \(name) is passed over: \(error.problem)")
+            options.logger.warning("snapshot \(name) is skipped: \(error.problem)")
             passedOver.append(name)
             return true
         }
@@ -126,9 +126,9 @@ struct StartingPoint<IO: FileStorage> {
         throw RecoveryError(
             "etcdserver",
             """
-            \(directory.snapPath)/\(name) is of cluster \(cluster), but the log in \
-            \(directory.walPath) of cluster \(log.metadata.clusterID): one of the two does not \
-            belong here. Move the snapshot out of the dir, or check --data-dir and --wal-dir
+            \(directory.snapPath)/\(name) belongs to cluster \(cluster), but the log in \
+            \(directory.walPath) to cluster \(log.metadata.clusterID): one of the two does not \
+            belong here. Move the snapshot out of the directory, or check --data-dir and --wal-dir
             """)
     }
 

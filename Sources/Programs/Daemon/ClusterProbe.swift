@@ -132,7 +132,7 @@ struct ClusterProbe {
                     .info, "etcdmain",
                     "None of \(urls.map(\.description).joined(separator: ", ")) answered (see "
                         + "above). Give the running members' peer URLs in --initial-cluster, and "
-                        + "see that they can be reached from here; to form a new cluster, set "
+                        + "check that they are reachable from here; to form a new cluster, set "
                         + "--initial-cluster-state new."),
             ])
     }
@@ -146,7 +146,7 @@ struct ClusterProbe {
         }
         var versions = ask(seconds: 1)
         for seconds: Int64 in [3, 10, 10] where versions.values.allSatisfy({ $0?.cluster == nil }) {
-            log.warning("no member has told the cluster's version: asking again")
+            log.warning("no member has reported the cluster's version: asking again")
             for _ in 0..<50 { StartupReservation.rest() }
             versions = ask(seconds: seconds)
         }
@@ -166,9 +166,8 @@ struct ClusterProbe {
             let names = Set(releases).sorted().map(\.description).joined(separator: " and ")
             throw StartError(
                 "etcdmain",
-                "the members run etcd \(names), "
-                    + "which apply some transactions differently. Bring all to one release, and "
-                    + "start this member again. Its data dir is unchanged")
+                "the members run etcd \(names), which apply some transactions differently. Run the "
+                    + "same release on all, and start this member again. Its data dir is unchanged")
         }
         return releases.first
     }
@@ -180,9 +179,9 @@ struct ClusterProbe {
         guard versions.values.contains(where: { $0 != nil }) else {
             throw StartError(
                 "etcdmain",
-                "no member told its version: \(hosts.flatMap(\.peerURLs).joined(separator: ", ")) "
-                    + "did not answer. See that they run and can be reached from here, and start "
-                    + "this member again")
+                "no member reported its version: "
+                    + "\(hosts.flatMap(\.peerURLs).joined(separator: ", ")) did not answer. Check "
+                    + "that they are running and reachable from here, and start this member again")
         }
         if let etcd = versions.values.compactMap({ $0?.server }).first(
             where: ClusterVersion.isOfEtcd3)
@@ -202,11 +201,11 @@ struct ClusterProbe {
                     .critical, "etcdmain", "incomptible with current running cluster"),
                 ConfigurationNote(
                     .info, "etcdmain",
-                    "The cluster's version, as its members tell it: "
+                    "The cluster's version, as its members report it: "
                         + "\(found.joined(separator: "; ")). This kvd joins clusters of version "
                         + "\(SemanticVersion.minimumCluster.majorMinor) to "
-                        + "\(SemanticVersion.served.majorMinor). A cluster that has just been "
-                        + "formed decides on one within seconds: then start this member again."),
+                        + "\(SemanticVersion.served.majorMinor). A cluster that was just formed "
+                        + "sets its version within seconds: then start this member again."),
             ])
     }
 
@@ -238,11 +237,11 @@ struct ClusterProbe {
                     : ClusterVersion.etcd3Refusal
                 throw StartError(
                     "etcdmain",
-                    "\(running). \(reason). The data dir is unchanged, so etcd can go on with it")
+                    "\(running). \(reason). The data dir is unchanged, so etcd can still use it")
             }
             if !hasSaid {
                 let seconds = StartupReservation.patience.components.seconds
-                log.notice("\(running). Waiting up to \(seconds) s for its end")
+                log.notice("\(running). Waiting up to \(seconds) s for it to exit")
                 hasSaid = true
             }
             for _ in 0..<10 { StartupReservation.rest() }
@@ -273,11 +272,11 @@ struct ClusterProbe {
                     .critical, "etcdmain", "member \(own) has already been bootstrapped"),
                 ConfigurationNote(
                     .info, "etcdmain",
-                    "The cluster runs, and knows this member as one that ran before, but there is "
-                        + "no log in its data dir. If --data-dir is not the one that it had, "
-                        + "correct that. If its data is lost, so is what it promised to the "
-                        + "others: remove it (DELETE /v2/members/\(own)), add it again (POST "
-                        + "/v2/members), and start it with --initial-cluster-state existing."),
+                    "The cluster is running, and this member has run in it before, but there is no "
+                        + "log in its data dir. If --data-dir has changed, correct it. If its "
+                        + "data is lost, so are its votes and acknowledged entries: remove it "
+                        + "(DELETE /v2/members/\(own)), add it again (POST /v2/members), and "
+                        + "start it with --initial-cluster-state existing."),
             ])
     }
 }

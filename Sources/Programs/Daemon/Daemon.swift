@@ -114,7 +114,7 @@ package enum Daemon {
         if let etcd3 { findings.add(etcd3.findings) }
         if reason == nil, Etcd3DataDirectory.isV2Closed(configuration) {
             configuration.servesV2 = false
-            log.notice("the v2 API is off, as etcd had v3 auth here; --enable-v2 switches it on")
+            log.notice("the v2 API is off, as etcd had v3 auth here; --enable-v2 enables it")
         }
         // A start that will fail only checks the certificates and makes none.
         var checked = configuration

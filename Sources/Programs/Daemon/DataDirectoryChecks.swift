@@ -51,8 +51,8 @@ struct DataDirectoryChecks {
         if isNew, let find = finds.first(where: { $0.overlaps || !isJoining }) {
             findings.refuse(
                 "\(flags) no member, but \(find.path.quotedAsGo) holds the data of one. kvd does "
-                    + "not begin an empty store beside it",
-                advice: "\(advice(find)). For a new member, choose a place apart from those files.")
+                    + "not create an empty store beside it",
+                advice: "\(advice(find)). For a new member, choose a separate directory.")
             return findings
         }
         if isNew, finds.isEmpty, configuration.isDataDirectoryDefault {
@@ -166,8 +166,8 @@ struct DataDirectoryChecks {
             if memory.isExceeded { findings.refuse(memory.refusal) }
             if rejoins { return findings }
             findings.warn(
-                "\(path) has a restored log, or an earlier copy over its files. A start sorts "
-                    + "them out or refuses them, so they are not checked")
+                "\(path) has a restored log, or an earlier copy over its files. kvd resolves or "
+                    + "rejects them at startup, so they are not checked")
             return findings
         }
         do throws(RecoveryError) {

@@ -51,7 +51,7 @@ struct Etcd3DataDirectory {
                 return log.critical(
                     """
                     the other members run etcd 3. \(directory.path) is again as etcd left it, so \
-                    etcd can go on with it
+                    etcd can still use it
                     """)
             }
         } catch {
@@ -59,8 +59,8 @@ struct Etcd3DataDirectory {
         }
         log.critical(
             """
-            the other members run etcd 3, which cannot go on with \(directory.path): \(problem). \
-            Switch them to kvd, or remove this member and add it again with an empty data dir
+            the other members run etcd 3, which cannot use \(directory.path): \(problem). Switch \
+            them to kvd, or remove this member and add it again with an empty data dir
             """)
     }
 
@@ -133,8 +133,8 @@ struct Etcd3DataDirectory {
         _ store: EtcdDatabase?, to findings: inout ConfigurationProblems
     ) {
         let situation =
-            "\(configuration.dataDirectory) is of an etcd 3, which from 3.4 on serves no v2 API "
-            + "without --enable-v2"
+            "\(configuration.dataDirectory) was written by etcd 3, which since 3.4 serves no v2 "
+            + "API without --enable-v2"
         guard store?.isAuthEnabled == false else {
             return findings.refuse(
                 "\(situation), and v3 auth \(store == nil ? "may be" : "is") on there. kvd would "

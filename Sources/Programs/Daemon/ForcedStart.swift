@@ -40,7 +40,7 @@ struct ForcedStart {
         Logger(label: "etcdmain").error(
             """
             --force-new-cluster has no effect: \(objection). Remove the flag. To drop the other \
-            members nevertheless, stop them, remove \(notePath), and start again
+            members anyway, stop them, remove \(notePath), and start again
             """)
         return false
     }
@@ -62,7 +62,7 @@ struct ForcedStart {
     private func objection(_ client: PeerClient) throws(StartError) -> String? {
         let preview = try StartMemory(configuration).previewMembers()
         guard preview?.peers.isEmpty != true else { return nil }
-        if isNoted { return "the last start had it, too" }
+        if isNoted { return "the previous start also used it" }
         guard let preview,
             preview.membership[preview.identity.memberID]?.peerURLs.contains(
                 where: ownURLs.contains) == true

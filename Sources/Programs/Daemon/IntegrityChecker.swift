@@ -68,7 +68,7 @@ final class IntegrityChecker: Sendable {
                 counted.lastRoundAt = WallClock.unixNanoseconds
             }
             let seconds = (MachineClock.monotonicNanoseconds - started) / 1_000_000_000
-            log.info("read \(bytes) bytes again in \(seconds) s: \(damages) damaged files")
+            log.info("checked \(bytes) bytes in \(seconds) s: \(damages) damaged files")
         }
     }
 
@@ -115,7 +115,7 @@ final class IntegrityChecker: Sendable {
             for damage in summary.damage {
                 log.error(
                     """
-                    \(damage). This member goes on: what it needs is in memory, and a new snapshot \
+                    \(damage). This member continues: its state is in memory, and a new snapshot \
                     makes the damaged part unnecessary
                     """)
                 found(Finding(wantsSnapshot: true))

@@ -39,7 +39,7 @@ private final class LiveBackup: BackupStream, @unchecked Sendable {
 
     func next() throws -> [UInt8]? {
         do throws(StorageError) { return try stream.next() } catch {
-            Logger(label: "etcdserver").error("a backup ends too early: \(error)")
+            Logger(label: "etcdserver").error("a backup was aborted: \(error)")
             throw error
         }
     }

@@ -24,14 +24,17 @@ extension LiveMetrics {
         each("kvd_peer_sent_messages_total", .counter, "Messages sent.") {
             Double($0.sentMessageCount)
         }
-        each("kvd_peer_sent_bytes_total", .counter, "Bytes of them.") { Double($0.sentBytes) }
+        each("kvd_peer_sent_bytes_total", .counter, "Bytes sent.") { Double($0.sentBytes) }
         each("kvd_peer_received_messages_total", .counter, "Messages received.") {
             Double($0.receivedMessageCount)
         }
-        each("kvd_peer_received_bytes_total", .counter, "Bytes of them.") {
+        each("kvd_peer_received_bytes_total", .counter, "Bytes received.") {
             Double($0.receivedBytes)
         }
-        each("kvd_peer_round_trip_seconds", .gauge, "Smoothed round trip of probes; 0: none yet.") {
+        each(
+            "kvd_peer_round_trip_seconds", .gauge,
+            "Smoothed round-trip time of probes; 0: none yet."
+        ) {
             ($0.health.smoothedRoundTrip ?? .zero) / .seconds(1)
         }
         each("kvd_peer_probes_lost_total", .counter, "Probes without an answer.") {
@@ -54,7 +57,7 @@ extension LiveMetrics {
         }
         page.family(
             "etcd_rafthttp_message_sent_latency_seconds", .histogram,
-            "Time from sending a message until the system has taken it, in seconds.")
+            "Time from sending a message until the kernel accepts it, in seconds.")
         for (labels, series) in series where series.latencies.count > 0 {
             page.sample(labels, of: series.latencies)
         }

@@ -108,10 +108,10 @@ final class LiveMetrics: MemberReporter {
             "Time of a write and fdatasync of the log, in seconds.", log.syncDurations)
         page.histogram(
             "etcd_disk_wal_fsync_duration_seconds",
-            "The same under etcd 3's name.", log.syncDurations)
+            "Log sync time, under etcd 3's name.", log.syncDurations)
         page.histogram(
             "etcd_disk_backend_commit_duration_seconds",
-            "The same again, as that sync is the only commit that a write waits for.",
+            "Log sync time, as that sync is the only commit that a write waits for.",
             log.syncDurations)
         writeDiskUsage(&page)
         page.gauge(
@@ -127,13 +127,13 @@ final class LiveMetrics: MemberReporter {
             "kvd_wal_groups_total", "Group commits: batches written and synced as one.",
             log.groupCount)
         page.gauge(
-            "kvd_wal_group_batches_max", "The most batches that one group had.",
+            "kvd_wal_group_batches_max", "Largest number of batches in a group commit.",
             UInt64(log.groupBatchesMax))
         page.gauge(
             "kvd_wal_queued_bytes", "Submitted and not durable yet.", UInt64(writer.queuedBytes))
         page.counter("kvd_wal_segments_total", "Segments begun.", log.segmentCount)
         page.counter(
-            "kvd_wal_segments_recycled_total", "Segments released to be used again.",
+            "kvd_wal_segments_recycled_total", "Segments released for reuse.",
             log.recycledCount)
         page.counter("kvd_wal_segments_removed_total", "Segments removed.", log.removedCount)
     }
@@ -143,7 +143,7 @@ final class LiveMetrics: MemberReporter {
             "kvd_wal_segments_archived_total", "Files written to the archive.",
             archive?.archiver.progress.fileCount ?? 0)
         page.counter(
-            "kvd_wal_archive_failures_total", "Failed tries at archiving, and failed commands.",
+            "kvd_wal_archive_failures_total", "Failed archiving attempts and failed commands.",
             archive?.archiver.failureCount ?? 0)
         page.gauge(
             "kvd_wal_archive_lag_seconds", "Age of the oldest write that is not archived or sent.",
@@ -152,12 +152,13 @@ final class LiveMetrics: MemberReporter {
 
     private func writeDiskUsage(_ page: inout MetricsPage) {
         let bytes = DiskUsage.bytes(of: storagePaths)
-        page.gauge("kvd_data_dir_bytes", "What log and snapshots take up on the disk.", bytes)
+        page.gauge("kvd_data_dir_bytes", "Disk space used by the log and snapshots.", bytes)
         // With v3 data, alerts compare etcd's names with the quota.
         guard !engine.hasV3Metrics else { return }
-        page.gauge("etcd_mvcc_db_total_size_in_bytes", "The same under etcd's name.", bytes)
+        page.gauge("etcd_mvcc_db_total_size_in_bytes", "Disk space used, under etcd's name.", bytes)
         page.gauge(
-            "etcd_debugging_mvcc_db_total_size_in_bytes", "The same under its name up to etcd 3.4.",
+            "etcd_debugging_mvcc_db_total_size_in_bytes",
+            "Disk space used, under its name up to etcd 3.4.",
             bytes)
     }
 
@@ -167,19 +168,19 @@ final class LiveMetrics: MemberReporter {
             snapshots.saves)
         page.histogram(
             "etcd_snapshot_save_marshalling_durations_seconds",
-            "The part of it that turns the state into bytes, in seconds.", snapshots.marshallings)
+            "Time spent serializing a snapshot, in seconds.", snapshots.marshallings)
         page.histogram(
             "etcd_debugging_snap_save_total_duration_seconds",
             "Time of saving a snapshot, under etcd 3's name.", snapshots.saves)
         page.histogram(
             "etcd_debugging_snap_save_marshalling_duration_seconds",
-            "Time of turning the state into bytes, under etcd 3's name.", snapshots.marshallings)
+            "Time spent serializing a snapshot, under etcd 3's name.", snapshots.marshallings)
         page.counter(
             "kvd_snapshot_failures_total", "Snapshots that could not be saved.",
             snapshots.failureCount)
         page.counter(
             "kvd_snapshot_failed_read_backs_total",
-            "Those of them that did not read back as they were written.",
+            "Snapshots that failed read-back verification.",
             snapshots.failedReadBackCount)
         page.counter(
             "kvd_snapshot_written_bytes_total", "Bytes of all snapshots saved.",
@@ -187,13 +188,14 @@ final class LiveMetrics: MemberReporter {
         page.gauge(
             "kvd_snapshot_file_bytes", "Size of the last snapshot saved.", snapshots.lastFileBytes)
         page.gauge(
-            "kvd_snapshot_state_bytes", "Its size before compression.", snapshots.lastStateBytes)
+            "kvd_snapshot_state_bytes", "Uncompressed size of the last snapshot.",
+            snapshots.lastStateBytes)
         page.counter("kvd_snapshot_purged_total", "Old snapshots removed.", snapshots.purgedCount)
     }
 
     private func write(_ scrub: IntegrityChecker.Statistics, _ page: inout MetricsPage) {
-        page.counter("kvd_scrub_rounds_total", "Whole rounds of scrubbing.", scrub.roundCount)
-        page.counter("kvd_scrub_read_bytes_total", "Bytes read again.", scrub.readBytes)
+        page.counter("kvd_scrub_rounds_total", "Completed scrub rounds.", scrub.roundCount)
+        page.counter("kvd_scrub_read_bytes_total", "Bytes scrubbed.", scrub.readBytes)
         page.counter("kvd_scrub_damage_total", "Damaged files found.", scrub.damageCount)
         page.gauge(
             "kvd_scrub_last_damage", "Damaged files found in the last round.",

@@ -54,8 +54,10 @@ struct LiveProblems {
                 Problem(
                     "damage",
                     "the last scrub found \(scrub.lastRoundDamageCount) damaged files",
-                    help: "kvd-dump verify \(dataDirectory) says which; a snapshot is replaced by "
-                        + "itself, a log by a restart with --rejoin. The disk may be failing"))
+                    help: """
+                        kvd-dump verify \(dataDirectory) lists them; a snapshot is replaced \
+                        automatically, a log by a restart with --rejoin. The disk may be failing
+                        """))
         }
         return found
     }
@@ -65,14 +67,13 @@ struct LiveProblems {
         case .write:
             Problem(
                 "snapshot", "the last snapshot could not be saved: the log grows",
-                help: "the log of this member says why; mostly the disk is full or read-only")
+                help: "see this member's log for the cause; usually the disk is full or read-only")
         case .readBack:
             Problem(
                 "snapshot",
-                "the last snapshot did not read back as it was written, and was dropped: the log "
-                    + "grows",
-                help: "the log of this member says what differs; check the memory and the disk of "
-                    + "its machine, and report it if they are fine")
+                "the last snapshot did not read back as written, and was discarded: the log grows",
+                help: "see this member's log for details; check the memory and the disk of its "
+                    + "machine, and report a bug if they are fine")
         }
     }
 
@@ -95,7 +96,7 @@ struct LiveProblems {
             "slow-disk",
             "disk sync p99 of the last minute is \(Int(slow * 1000)) ms or more: above half the "
                 + "heartbeat interval (\(Int(limit * 2000)) ms)",
-            help: "move --data-dir or --wal-dir to a faster disk, see what else writes to this "
+            help: "move --data-dir or --wal-dir to a faster disk, check what else writes to this "
                 + "one, or raise --heartbeat-interval and --election-timeout on all members")
     }
 
@@ -110,7 +111,7 @@ struct LiveProblems {
                 "little-space",
                 "\(space.free >> 20) MB of \(space.total >> 20) MB are free on the disk of the "
                     + name,
-                help: "free some space: without any this member refuses writes")
+                help: "free some space: this member refuses writes when the disk is full")
         }
         return nil
     }
@@ -125,7 +126,7 @@ struct LiveProblems {
         if hasForceFlag, !others.isEmpty {
             found.append(
                 Problem(
-                    "force-new-cluster", "this member runs with --force-new-cluster beside others",
+                    "force-new-cluster", "this member runs with --force-new-cluster but has peers",
                     help: "remove the flag and restart it: until then a new cluster cannot be "
                         + "forced from it, and an older kvd would drop the others"))
         }
@@ -137,7 +138,7 @@ struct LiveProblems {
                 found.append(
                     Problem(
                         "unreachable \(id)", "there is no connection to member \(name)",
-                        help: "see that it runs and that its peer URLs can be reached from here"))
+                        help: "check that it is running and its peer URLs are reachable from here"))
             }
             if let problem = lookupProblem(of: hosts, id, name) { found.append(problem) }
             let difference = statistics.health.clockDifference ?? .zero

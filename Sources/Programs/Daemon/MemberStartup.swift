@@ -129,7 +129,7 @@ struct MemberStartup {
                     "etcdmain",
                     """
                     the members of the full cluster cannot be read from the discovery service, so \
-                    there is nobody to be a proxy of. Use a token with a place left
+                    the proxy has no endpoints. Use a token with a free slot
                     """)
             }
             throw StartError(proxyOf: cluster.urls)
@@ -189,7 +189,7 @@ extension MemberStartup: MemberOrigin {
                 "etcdmain",
                 """
                 data dir \(configuration.dataDirectory) holds the unfinished first start of member \
-                \(found.memberID) of cluster \(found.clusterID), but the flags now say member \
+                \(found.memberID) of cluster \(found.clusterID), but the flags now specify member \
                 \(identity.memberID) of cluster \(identity.clusterID). Nothing was ever written \
                 there: remove it and start again, or go back to the flags of that start
                 """)

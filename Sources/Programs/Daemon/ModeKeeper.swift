@@ -64,7 +64,7 @@ enum ModeKeeper {
         let record = configuration.mode.settled(trustsAuthority: configuration.trustsAuthority)
         // A member must start on a full volume, to free it.
         do { try file(configuration).save(record) } catch {
-            log.warning("the mode is not remembered for the next start: \(error)")
+            log.warning("the mode could not be saved for the next start: \(error)")
         }
         configuration.mode.record = record
         let mode = configuration.mode

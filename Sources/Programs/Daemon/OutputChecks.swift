@@ -49,7 +49,7 @@ struct OutputChecks {
         let reason = String(cString: strerror(isDirectory ? errno : ENOTDIR))
         object(
             "\(configuration.spelling(flag)) cannot write in \(existing.quotedAsGo): \(reason)",
-            advice: "Name a place where this user may create files.")
+            advice: "Choose a directory where this user may create files.")
     }
 
     private mutating func checkAuditLog(_ path: String) {
@@ -68,7 +68,7 @@ struct OutputChecks {
         let flag = configuration.spelling("wal-archive-command")
         guard let command = CommandTemplate(text) else {
             return findings.refuse(
-                "\(flag) has no program, or a quote that does not end",
+                "\(flag) has no program, or an unterminated quote",
                 advice: "Write it as: rclone copyto %p remote:kvd/%f")
         }
         if let character = command.shellOperator {
@@ -79,12 +79,15 @@ struct OutputChecks {
         }
         if text.contains("%p"), !text.contains("%f") {
             findings.warn(
-                "\(flag) has no %f. If the copy drops the folders, it mixes the files of members "
-                    + "and histories, and a restore may refuse it")
+                "\(flag) has no %f. If the copy drops the directories, it mixes the files of "
+                    + "members and histories, and a restore may refuse it")
         }
         guard !command.isInstalled else { return }
         object(
-            "\(flag) names \(command.words[0].quotedAsGo), which is no program here",
-            advice: "Install it, or give its whole path.")
+            """
+            \(flag) names \(command.words[0].quotedAsGo), which is not an executable on this \
+            machine
+            """,
+            advice: "Install it, or give its full path.")
     }
 }

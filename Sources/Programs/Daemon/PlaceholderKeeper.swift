@@ -36,7 +36,7 @@ struct PlaceholderKeeper {
             nextAttempt = .now + Self.retryInterval
             guard !exchange(&hasWarned, with: true) else { return }
             Logger(label: "etcdmain").warning(
-                "start scripts may take the data dir for empty until snap/db exists: \(error)")
+                "start scripts may treat the data dir as empty until snap/db exists: \(error)")
         }
     }
 }

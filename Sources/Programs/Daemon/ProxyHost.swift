@@ -100,7 +100,7 @@ final class ProxyHost: Sendable {
             switch reason {
             case .asked: ""
             case .clusterFull: " (the discovered cluster was full)"
-            case .dataDirectory: " (so the data dir says)"
+            case .dataDirectory: " (according to the data dir)"
             }
         let what = configuration.proxy.mode == .readOnly ? "Read-only proxy" : "Proxy"
         manager.tell("READY=1", "STATUS=\(what) of a cluster\(why), not a member")

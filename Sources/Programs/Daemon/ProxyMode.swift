@@ -48,7 +48,7 @@ struct ProxyMode: Sendable {
             return try apply(listing.mode)
         }
         if configuration.mode.record.rules == .undecided {
-            log.warning("proxy: callers need a certificate until a member has told its mode")
+            log.warning("proxy: clients need a certificate until a member has reported its mode")
             var strict = configuration
             strict.mode.record.rules = .etcd3
             try security.admitCallers(as: strict)
@@ -83,7 +83,7 @@ struct ProxyMode: Sendable {
             try security.admitCallers(as: settled)
         }
         do { try Self.file(configuration).save(settled.mode.record) } catch {
-            log.warning("the mode is not remembered for the next start: \(error)")
+            log.warning("the mode could not be saved for the next start: \(error)")
         }
         log.info("mode: \(settled.mode.summaryOfAccess)")
     }

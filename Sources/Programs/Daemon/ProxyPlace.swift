@@ -66,7 +66,7 @@ struct ProxyPlace: Sendable {
                 return try FirstMembers.peers(configuration, isPatient: false)
             } catch {
                 for note in error.notes { log.warning("\(note.text)") }
-                log.warning("proxy: going by \(directory.clusterPath) without --discovery-srv")
+                log.warning("proxy: using \(directory.clusterPath) without --discovery-srv")
                 return []
             }
         case .discovery:
@@ -84,7 +84,7 @@ struct ProxyPlace: Sendable {
     ) throws(StartError) -> [EndpointURL] {
         do throws(ProxyDirectoryError) { return try directory.peers() ?? [] } catch {
             guard hasOthers else { throw StartError("etcdmain", "\(error)") }
-            log.warning("proxy: \(error). Going by the flags")
+            log.warning("proxy: \(error). Using the flags")
             return []
         }
     }
@@ -93,8 +93,8 @@ struct ProxyPlace: Sendable {
         StartError(
             "etcdmain",
             """
-            proxy: nothing says where the cluster is: there is no \(clusterPath), and no \
-            --initial-cluster. Name the members' peer URLs with --initial-cluster \
+            proxy: no peer URLs are known: there is no \(clusterPath), and no --initial-cluster. \
+            Name the members' peer URLs with --initial-cluster \
             m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380
             """)
     }

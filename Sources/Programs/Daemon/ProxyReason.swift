@@ -29,9 +29,9 @@ enum ProxyReason: Sendable {
                 ConfigurationNote(
                     .warning, "etcdmain",
                     """
-                    --proxy HAS NO EFFECT: a member of a cluster lives in \(path), and is started, \
-                    as by etcd. To have a proxy in its place, remove the member from the cluster \
-                    (DELETE /v2/members/ID), and start with an empty --data-dir
+                    --proxy HAS NO EFFECT: a cluster member exists in \(path), and is started, as \
+                    in etcd. To run a proxy instead, remove the member from the cluster (DELETE \
+                    /v2/members/ID), and start with an empty --data-dir
                     """))
             return nil
         case .proxy? where !isAsked && configuration.discoveryService == nil:
@@ -48,18 +48,18 @@ enum ProxyReason: Sendable {
         switch self {
         case .asked: return nil
         case .clusterFull:
-            reason = "the cluster that --discovery leads to was full"
-            wayOut = "; to end with an error instead, set --discovery-fallback exit"
+            reason = "the cluster found through --discovery was full"
+            wayOut = "; to exit with an error instead, set --discovery-fallback exit"
         case .dataDirectory:
             reason =
-                "it was one before, says \(configuration.dataDirectory)/proxy, and that goes "
-                + "before the flags, as in etcd"
-            wayOut = "; to have this line no longer, set --proxy on"
+                "it was a proxy before, according to \(configuration.dataDirectory)/proxy, which "
+                + "overrides the flags, as in etcd"
+            wayOut = "; to suppress this message, set --proxy on"
         }
         return """
             THIS PROCESS IS A PROXY, NOT A MEMBER: \(reason). It keeps no data and has no vote, \
-            and hands all requests to the members. To be a member, add this machine to the running \
-            cluster (POST /v2/members) and start with an empty --data-dir\(wayOut)
+            and forwards all requests to the members. To be a member, add this machine to the \
+            running cluster (POST /v2/members) and start with an empty --data-dir\(wayOut)
             """
     }
 }

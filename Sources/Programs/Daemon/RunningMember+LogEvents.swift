@@ -16,14 +16,14 @@ extension RunningMember {
                 too slow for its load, and every write waits for it
                 """)
         case .segmentRemoved(let name): wal.info("purged file \(name) successfully")
-        case .segmentRecycled(let name): wal.debug("segment \(name) will be used again")
+        case .segmentRecycled(let name): wal.debug("segment \(name) will be reused")
         // These are for programs that use the library.
         case .segmentArchived, .archiveFailed: break
         case .segmentNotPrepared(let error):
             wal.error(
                 """
-                cannot make a file of the log ahead: \(error) Tried again every second; if it \
-                still cannot be made when the present segment is full, this member stops
+                cannot preallocate a log segment: \(error) Retrying every second; if it still \
+                fails when the current segment is full, this member stops
                 """)
         case .outOfSpace(let error):
             engine.configuration.serverLog.error("\(error)")

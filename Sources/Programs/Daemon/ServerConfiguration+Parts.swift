@@ -80,7 +80,7 @@ extension ServerConfiguration {
         if let wanted = connectionsMax, wanted > room {
             Logger(label: "etcdmain").warning(
                 """
-                --max-connections=\(wanted) is more than the limit of open files allows; taking \
+                --max-connections=\(wanted) is more than the open file limit allows; using \
                 \(port.connections.connectionsMax). Raise the limit (ulimit -n, or LimitNOFILE= of \
                 the unit) to \(wanted * descriptorsEach + kept)
                 """)

@@ -155,7 +155,8 @@ struct ServerSecurity: Sendable {
             yearsValid: configuration.selfSignedYears)
         if try own.prepare(hosts: hosts) {
             let (names, file) = (hosts.joined(separator: ", "), own.files.certificate ?? "")
-            Logger(label: "etcdmain").notice("made a self-signed certificate for \(names): \(file)")
+            Logger(label: "etcdmain").notice(
+                "generated a self-signed certificate for \(names): \(file)")
         }
         var files = own.files
         files.protocolPolicy = TLSProtocolPolicy(configuration.tlsProtocol)

@@ -17,7 +17,10 @@ struct ServiceManager: Sendable {
         guard let path = environment["NOTIFY_SOCKET"], !path.isEmpty else { return nil }
         guard let address = Self.address(path) else {
             Logger(label: "etcdmain").warning(
-                "NOTIFY_SOCKET=\(path) is no path or name of a Unix socket: systemd is told nothing"
+                """
+                NOTIFY_SOCKET=\(path) is not the path or name of a Unix socket: systemd is not \
+                notified
+                """
             )
             return nil
         }

@@ -66,10 +66,10 @@ struct StartMemory {
         let advice =
             Etcd3DataDirectory(configuration)?.isUntouched == true
             ? "Raise the limit, or delete keys and compact with etcd first"
-            : "Raise the limit, if only to delete keys and compact"
+            : "Raise the limit, at least temporarily, to delete keys and compact"
         return """
             the keys in \(path) do not fit into the memory limit of \(limit >> 20) MB, set by \
-            \(source).\(need) \(advice). The data are unchanged
+            \(source).\(need) \(advice). The data is unchanged
             """
     }
 }

@@ -97,7 +97,7 @@ struct StartupReservation {
                 if !hasSaid {
                     let seconds = patience.components.seconds
                     Logger(label: "etcdmain").notice(
-                        "\(error.problem) Waiting up to \(seconds) s for its end")
+                        "\(error.problem) Waiting up to \(seconds) s for it to exit")
                     hasSaid = true
                 }
             }

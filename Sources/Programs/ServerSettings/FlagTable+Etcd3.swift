@@ -30,14 +30,14 @@ extension FlagTable {
                 memory-mlock next-cluster-version-compatible
                 """)
         + without(
-            "it concerns discovery by the v3 API only, which kvd does not have",
+            "it applies only to v3 discovery, which kvd does not support",
             """
             discovery-token discovery-cacert discovery-cert discovery-key discovery-user
             discovery-password discovery-dial-timeout discovery-request-timeout
             discovery-keepalive-time discovery-keepalive-timeout
             """,
             booleans: "discovery-insecure-transport discovery-insecure-skip-tls-verify")
-        + without("kvd always gives the same metrics", "metrics")
+        + without("kvd always exports the same metrics", "metrics")
         + without(
             "kvd always sets SO_REUSEADDR, so a restart need not wait for its ports", "",
             booleans: "socket-reuse-address")
@@ -61,9 +61,11 @@ extension FlagTable {
             compaction-batch-limit compaction-sleep-interval experimental-compaction-batch-limit
             experimental-compaction-sleep-interval
             """),
-        without("kvd has no downgrades", "downgrade-check-time experimental-downgrade-check-time"),
         without(
-            "checkpoints of leases always outlast a restart", "",
+            "kvd does not support downgrades",
+            "downgrade-check-time experimental-downgrade-check-time"),
+        without(
+            "lease checkpoints always persist across restarts", "",
             booleans: "experimental-enable-lease-checkpoint-persist"),
         without(
             "a follower catches up from the leader's log on disk, which -max-wals limits",
@@ -72,10 +74,10 @@ extension FlagTable {
             "kvd applies entries in memory, and reports a slow disk or member in /v2/status",
             "warning-apply-duration experimental-warning-apply-duration"),
         without(
-            "kvd uses pre-votes whenever all members are kvds, and etcd 2.3 has none", "",
+            "kvd uses pre-votes whenever all members run kvd, and etcd 2.3 has none", "",
             booleans: "pre-vote"),
         without(
-            "kvd syncs every write before it acknowledges it, many writes at a time", "",
+            "kvd syncs every write before it acknowledges it, in batches", "",
             booleans: "unsafe-no-fsync"),
     ].flatMap { $0 }
 
@@ -101,7 +103,7 @@ extension FlagTable {
             advice: "Use -discovery, or name the members with -initial-cluster.")
         + refuse(
             "experimental-enable-v2v3", "kvd cannot read v2 keys that etcd keeps in its v3 store",
-            advice: "Copy the keys from the running etcd by its v2 API, and remove the flag.")
+            advice: "Copy the keys from the running etcd through its v2 API, and remove the flag.")
 
     private static func refuse(
         _ names: String, _ reason: String, advice: String
@@ -109,7 +111,7 @@ extension FlagTable {
         names.split(whereSeparator: \.isWhitespace).map {
             FlagDefinition(
                 String($0), .refused(reason: reason, advice: advice), .etcd3, since: "3.0",
-                "An error: \(reason).")
+                "Rejected: \(reason).")
         }
     }
 }

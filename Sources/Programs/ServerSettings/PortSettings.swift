@@ -70,7 +70,7 @@ extension ServerConfiguration {
                 else { continue }
                 findings.refuse(
                     "\(spelling(owner)) and \(spelling(flag)) both have \(url.address)",
-                    advice: "Give each a port of its own.")
+                    advice: "Give each its own port.")
             }
         }
         return findings

@@ -78,8 +78,8 @@ extension ServerConfiguration {
             findings.warnings.append(
                 ConfigurationNote(
                     .warning,
-                    "\(spelling("cipher-suites")): kvd does not have the weak suites \(names), "
-                        + "and refuses callers that offer no other one of the list"))
+                    "\(spelling("cipher-suites")): kvd does not have the weak suites \(names), and "
+                        + "rejects clients that offer no other listed suite"))
         }
         return findings
     }

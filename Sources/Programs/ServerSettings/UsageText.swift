@@ -9,7 +9,7 @@ enum UsageText {
                starts a discovery service, which helps new clusters form (see --discovery)
 
                kvd --check [flags]
-               says what is wrong with them, and starts nothing
+               checks the configuration without starting a server
 
                kvd --version
                prints versions
@@ -26,8 +26,8 @@ enum UsageText {
 
             Flags: -flag or --flag; -flag=VALUE or -flag VALUE, booleans -flag or -flag=false.
             Each can be set in the environment: --data-dir is KVD_DATA_DIR or ETCD_DATA_DIR.
-            The command line comes first, then KVD_, then ETCD_, then the default.
-            With --config-file, only the file and kvd's own additions count.
+            Precedence: the command line, then KVD_, then ETCD_, then the default.
+            With --config-file, only the file and kvd's own additions apply.
 
             """
         for group in FlagDefinition.Group.allCases {

@@ -21,7 +21,7 @@ struct Etcd3Metrics {
             "etcd_server_is_learner", "1 while this member does not vote.",
             UInt64(engine.isLearner ? 1 : 0))
         page.counter(
-            "etcd_server_leader_changes_seen_total", "How often this member learnt of a leader.",
+            "etcd_server_leader_changes_seen_total", "Leader changes seen by this member.",
             engine.counters.leaderChanges)
         page.counter(
             "etcd_server_heartbeat_send_failures_total", "Heartbeats that a leader sent too late.",
@@ -35,7 +35,8 @@ struct Etcd3Metrics {
             "etcd_server_proposals_pending", "Writes that wait to be applied.",
             UInt64(engine.pendingCount))
         page.counter(
-            "etcd_server_proposals_failed_total", "Writes given up without an answer of the store.",
+            "etcd_server_proposals_failed_total",
+            "Writes abandoned without a result from the store.",
             engine.counters.failedProposals)
         page.family("etcd_server_id", .gauge, "The id of this member.")
         page.sample([("server_id", "\(engine.configuration.member)")], UInt64(1))

@@ -6,7 +6,7 @@ extension Engine {
     /// long snapshots held writes back.
     func writeFlowMetrics(_ page: inout MetricsPage) {
         page.gauge(
-            "kvd_engine_queue_bytes", "Bytes of writes that no leader has taken yet.",
+            "kvd_engine_queue_bytes", "Bytes of writes that no leader has accepted yet.",
             UInt64(queuedBytes))
         page.gauge("kvd_raft_log_memory_bytes", "Bytes of the log in memory.", UInt64(logBytes))
         page.gauge(
@@ -15,7 +15,9 @@ extension Engine {
         page.counter(
             "kvd_catch_up_entries_total", "Entries that followers were sent from the log on disk.",
             counters.entriesFromDisk)
-        page.counter("kvd_catch_up_bytes_total", "Bytes of them.", counters.bytesFromDisk)
+        page.counter(
+            "kvd_catch_up_bytes_total", "Bytes sent to followers from the log on disk.",
+            counters.bytesFromDisk)
         page.counter(
             "kvd_catch_up_failures_total", "Reads for followers that found the log damaged.",
             counters.failedLogReads)

@@ -32,7 +32,7 @@ struct KeySpaceMetrics {
             engine.v3.renewedCount)
         page.counter(
             "etcd_debugging_server_lease_expired_total",
-            "Leases that ran out while this member led.", engine.v3.expiredCount)
+            "Leases that expired while this member was leader.", engine.v3.expiredCount)
     }
 
     private func writeSize(_ keys: RevisionView, _ page: inout MetricsPage) {
@@ -43,7 +43,7 @@ struct KeySpaceMetrics {
             page.gauge(name, "Size of the v3 keys, history and leases.", UInt64(keys.quotaBytes))
         }
         if let quota = engine.configuration.v3.quotaBytes {
-            page.gauge("etcd_server_quota_backend_bytes", "The limit of that size.", UInt64(quota))
+            page.gauge("etcd_server_quota_backend_bytes", "Quota of the v3 store.", UInt64(quota))
         }
         page.gauge("etcd_debugging_mvcc_keys_total", "v3 keys.", UInt64(keys.keyCount))
         page.gauge(

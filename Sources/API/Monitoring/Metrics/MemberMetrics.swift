@@ -37,7 +37,7 @@ struct MemberMetrics {
         KeySpaceMetrics(engine: engine).write(&page)
         for write in additions { write(&page) }
         probes.write(into: &page)
-        page.family("kvd_problem", .gauge, "1 for each problem that /v2/status tells of.")
+        page.family("kvd_problem", .gauge, "1 for each problem that /v2/status reports.")
         for entry in problems.entries { page.sample([("name", entry.problem.name)], UInt64(1)) }
         reporter?.write(into: &page)
         ProcessFigures.read().write(into: &page, startedAtUnixSeconds: Double(startedAt) / 1e9)
@@ -97,7 +97,8 @@ struct MemberMetrics {
             "kvd_store_history_events", "Events kept for watches that begin in the past.",
             UInt64(store.history.count))
         page.gauge(
-            "kvd_store_history_bytes", "Memory of those events.", UInt64(store.history.bytesCount))
+            "kvd_store_history_bytes", "Memory used by the event history.",
+            UInt64(store.history.bytesCount))
         page.gauge(
             "kvd_store_history_oldest_index", "The earliest waitIndex that can be served.",
             store.history.oldestIndex)
@@ -105,24 +106,24 @@ struct MemberMetrics {
 
     private func writeWatches(_ page: inout MetricsPage) {
         page.counter(
-            "kvd_watch_cut_total", "Streams ended because they fell behind the history.",
+            "kvd_watch_cut_total", "Streams closed because they fell behind the history.",
             meter.cutStreams)
         page.counter(
             "kvd_client_connections_refused_total",
-            "Connections refused because as many as may be were open.", connections.refused)
+            "Connections refused at the connection limit.", connections.refused)
         page.counter(
             "kvd_client_connections_evicted_total",
-            "Idle connections ended to make room for others.", connections.evicted)
+            "Idle connections closed to make room for others.", connections.evicted)
         page.counter(
             "kvd_client_answers_cut_total",
-            "Answers cut because their client took nothing of them.",
+            "Responses aborted because the client stopped reading.",
             connections.stalled)
         page.counter(
             "kvd_watch_cleared_total",
             "Watches refused (401) because the history has dropped what they missed.",
             meter.clearedWatches)
         page.counter(
-            "kvd_watch_ended_total", "Watches ended because a snapshot replaced the state.",
+            "kvd_watch_ended_total", "Watches closed because a snapshot replaced the state.",
             meter.endedWatches)
     }
 
@@ -134,10 +135,11 @@ struct MemberMetrics {
             "etcd_server_pending_proposal_total", "Writes that wait to be applied.",
             UInt64(engine.pendingCount))
         page.counter(
-            "etcd_server_proposal_failed_total", "Writes given up without an answer of the store.",
+            "etcd_server_proposal_failed_total",
+            "Writes abandoned without a result from the store.",
             meter.refusedProposals)
         page.gauge(
-            "kvd_engine_queue", "Writes that no leader has taken yet.",
+            "kvd_engine_queue", "Writes that no leader has accepted yet.",
             UInt64(engine.queuedCount))
         page.gauge("kvd_raft_term", "Term.", engine.term)
         page.gauge("kvd_raft_commit_index", "Last committed entry known here.", engine.commitIndex)

@@ -29,7 +29,7 @@ struct StoreMetrics {
         let recursive = min(meter.recursiveReads, counts.getsSuccess)
         page.sample([("action", "get")], counts.getsSuccess - recursive)
         page.sample([("action", "getRecursive")], recursive)
-        page.family(names.failedReads, .counter, "Reads that did not.")
+        page.family(names.failedReads, .counter, "Reads of a missing key.")
         page.sample([("action", "get")], counts.getsFail)
         page.family(names.writes, .counter, "Writes that changed the store.")
         for (action, count, _) in counts.writes { page.sample([("action", action)], count) }
@@ -37,7 +37,7 @@ struct StoreMetrics {
         for (action, _, count) in counts.writes { page.sample([("action", action)], count) }
         page.counter(names.expirations, "Keys that expired.", counts.expireCount)
         page.counter(names.watches, "Watches begun.", meter.received(.watch))
-        page.gauge(names.watchers, "Watches that wait now.", counts.watchers)
+        page.gauge(names.watchers, "Active watches.", counts.watchers)
     }
 }
 

@@ -111,7 +111,7 @@ package final class AuditLog: Sendable {
             "audit-log",
             "the audit log \(hasDropped ? "has lost lines" : "cannot be written"): "
                 + (failure ?? "its disk is too slow"),
-            help: "check the disk and the rights of --audit-log. Writes go on")
+            help: "check the disk and the permissions of --audit-log. Writes continue")
     }
 
     private func run() {

@@ -31,7 +31,7 @@ struct GrowthWatch {
         let cause = view.users.isEnabled ? "" : "; \(prefix(view.keys, now: now)) grows most"
         return Problem(
             "quota-soon", "the v3 store will reach its quota in \(time)\(cause)",
-            help: "stop the writer, which kvctl top names. Then delete keys and compact, or raise "
+            help: "stop the writer, which kvctl top shows. Then delete keys and compact, or raise "
                 + "--quota-backend-bytes")
     }
 

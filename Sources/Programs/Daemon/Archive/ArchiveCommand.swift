@@ -47,8 +47,9 @@ final class ArchiveCommand: Sendable {
         let signal = status & 0x7f
         let end =
             isLate
-            ? "did not end within \(seconds) s"
-            : signal == 0 ? "ended with \(status >> 8 & 0xff)" : "was ended by signal \(signal)"
+            ? "did not finish within \(seconds) s"
+            : signal == 0
+                ? "ended with \(status >> 8 & 0xff)" : "was terminated by signal \(signal)"
         let said = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         throw Failure(
             summary: "--wal-archive-command \(end) for \(name)", detail: said.joined(separator: " ")

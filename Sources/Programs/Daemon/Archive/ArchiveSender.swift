@@ -79,7 +79,7 @@ final class ArchiveSender: Sendable {
                         && !queue.isStopping
                 }
                 let detail = failure.detail.isEmpty ? "" : ": \(failure.detail)"
-                if isFirst { log.error("\(failure.summary)\(detail). It is tried again") }
+                if isFirst { log.error("\(failure.summary)\(detail). It will be retried") }
                 pause = min(.seconds(10), max(.milliseconds(250), pause * 2))
                 _ = queue.wait(upTo: pause, orElse: false) { $0.isStopping ? true : nil }
             }

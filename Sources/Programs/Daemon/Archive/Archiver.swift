@@ -118,8 +118,8 @@ final class Archiver: Sendable {
         guard Archive.hasSegments(in: directory, PosixStorage()) else { return }
         log.warning(
             """
-            \(directory) has .wal.lz4 files of a kvd before 0.4, and gets no more of them. A job \
-            that copies the archive has to take its folders, too: see --wal-archive-command
+            \(directory) has .wal.lz4 files from kvd before 0.4, and no more are added there. A \
+            job that copies the archive must include its subdirectories: see --wal-archive-command
             """)
     }
 
@@ -146,9 +146,9 @@ final class Archiver: Sendable {
     private func report(_ event: Rounds.Event) {
         switch event {
         case .wrote(let file, let folder): wrote(file, in: folder)
-        case .gap(let reason): log.warning("\(reason). The archive goes on with a new snapshot")
+        case .gap(let reason): log.warning("\(reason). The archive continues with a new snapshot")
         case .pruned(let count):
-            log.info("removed \(count) files that are older than the retention")
+            log.info("removed \(count) files that are older than the retention period")
         case .notPruned(let error): log.warning("old files could not be removed: \(error)")
         }
     }

@@ -152,8 +152,8 @@ final class LiveArchive {
         let failure = archiver.failure
         guard failure != nil || lag > 2 * Double(interval) / 1e9 + 10 else {
             let removal = Problem(
-                "archive", "--wal-archive-command removes the files that it is to copy",
-                help: "check that its target has them, and give a command that leaves %p alone. "
+                "archive", "--wal-archive-command removes the files that it should only copy",
+                help: "check that its target has them, and use a command that leaves %p in place. "
                     + "The member writes each file again")
             return archiver.commandRemovesFiles ? [removal] : []
         }
@@ -162,7 +162,7 @@ final class LiveArchive {
                 "archive",
                 "the archive is \(Int(lag)) s behind: \(failure ?? "its target is slow")",
                 help: "check --wal-archive and --wal-archive-command, and this member's log. "
-                    + "Writes go on, and the archive catches up by itself")
+                    + "Writes continue, and the archive catches up automatically")
         ]
     }
 }

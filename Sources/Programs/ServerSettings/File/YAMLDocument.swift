@@ -139,8 +139,8 @@ private struct Composer {
         }
         if case .alias = event.kind, case .text(let text) = try value(from: event) { return text }
         throw FileError(
-            line: event.line, "a list or a section stands in the place of a key",
-            advice: "Replace what is left of a template, such as {{ name }}, by a value.")
+            line: event.line, "a list or a section is used as a key",
+            advice: "Replace template placeholders, such as {{ name }}, with values.")
     }
 
     private static func entries(mergedFrom value: Value, line: Int) throws(FileError) -> [Entry] {

@@ -91,7 +91,7 @@ extension FileError {
     init(line: Int, syntax problem: String) {
         self.init(
             line: line, "not valid YAML: \(problem)",
-            advice: "Write `key: value`, indent the keys of a section alike, and put a value "
-                + "in quotes if it begins with a sign such as * or contains `: `.")
+            advice: "Write `key: value`, indent the keys of a section equally, and put a value in "
+                + "quotes if it begins with a character such as * or contains `: `.")
     }
 }
