@@ -94,7 +94,7 @@ import Testing
             .map { try Self.dump($0).text }
         #expect(Set(texts).count == 1)
         let nowhere = #expect(throws: DumpError.self) { try Self.dump(member.directory.path) }
-        #expect(nowhere?.description.contains("is no data dir, member dir or wal dir") == true)
+        #expect(nowhere?.description.contains("is not a data dir, member dir or wal dir") == true)
         let missing = #expect(throws: DumpError.self) { try Self.dump("/nowhere") }
         #expect(missing?.description == "/nowhere does not exist. Check the path.")
     }
@@ -128,7 +128,7 @@ import Testing
         let found = try Self.dump(member.path) { $0.text = "value 2" }
         #expect(found.lines.first?.hasSuffix("PUT /1/key2 \"value 2 of second 1\"") == true)
         #expect(found.lines.filter { $0.contains(" PUT /") }.count == 1)
-        #expect(throws: DumpError.usage("--from-index 5 is behind --to-index 3.")) {
+        #expect(throws: DumpError.usage("--from-index 5 is greater than --to-index 3.")) {
             try Self.dump(member.path) { ($0.fromIndex, $0.toIndex) = (5, 3) }
         }
     }

@@ -75,7 +75,7 @@ import Testing
         try member.commit([member.put("a", "1")])
         let time = RestorePoint.time(MemberFixture.startTime)
         let none = #expect(throws: DumpError.self) { try member.store(time) }
-        #expect(none?.description.contains("at 2023-11-14T22:13:20Z cannot be told") == true)
+        #expect(none?.description.contains("at 2023-11-14T22:13:20Z cannot be determined") == true)
         #expect(none?.description.contains("it has no times") == true)
         try member.fill(3, second: 1)
         let early = #expect(throws: DumpError.self) { try member.store(time) }

@@ -45,7 +45,7 @@ import Testing
             "kvctl import --dry-run file || kvctl ls", "/app/\n", errors: "line 2: /new/b")
         try kvctl.expect(
             "kvctl import file", "", status: 1,
-            errors: "1 of 2 writes are done, among them all before line 2")
+            errors: "1 of 2 writes are done, including all before line 2")
         try file("/new/c=1")
         try kvctl.expect(
             """

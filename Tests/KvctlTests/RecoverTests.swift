@@ -90,8 +90,8 @@ import Testing
 
         try cluster.start(1, .alone, adding: ["--data-dir", cluster.folder.path("other")])
         try cluster.waitReady()
-        try expectRefusal("it is of cluster", "--timeout 60")
-        try kvctl.expect("\(recover) --lost m9", "", status: 2, errors: "m9 is no member")
+        try expectRefusal("it belongs to cluster", "--timeout 60")
+        try kvctl.expect("\(recover) --lost m9", "", status: 2, errors: "m9 is not a member")
         try kvctl.expect("\(recover) --lost m2", "")
     }
 }

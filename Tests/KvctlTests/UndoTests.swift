@@ -53,7 +53,7 @@ import Testing
             (until grep -qs 'Back to' plan; do sleep 0.02; done; kvctl set /app/b 3; echo y) |
                 kvctl undo /app --to \(good) >plan
             """)
-        #expect(result.status == 1 && result.errors.contains("/app/b has changed meanwhile"))
+        #expect(result.status == 1 && result.errors.contains("/app/b has changed in the meantime"))
         try kvctl.expect("\(use) kvctl get /app/a; kvctl get /app/b", "1\n3\n")
     }
 
@@ -76,7 +76,7 @@ import Testing
             "\(undo) --to $(cat moment) --dry-run | head -3", plan + "skip     /app/lock\n")
         try kvctl.expect("\(undo) --to '1 hour ago'", "", status: 1, errors: "its times begin at")
         try kvctl.expect("\(undo) --to 99", "", status: 1, errors: "only at revision 6")
-        try kvctl.expect("\(undo) --to yesterday", "", status: 2, errors: "is no point")
+        try kvctl.expect("\(undo) --to yesterday", "", status: 2, errors: "is invalid")
         try kvctl.expect(
             "\(use) etcdctl compact 6 >/dev/null; \(undo) --to 4", "", status: 1, errors: "--from")
         try kvctl.expect(
@@ -232,7 +232,7 @@ import Testing
         for (text, meaning) in [
             "2020-07-01 12:00:00.498023": "is 2020-07-01T10:00:00Z",
             "2020-10-25 02:30:00 CET": "is 2020-10-25T01:30:00Z",
-            "2020-10-25 02:30:00": "is no point", "2020-03-29 02:30:00": "is no point",
+            "2020-10-25 02:30:00": "is invalid", "2020-03-29 02:30:00": "is invalid",
         ] {
             #expect(try kvctl.run("\(undo) '\(text)'").errors.contains(meaning), "\(text)")
         }

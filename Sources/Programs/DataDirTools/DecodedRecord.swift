@@ -58,7 +58,7 @@ struct DecodedRecord {
             return try entry.data.withUnsafeBufferPointer { bytes throws(WireError) in
                 let view = try RequestView.decode(UnsafeRawBufferPointer(bytes))
                 guard view.method != .unknown else {
-                    return .foreign(entry.data, problem: "its method is none of the v2 API's")
+                    return .foreign(entry.data, problem: "its method is not a v2 API method")
                 }
                 if let report = HashReport(view) { return .hashReport(report) }
                 return .command(Request(view))

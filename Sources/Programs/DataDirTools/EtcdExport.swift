@@ -51,7 +51,7 @@ package struct EtcdExport {
         output.line(
             "\(target): member \(source.metadata.memberID) of cluster "
                 + "\(source.metadata.clusterID), snapshot of index \(image.index) (term "
-                + "\(image.term)), \(source.tail.count) entries behind it, \(image.nodeCount) nodes"
+                + "\(image.term)), \(source.tail.count) entries after it, \(image.nodeCount) nodes"
         )
         return true
     }
@@ -77,9 +77,9 @@ package struct EtcdExport {
         guard !view.isEmpty || (mayBeOn && source.tail.contains { EtcdLogSign($0) == .v3Write })
         else { return }
         var error = DumpError(
-            "\(directory) has v3 data (\(V3Summary(view).text)), which etcd 2.3 cannot hold. Take "
-                + "them to an etcd 3 with `etcdctl snapshot save`. To export the v2 keys alone, "
-                + "add --drop-v3.")
+            "\(directory) has v3 data (\(V3Summary(view).text)), which etcd 2.3 cannot hold. Move "
+                + "it to an etcd 3 with `etcdctl snapshot save`. To export the v2 keys alone, add "
+                + "--drop-v3.")
         error.concernsV3 = true
         throw error
     }

@@ -33,7 +33,7 @@ package struct LogDump {
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         if let fromIndex, let toIndex, fromIndex > toIndex {
-            throw .usage("--from-index \(fromIndex) is behind --to-index \(toIndex).")
+            throw .usage("--from-index \(fromIndex) is greater than --to-index \(toIndex).")
         }
         let files = try MemberFiles.find(directory, wal: walDirectory, storage: storage)
         var summary = LogSummary()

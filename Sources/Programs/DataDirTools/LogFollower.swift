@@ -49,7 +49,7 @@ final class LogFollower {
         case .damage?: return false  // The scan reports it.
         case .snapshot(let index)?:
             problem = .broken(
-                "the log goes on from a snapshot of index \(index) that was taken over from a "
+                "the log continues from a snapshot of index \(index) that was received from a "
                     + "leader, and has no entries up to it")
         case .misfit(let code)?: problem = reason(code)
         case nil where record.type == .state || record.type == .snapshot:
@@ -77,13 +77,14 @@ final class LogFollower {
     private func reason(_ code: WALError.Code) -> Problem {
         switch code {
         case .snapshotNotInLog(let index, _):
-            return .otherSnapshot("the log does not have the entry \(index) that it is of")
+            return .otherSnapshot("the log does not have the snapshot's entry \(index)")
         case .snapshotMismatch(let index, let expected, let found) where index == snapshot.index:
             return .otherSnapshot(
-                "the log has entry \(index) of term \(found), the snapshot is of \(expected)")
+                "the log has entry \(index) of term \(found), the snapshot has term \(expected)")
         case .indexGap(let expected, let found):
             return .broken(
-                "entry \(found) follows entry \(expected - 1): what lies between is not there")
+                "entry \(found) follows entry \(expected - 1): the entries between them are missing"
+            )
         default: return .broken(WALError(code, file: "").problem)
         }
     }

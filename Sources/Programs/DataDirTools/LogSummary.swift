@@ -83,7 +83,7 @@ struct LogSummary {
     }
 
     private static func writeTrouble(_ scan: LogScanSummary, to output: Output) {
-        for name in scan.ignoredNames { output.line("not of the log: \(name)") }
+        for name in scan.ignoredNames { output.line("not part of the log: \(name)") }
         if let cut = scan.cut {
             output.line(
                 "unfinished write: \(cut.bytes) bytes of \(cut.file) from byte \(cut.offsetBytes) "

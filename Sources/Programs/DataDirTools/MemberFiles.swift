@@ -61,8 +61,8 @@ package struct MemberFiles: Equatable, Sendable {
         }
         let sample = names.isEmpty ? "is empty" : "holds \(names.prefix(3).joined(separator: ", "))"
         throw DumpError(
-            "\(path) is no data dir, member dir or wal dir: it \(sample). Name the directory that "
-                + "kvd or etcd has as --data-dir.")
+            "\(path) is not a data dir, member dir or wal dir: it \(sample). Specify the directory "
+                + "that kvd or etcd uses as --data-dir.")
     }
 
     private static func list(

@@ -99,7 +99,7 @@ package struct MemberReport {
         for (name, bytes) in snapshots { output.line("  \(name) \(bytes) bytes") }
         for name in otherSnapshotFiles {
             let isDatabase = name == EtcdDatabaseName.current.rawValue
-            let use = isDatabase ? "the database of an etcd 3" : "not read by a start"
+            let use = isDatabase ? "the database of an etcd 3" : "not read at startup"
             output.line("  \(name) (\(use))")
         }
         for line in start { output.line("start:       \(line)") }
@@ -133,10 +133,10 @@ package struct MemberReport {
         if case .failure(let error) = state { return ["refused: \(error)"] }
         var lines: [String] = []
         if notes.contains(.rejoining) {
-            lines.append("as a member that rejoins: no vote before it has all that it lost")
+            lines.append("as a rejoining member: does not vote until it has recovered what it lost")
         }
         if notes.contains(.stateIsVoid) {
-            lines.append("no reads before a leader's state is there")
+            lines.append("serves no reads until it has a leader's state")
         }
         if let cut = check.scan.cut {
             lines.append(

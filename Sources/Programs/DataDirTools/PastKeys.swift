@@ -48,13 +48,13 @@ package struct PastKeys: Sendable {
     ) throws(DumpError) {
         if try storage.lookUp(path) == .file, point != .end {
             guard case .revision = point else {
-                throw .usage("\(path) is a backup of one moment. Leave --to out.")
+                throw .usage("\(path) is a backup of one point in time. Omit --to.")
             }
         }
         guard isV3 || !DatabaseContents.recognizes(path, storage: storage) else {
             throw DumpError(
                 "\(path) is in the format of etcd 3, which has no v2 keys. Give a data dir, the "
-                    + "archive or a file of kvctl backup.")
+                    + "archive or a file from kvctl backup.")
         }
         var restoration = Restoration()
         (restoration.source, restoration.walDirectory, restoration.restorePoint) = (

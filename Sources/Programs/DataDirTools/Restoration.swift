@@ -109,7 +109,7 @@ package struct Restoration {
     func start(from state: MemberState, notes: [String] = []) throws(DumpError) -> Start {
         guard state.appliedIndex > 0 else {
             throw DumpError(
-                "\(source): nothing is committed by then, so there is nothing to restore.")
+                "\(source): nothing was committed by then, so there is nothing to restore.")
         }
         let members = try newMembers().all
         var image = try Self.image(of: state, with: members)
@@ -142,8 +142,8 @@ package struct Restoration {
         guard revisionBump >= 0 else { throw .usage("--bump-revision cannot be negative.") }
         guard marksCompacted == (revisionBump > 0) else {
             throw .usage(
-                "Give --bump-revision and --mark-compacted together: a watcher must not pass over "
-                    + "the revisions that were lost.")
+                "Give --bump-revision and --mark-compacted together: a watcher must not skip the "
+                    + "revisions that were lost.")
         }
         if dropsV3, revisionBump > 0 { throw .usage("--drop-v3 leaves no revision to raise.") }
     }
@@ -177,7 +177,7 @@ package struct Restoration {
         guard names.isEmpty else {
             throw DumpError(
                 "\(target) is not empty (\(names.prefix(3).joined(separator: ", "))). Give "
-                    + "\(option) a directory that is not there yet.")
+                    + "\(option) a directory that does not exist yet.")
         }
     }
 
@@ -213,8 +213,8 @@ package struct Restoration {
             if case .revision(let revision) = restorePoint { revision } else { nil }
         guard restorePoint == .end || revision != nil, archive == nil else {
             throw .usage(
-                "\(source) is one snapshot, of one moment. For --at-index and --at-time give the "
-                    + "data dir as the source, or --archive without a source.")
+                "\(source) is a snapshot of one point in time. For --at-index and --at-time give "
+                    + "the data dir as the source, or --archive without a source.")
         }
         let snapshot = try progress.readSnapshot(source, storage)
         let state = MemberState()
@@ -226,7 +226,7 @@ package struct Restoration {
         if let header = snapshot.header {
             try lineage?.check(state, of: header.cluster, at: restorePoint, source)
         } else if lineage != nil {
-            notes.append("\(source) is in etcd's format, which does not say whose backup it is")
+            notes.append("\(source) is in etcd's format, which does not identify the cluster")
         }
         return (state, notes)
     }
@@ -301,7 +301,7 @@ package struct Restoration {
         guard !isTaken else {
             throw DumpError(
                 "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
-                    + "directory that is not there yet.")
+                    + "directory that does not exist yet.")
         }
         try DumpError.catching { () throws(StorageError) in
             try ModeFile(in: directory.memberPath, storage: storage).save(mode)

@@ -8,11 +8,11 @@ extension RestorePoint {
     package init(index: UInt64?, time: String?, revision: Int64? = nil) throws(DumpError) {
         switch (index, time, revision) {
         case (nil, nil, nil): self = .end
-        case (0?, nil, nil): throw .usage("--at-index counts entries from 1.")
+        case (0?, nil, nil): throw .usage("--at-index must be at least 1.")
         case (let index?, nil, nil): self = .index(index)
         case (nil, let text?, nil): self = .time(try Self.nanoseconds(text))
         case (nil, nil, let revision?):
-            guard revision > 0 else { throw .usage("--at-revision counts revisions from 1.") }
+            guard revision > 0 else { throw .usage("--at-revision must be at least 1.") }
             self = .revision(revision)
         case (_?, _?, nil): throw .usage("Give --at-index or --at-time, not both.")
         case (_, _, _?): throw .usage("Give --at-revision without --at-index and --at-time.")
@@ -25,8 +25,8 @@ extension RestorePoint {
             return seconds * 1_000_000_000
         }
         throw .usage(
-            "--at-time \(text) is no moment. Give it as 2026-11-27T10:00:00Z, as Unix seconds, or "
-                + "as '10 minutes ago'.")
+            "--at-time \(text) is not a valid time. Specify it as 2026-11-27T10:00:00Z, as Unix "
+                + "seconds, or as '10 minutes ago'.")
     }
 
     /// Parses one of the forms of `Moment` into Unix nanoseconds.

@@ -36,8 +36,8 @@ struct SavedState {
         let lastIndex = source.state.appliedIndex
         if let applied = mark?.lostIndex(of: source.metadata.memberID, logEndingAt: lastIndex) {
             throw DumpError(
-                "\(files.walPath) has lost its end: the member had applied entries up to "
-                    + "\(applied). What is left can be had with --at-index \(committed)."
+                "\(files.walPath) is truncated: the member had applied entries up to \(applied). "
+                    + "The remaining entries are available with --at-index \(committed)."
             )
         }
         return SavedState(state: source.state, cluster: source.metadata.clusterID, notes: [])
@@ -65,8 +65,8 @@ struct SavedState {
         for entry in entries {
             guard let problem = replayed.follow(entry, on: state) else { continue }
             throw DumpError(
-                "\(files.walPath): \(problem). What is in "
-                    + "front of it can be had with --at-index \(entry.index - 1).")
+                "\(files.walPath): \(problem). Earlier entries are available with --at-index "
+                    + "\(entry.index - 1).")
         }
     }
 }

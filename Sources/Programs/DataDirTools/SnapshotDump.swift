@@ -58,7 +58,7 @@ package enum SnapshotDump {
         if !ownNames.isEmpty { return ownNames.map { own.path(of: $0) } }
         let files = try MemberFiles.locate(path, storage: storage)
         guard let snapPath = files.snapPath else {
-            throw DumpError("\(path) is a log's dir, without snapshots. Name the data dir.")
+            throw DumpError("\(path) is a wal dir, without snapshots. Specify the data dir.")
         }
         let (directory, names) = try files.snapshots(storage)
         // The snapshots of an etcd 3 have only its v2 keys.

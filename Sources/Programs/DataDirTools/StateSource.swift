@@ -201,7 +201,7 @@ struct StateSource {
         of follower: LogFollower, _ files: MemberFiles, _ storage: some FileStorage
     ) throws(DumpError) -> StateSource {
         guard let metadata = follower.replay.metadata else {
-            throw DumpError("\(files.walPath): the log does not say whose it is.")
+            throw DumpError("\(files.walPath): the log does not identify its member.")
         }
         var hardState = follower.replay.hardState
         if let vote = try files.vote(storage), vote.member == metadata.memberID {
@@ -227,7 +227,7 @@ struct StateSource {
         guard !follower.isDone else { return }
         if case .storeIndex(let index) = target {
             throw DumpError(
-                "\(files.walPath): the log does not lead to v2's index \(index). "
+                "\(files.walPath): the log does not reach v2 index \(index). "
                     + RestorePoint.nearest(.storeIndex(follower.state.storeIndex), nil))
         }
         if case .index(let index) = target {
@@ -244,7 +244,7 @@ struct StateSource {
         let (revision, importIndex) = (state.v3.view.keys.revision, state.v3.skipsThrough)
         switch target {
         case .revision(let wanted) where wanted != revision:
-            throw DumpError("\(files.walPath): the log does not lead to revision \(wanted).")
+            throw DumpError("\(files.walPath): the log does not reach revision \(wanted).")
         case .index where state.appliedIndex < importIndex,
             .time where state.appliedIndex < importIndex:
             throw DumpError(
@@ -261,7 +261,7 @@ struct StateSource {
         var text = scan.damage.first.map { "\($0)" } ?? "\(problem)."
         for line in passedOver { text += " Passed over: \(line.withFullStop)" }
         if state.appliedIndex > 0 {
-            text += " What is in front of it can be had with --at-index \(state.appliedIndex)."
+            text += " Earlier entries are available with --at-index \(state.appliedIndex)."
         }
         return DumpError(text)
     }

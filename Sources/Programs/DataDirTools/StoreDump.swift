@@ -39,7 +39,7 @@ package struct StoreDump {
         _ storage: some FileStorage, _ output: Output, _ progress: Progress
     ) throws(DumpError) -> Bool {
         guard sizesDepth == nil || keySpace != .v2 else {
-            throw .usage("--sizes tells of v3 keys. Give it without --api 2.")
+            throw .usage("--sizes applies to v3 keys. Use it without --api 2.")
         }
         let source = try load(storage, progress)
         progress.end()

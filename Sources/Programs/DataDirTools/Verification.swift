@@ -55,8 +55,8 @@ package struct Verification<IO: FileStorage> {
             path.split(separator: "/").last.flatMap { WALSegmentName(String($0)) } != nil
         guard !isSegment else {
             throw .usage(
-                "\(path) is one segment of a log, whose crc goes on from the one before it. Give "
-                    + "the directory that it is in.")
+                "\(path) is one segment of a log, whose crc continues from the previous one. "
+                    + "Specify its directory.")
         }
         snapshot(path)
     }
@@ -109,12 +109,14 @@ package struct Verification<IO: FileStorage> {
             return log.notes + ["--force-new-cluster and kvd-dump restore open it"]
         }
         guard check.scan.damage.contains(where: check.scan.isTraceOfCopying) else { return nil }
-        return ["the newest snapshot and the log after it are whole; older states may be missing"]
+        return ["the newest snapshot and the log after it are intact; older states may be missing"]
     }
 
     private func reportCopy(_ traces: [WALError], _ notes: [String], _ directory: String) {
         for trace in traces {
-            let problem = trace.recordNumber > 0 ? "the data are of another moment" : trace.problem
+            let problem =
+                trace.recordNumber > 0
+                ? "the data is from a different point in time" : trace.problem
             output.line("\(trace.file): INCOMPLETE: \(Self.place(trace))\(problem)")
         }
         for note in notes { output.line("\(directory): INCOMPLETE: \(note)") }
@@ -212,11 +214,13 @@ package struct Verification<IO: FileStorage> {
         switch try files.knownKvds(storage) {
         case .none: return
         case .damaged:
-            check(path, of: nil, member, "", ifUnreadable: "It may be removed: a start ignores it.")
+            check(
+                path, of: nil, member, "",
+                ifUnreadable: "It may be removed: it is ignored at startup.")
         case .note(let note):
             check(
                 path, of: note.owner.memberID, member,
-                "\(note.members.count) other members are known as kvds", ifUnreadable: "")
+                "\(note.members.count) other members are known to run kvd", ifUnreadable: "")
         }
     }
 
@@ -231,8 +235,7 @@ package struct Verification<IO: FileStorage> {
         guard let member, owner != member else { return ok(path, detail) }
         bad(
             path,
-            "it is member \(owner)'s, the log is member \(member)'s. Put back the file that "
-                + "belongs here.")
+            "it belongs to member \(owner), the log to member \(member). Restore the correct file.")
     }
 }
 

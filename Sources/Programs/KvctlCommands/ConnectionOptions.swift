@@ -22,7 +22,7 @@ struct ConnectionOptions: ParsableArguments {
     var passwordFile: String?
     @Option(
         help: ArgumentHelp(
-            "Certificates that servers are trusted by. Also --cacert.",
+            "CA certificates for verifying servers. Also --cacert.",
             discussion: "Default: $ETCDCTL_CA_FILE, or $ETCDCTL_CACERT."),
         completion: .file())
     var caFile: String?
@@ -39,22 +39,22 @@ struct ConnectionOptions: ParsableArguments {
     @OptionGroup var etcdctl3: Etcdctl3Certificates
     @Option(
         help: ArgumentHelp(
-            "How long each member may take to answer, such as 3 or 500ms. Default: 10 seconds.",
+            "How long each member may take to respond, such as 3 or 500ms. Default: 10 seconds.",
             valueName: "time"))
     var timeout: TimeLimit?
     @Option(
         help: ArgumentHelp(
-            "The API, each with keys and users of its own: 2 or 3.",
-            discussion: "Default: $KVCTL_API, or 3 if v3 has data and v2 has no keys, or 2.",
+            "The API version: 2 or 3. Each has its own keys and users.",
+            discussion: "Default: $KVCTL_API, or 3 if v3 has data and v2 has no keys, otherwise 2.",
             valueName: "version"), completion: .list(APIVersion.allCases.map(\.rawValue)),
         transform: { text in
             if let version = APIVersion(rawValue: text) { return version }
             throw ValidationError("Give 2 or 3.")
         })
     var api: APIVersion?
-    @Option(name: [.long, .customShort("o")], help: "How to print: plain or json.")
+    @Option(name: [.long, .customShort("o")], help: "The output format: plain or json.")
     var output = OutputFormat.plain
-    @Flag(help: "Print each request as a line for curl on standard error, too.")
+    @Flag(help: "Also print each request as a curl command on standard error.")
     var curl = false
 
     /// The text of these options in a usage line, where they would crowd out the command's own.
@@ -194,7 +194,7 @@ struct ConnectionOptions: ParsableArguments {
     ) throws -> KVClient.Credentials? {
         if let passwordFile {
             guard let text, !text.utf8.contains(UInt8(ascii: ":")) else {
-                throw CommandError.usage("a password file needs a user's name without a password")
+                throw CommandError.usage("a password file needs a user name without a password")
             }
             do {
                 return KVClient.Credentials(

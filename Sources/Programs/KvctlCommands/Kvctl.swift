@@ -6,15 +6,15 @@ import ServerSettings
 struct Kvctl: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvctl",
-        abstract: "Read, write, watch and look after kvd and etcd.",
+        abstract: "Read, write, watch and administer kvd and etcd.",
         discussion: """
             The v2 and the v3 API have separate keys and users. Without --api, a command uses v3 \
             if that has data and v2 has no keys, and v2 otherwise.
 
-            Without a command on a terminal it is a shell. Called etcdctl, it takes the commands \
-            of etcdctl 3.5 and 2.3.8.
+            Without a command on a terminal it starts a shell. Invoked as etcdctl, it accepts the \
+            commands of etcdctl 3.5 and 2.3.8.
 
-            Exit codes: 0 all went well; 1 it did not; 2 the command makes no sense.
+            Exit codes: 0 success; 1 failure; 2 usage error.
             """,
         version: "kvctl \(ProductVersion.own)",
         groupedSubcommands: [

@@ -49,7 +49,7 @@ struct WriteArguments: KeyAndConnection {
     @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
-    @Argument(help: "The value. Without it standard input is read to its end.")
+    @Argument(help: "The value. Default: all of standard input.")
     var value: String?
     @OptionGroup var ttl: TTLOption
 
@@ -58,7 +58,7 @@ struct WriteArguments: KeyAndConnection {
     func text() throws -> String {
         guard let text = String(validating: bytes(), as: UTF8.self) else {
             throw CommandError(
-                "standard input is not UTF-8. Values that are not come back changed.")
+                "standard input is not UTF-8. Such a value would be altered when read.")
         }
         return text
     }
@@ -81,13 +81,13 @@ struct NameArguments: ParsableArguments {
 }
 
 struct TTLOption: ParsableArguments {
-    @Option(help: ArgumentHelp("Delete it after so many seconds.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("Delete it after this many seconds.", valueName: "seconds"))
     var ttl: Int64?
 
     var duration: Duration? { ttl.map { .seconds($0) } }
 
     func validate() throws {
-        if let ttl, ttl <= 0 { throw ValidationError("--ttl counts seconds, from 1 on.") }
+        if let ttl, ttl <= 0 { throw ValidationError("--ttl must be at least 1 second.") }
     }
 }
 
@@ -109,7 +109,7 @@ struct ComparisonOptions: ParsableArguments {
             throw ValidationError("Give --if-value or --if-index, not both.")
         }
         if ifIndex == 0 {
-            throw ValidationError("No key has the index 0. mk writes a key that is not there yet.")
+            throw ValidationError("No key has the index 0. Use mk to create a new key.")
         }
         if ifValue == "" {
             throw ValidationError("The API cannot compare with an empty value. Use --if-index.")

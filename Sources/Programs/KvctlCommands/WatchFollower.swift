@@ -54,7 +54,9 @@ struct WatchFollower {
                 ("KVCTL_INDEX", "\(change.index)"),
             ])
         let status = await child.end()
-        if status != 0 { Console.note("kvctl: \(change.key): the command ended with \(status)") }
+        if status != 0 {
+            Console.note("kvctl: \(change.key): the command exited with status \(status)")
+        }
     }
 
     private static func variable(_ bytes: ByteString) -> String? {

@@ -162,7 +162,7 @@ import V3Store
         let lineage = own.lineage
         #expect(try site.state(.index(15), of: lineage).contentHash == own.hashes[15])
         #expect(try site.state(.index(9), of: lineage).contentHash == parent.hashes[9])
-        #expect(site.refusal(.index(22), of: lineage).contains("has left at index 9"))
+        #expect(site.refusal(.index(22), of: lineage).contains("diverged at index 9"))
         #expect(site.refusal(.index(50), of: lineage).contains("does not have that point"))
         #expect(site.refusal(.end, in: try other.folder.path, of: lineage).contains("nothing of"))
         #expect(site.refusal(.index(8), in: parent.walPath, of: lineage) == "restored 8")

@@ -112,7 +112,7 @@ struct EntryReader<IO: FileStorage> {
         let (size, term, index) = (Int(number(at: 0) as UInt32), word(at: 5), word(at: 13))
         guard let kind = Entry.Kind(rawValue: buffer[offset + 4]), index == nextIndex,
             index <= header.index, try fill(EntryFormat.headBytes + size)
-        else { throw damage("entry \(nextIndex) is not where it belongs") }
+        else { throw damage("entry \(nextIndex) is out of place") }
         let start = offset + EntryFormat.headBytes
         (offset, nextIndex) = (start + size, index + 1)
         return Entry(kind: kind, term: term, index: index, data: Array(buffer[start..<offset]))

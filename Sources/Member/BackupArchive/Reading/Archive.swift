@@ -26,7 +26,7 @@ package struct Archive<IO: FileStorage> {
 
     private static var choicesMax: Int { 20 }
     private static var lackOfFiles: String {
-        "it is later than all else, but has no files. Fetch them, or remove it if there are none"
+        "it is the newest directory, but has no files. Fetch them, or remove it if there are none"
     }
 
     /// Whether the path is an archive, or one of its folders.
@@ -54,7 +54,8 @@ package struct Archive<IO: FileStorage> {
             try storage.kind(of: path)
         }
         guard kind == .directory else {
-            throw BackupError("\(path) is no directory. Give --archive what --wal-archive was.")
+            throw BackupError(
+                "\(path) is not a directory. Set --archive to the --wal-archive path.")
         }
         let itself = ArchiveFolder(name: "", path: path, storage: storage)
         var folders: [FolderContents<IO>] = []
@@ -114,7 +115,7 @@ package struct Archive<IO: FileStorage> {
             guard restored.state.appliedIndex > lastShared else { return restored }
             throw BackupError(
                 "\(path) has that point at index \(restored.state.appliedIndex) of "
-                    + "\(history.history), which the cluster has left at index \(lastShared).",
+                    + "\(history.history), from which the cluster diverged at index \(lastShared).",
                 .otherHistory)
         }
         throw .absence(of: target, in: path, line)
@@ -122,7 +123,7 @@ package struct Archive<IO: FileStorage> {
 
     package var emptiness: BackupError {
         BackupError(
-            "\(path) has no snapshot of an archive. Give what --wal-archive was.", .pointNotCovered)
+            "\(path) has no archived snapshot. Specify the --wal-archive path.", .pointNotCovered)
     }
 
     private func ambiguity(_ rivals: [ArchivedHistory<IO>], _ point: RestorePoint) -> BackupError {
@@ -130,7 +131,7 @@ package struct Archive<IO: FileStorage> {
         let listed = rivals.sorted { $0.end.index > $1.end.index }.prefix(Self.choicesMax)
         let rest = rivals.count > listed.count ? " (`kvd-dump verify` lists all)" : ""
         return BackupError(
-            "\(path) has more than one history\(rest). Give the folder of the one that you mean:",
+            "\(path) has more than one history\(rest). Specify the directory of the one to use:",
             .historyNotChosen, choices: listed.map { $0.choice(for: point, in: path) })
     }
 

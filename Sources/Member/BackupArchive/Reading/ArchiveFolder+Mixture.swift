@@ -30,7 +30,7 @@ extension ArchiveFolder {
         }
         throw BackupError(
             "\(path) mixes the files of more than one history. Give --wal-archive-command %f, "
-                + "which keeps the folders. To restore, copy the files of one history into an "
+                + "which keeps the directories. To restore, copy the files of one history into an "
                 + "empty directory. The fourth number of a name is its time:\(lines.joined())")
     }
 }

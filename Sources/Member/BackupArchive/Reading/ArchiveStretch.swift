@@ -102,7 +102,7 @@ struct ArchiveStretch<IO: FileStorage> {
             try LoadedSnapshot.read(path, storage: folder.storage, progress: { progress?.add($0) })
         }
         guard let header = loaded.header, header.index == snapshot.end.index else {
-            throw BackupError("\(path): it was renamed. Give it back its name.")
+            throw BackupError("\(path): it was renamed. Restore its original name.")
         }
         let state = MemberState()
         state.acceptsAnyVersion = true
@@ -127,7 +127,7 @@ struct ArchiveStretch<IO: FileStorage> {
             } catch {
                 let index = (file.firstIndex ?? 1) - 1
                 throw BackupError(
-                    "\(error) What is in front of it can be had with --at-index \(index).")
+                    "\(error) Earlier entries are available with --at-index \(index).")
             }
         }
     }
@@ -142,7 +142,7 @@ struct ArchiveStretch<IO: FileStorage> {
             // The rest of the file is read for its checksum.
             guard entry.index > state.appliedIndex, !target.isReached(by: state) else { continue }
             guard entry.term >= state.appliedTerm else {
-                throw BackupError("\(folder.path(of: file)): it is of another history.")
+                throw BackupError("\(folder.path(of: file)): it belongs to another history.")
             }
             if let problem = replayed.follow(entry, on: state) {
                 throw BackupError("\(folder.path(of: file)): \(problem).")
@@ -151,7 +151,7 @@ struct ArchiveStretch<IO: FileStorage> {
         guard state.appliedIndex < file.end.index || state.contentHash == reader.header.contentHash
         else {
             throw BackupError(
-                "\(folder.path(of: file)): its entries do not lead to the state of its header."
+                "\(folder.path(of: file)): its entries do not produce the state in its header."
             )
         }
     }

@@ -87,7 +87,7 @@ package final class ArchivedHistory<IO: FileStorage> {
                 "\(longest.folder.path(of: $0)): the file before it is missing"
             } ?? "\(longest.folder.path): its snapshot is missing"
         let rest = stretches.map(\.end.index).max().map {
-            ", or take what is in front of it with --at-index \($0)"
+            ", or use the earlier entries with --at-index \($0)"
         }
         return BackupError("\(problem). Fetch it\(rest ?? "").")
     }

@@ -95,7 +95,7 @@ package struct TimeSearch {
             }
         let nearest = RestorePoint.nearest(
             before.map { .time($0.stamp.time) }, after.map { .time($0) })
-        return "what was committed at \(RestorePoint.text(time)) cannot be told: \(reason). "
+        return "what was committed at \(RestorePoint.text(time)) cannot be determined: \(reason). "
             + (before == nil && after == nil ? "Give an index or a revision." : nearest)
     }
 }

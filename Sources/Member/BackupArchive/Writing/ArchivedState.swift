@@ -30,7 +30,7 @@ package final class ArchivedState: Sendable {
         usedAt.store(MachineClock.monotonicNanoseconds, ordering: .relaxed)
         return try encoding.withLock { encoding throws(BackupError) in
             guard let running = encoding else {
-                throw BackupError("a snapshot was given up, because the archive's disk stalled")
+                throw BackupError("a snapshot was abandoned because the archive's disk stalled")
             }
             do throws(StorageError) { return try running.stream.next() } catch {
                 throw BackupError("\(error)")

@@ -57,7 +57,7 @@ struct ArchiveRestore<IO: FileStorage> {
             return raised
         }
         throw DumpError(
-            "\(waiting.own.history) began with another state. Give the flags of its restore, or "
+            "\(waiting.own.history) began with a different state. Use the flags of its restore, or "
                 + "replace \(restoration.name) with `kvctl member remove` and `member add`.")
     }
 
@@ -70,11 +70,12 @@ struct ArchiveRestore<IO: FileStorage> {
             archive.histories.revisionMax(where: \.isBeingWritten) == seen
         {
             throw DumpError(
-                "\(archive.path) has reached revision \(seen) and still grows, so the members "
+                "\(archive.path) has reached revision \(seen) and is still growing, so the members "
                     + "could get different revisions. Give --bump-revision 1000000000.")
         }
         var raised = try start.raised(by: amount)
-        raised.notes.append("the revision rises by \(amount), because the archive has seen \(seen)")
+        raised.notes.append(
+            "the revision increases by \(amount), because the archive has seen \(seen)")
         return raised
     }
 }

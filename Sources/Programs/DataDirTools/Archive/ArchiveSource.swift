@@ -76,7 +76,8 @@ struct ArchiveSource<IO: FileStorage> {
         archive.verify(progress) { report($0, $1) }
         let choices = archive.choicesAtEnd
         if !choices.isEmpty {
-            output.line("\(archive.path): more than one history. A restore needs one's folder:")
+            output.line(
+                "\(archive.path): more than one history. A restore needs the directory of one:")
         }
         for choice in choices { output.line("  \(choice)") }
         return isWhole

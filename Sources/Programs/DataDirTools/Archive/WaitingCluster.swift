@@ -56,7 +56,7 @@ struct WaitingCluster<IO: FileStorage> {
         return DumpError(
             BackupError(
                 "\(name) is a member of a restored cluster, and has never started there: "
-                    + "\(own.summary). This restore would give it another state. Choose:",
+                    + "\(own.summary). This restore would give it a different state. Choose:",
                 .historyNotChosen, choices: choices))
     }
 }

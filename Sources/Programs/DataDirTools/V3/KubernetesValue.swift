@@ -84,7 +84,7 @@ package struct KubernetesValue {
         let names = [3, 1].compactMap { Self.bytes($0, meta) }.filter { !$0.isEmpty }.map(Self.text)
         summary = "\(kind) \(names.joined(separator: "/"))\(names.isEmpty ? "" : " ")(\(version))"
         head = ["kind: \(kind)", "apiVersion: \(version)"]
-        if content == nil { head.append("# the object is no protobuf message") }
+        if content == nil { head.append("# the object is not a protobuf message") }
         (object, isSecret) = (content ?? [], kind == "Secret" && version == "v1")
     }
 

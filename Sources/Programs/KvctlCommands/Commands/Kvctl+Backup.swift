@@ -6,20 +6,22 @@ import StorageIO
 extension Kvctl {
     struct Backup: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the whole store of a running kvd into a file.",
+            abstract: "Back up the whole store of a running kvd to a file.",
             discussion: """
-                kvctl restore makes a new cluster of it, kvd-dump verify checks it. For the data \
-                dir of a stopped member, or of an etcd 2, see kvd-dump backup and etcdctl backup.
+                kvctl restore creates a new cluster from it, and kvd-dump verify checks it. For \
+                the data dir of a stopped member, or of an etcd 2, see kvd-dump backup and etcdctl \
+                backup.
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The file. One that is there is replaced when the new one is complete.")
+        @Argument(
+            help: "The backup file. An existing file is replaced once the new one is complete.")
         var file: String
 
         func run() async throws {
             let (storage, temporary) = (PosixStorage(), "\(file).part")
             // The rename would replace a device or a pipe.
             guard try storage.kind(of: file) ?? .file == .file else {
-                throw CommandError.usage("\(file) is no regular file. Give the name of one.")
+                throw CommandError.usage("\(file) is not a regular file. Specify a file name.")
             }
             let client = try connection.forAdministration.client()
             let stream = try await client.download("/v2/admin/backup")
@@ -44,21 +46,21 @@ extension Kvctl {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make the data dir of a new cluster's member from a backup.",
+            abstract: "Create a data dir for a member of a new cluster from a backup.",
             discussion: """
                 Run it for each member, with the same --initial-cluster and its own --name, and \
-                then start kvd with that --name and --data-dir. TTLs go on from the moment of the \
+                then start kvd with that --name and --data-dir. TTLs resume from the time of the \
                 backup.
                 """)
         @Argument(help: "The backup, or the directory of --wal-archive.", completion: .file())
         var file: String
-        @Option(help: "The new data dir; it must not be there yet.", completion: .directory)
+        @Option(help: "The new data dir; it must not exist yet.", completion: .directory)
         var dataDir: String
         @Option(help: "This member's name in --initial-cluster.")
         var name = "default"
         @Option(help: "All members of the new cluster: NAME=PEERURL,NAME=PEERURL,….")
         var initialCluster = "default=http://localhost:2380"
-        @Option(help: "Makes the ids of one new cluster differ from another's.")
+        @Option(help: "A token that makes the new cluster's IDs unique.")
         var initialClusterToken = "etcd-cluster"
 
         func run() async throws {

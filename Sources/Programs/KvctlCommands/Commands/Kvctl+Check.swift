@@ -4,14 +4,14 @@ import StorageIO
 extension Kvctl {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Check whether a machine is good enough for a member.",
+            abstract: "Check whether a machine is suitable for a member.",
             subcommands: [CheckDisk.self])
     }
 
     struct CheckDisk: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "disk", abstract: "Measure what a sync costs, and say what that means.",
-            discussion: "Writes small pieces to a file in the directory, each with a sync.")
+            commandName: "disk", abstract: "Measure and assess the disk's sync latency.",
+            discussion: "Writes small blocks to a file in the directory, and syncs after each.")
         @Argument(
             help: "A directory on the disk that --wal-dir or --data-dir is on.",
             completion: .directory)
@@ -21,7 +21,7 @@ extension Kvctl {
 
         func validate() throws {
             guard (10...100_000).contains(count) else {
-                throw ValidationError("--count is from 10 to 100000.")
+                throw ValidationError("--count must be from 10 to 100000.")
             }
         }
 
@@ -62,22 +62,24 @@ struct DiskVerdict {
 
     var text: String {
         var sentences = [
-            "A sync takes \(text(median)) here: the median. 99 % take less than "
+            "A sync takes \(text(median)) here (median). 99 % take less than "
                 + "\(text(percentile99)), the slowest took \(text(slowest))."
         ]
         let perSecond = Int(Duration.seconds(1) / max(median, .microseconds(1)))
         sentences.append(
-            "Every write waits for one. A client that writes one key after the other gets at most "
-                + "\(perSecond) writes a second. Many clients share syncs, and get more together.")
+            """
+            Every write waits for a sync. A client that writes sequentially gets at most \
+            \(perSecond) writes a second. Concurrent clients share syncs, for a higher total.
+            """)
         if median < .microseconds(50) {
             sentences.append(
-                "No disk is so fast. This is memory, or a disk that says it is done too "
-                    + "early: a power failure may then lose writes that clients were told of.")
+                "No disk is this fast. This is memory, or a disk that acknowledges syncs too "
+                    + "early: a power failure may then lose acknowledged writes.")
         }
         if percentile99 > .milliseconds(50) {
             sentences.append(
-                "That is too slow for the default heartbeat interval of 100 ms: elections may come "
-                    + "without need. Use a faster disk for --wal-dir, or raise "
+                "That is too slow for the default heartbeat interval of 100 ms: it may cause "
+                    + "unnecessary elections. Use a faster disk for --wal-dir, or raise "
                     + "--heartbeat-interval and --election-timeout on all members.")
         } else {
             sentences.append("That is fast enough for the default heartbeat interval of 100 ms.")

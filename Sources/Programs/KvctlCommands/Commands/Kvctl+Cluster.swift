@@ -4,16 +4,17 @@ import KVClient
 extension Kvctl {
     struct ClusterGroup: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "cluster", abstract: "End a move from etcd 3.",
+            commandName: "cluster", abstract: "Complete a migration from etcd 3.",
             subcommands: [Adopt.self])
     }
 
     struct Adopt: ClusterCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop sharing the log with etcd 3, for good.",
+            abstract: "Permanently stop sharing the log with etcd 3.",
             discussion: """
-                A cluster that kvd has joined keeps etcd's rules, so that an etcd can come back. \
-                This command ends that. All members must be kvd. With auth, it needs root.
+                A cluster that kvd has joined keeps etcd's rules, so that an etcd can rejoin. This \
+                command switches it to kvd's rules. All members must be kvd. With auth, it needs \
+                root.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
@@ -23,7 +24,7 @@ extension Kvctl {
             - kvd's own rules and faster paths
             - v2 writes
             - hash checks that are ordered by the log
-            - a NOSPACE alarm that ends by itself
+            - a NOSPACE alarm that clears automatically
             No etcd can join afterwards. The only way back is then a snapshot.
             """
 
@@ -64,13 +65,13 @@ extension Kvctl {
                 throw CommandError("replace these members with kvd first: \(names)")
             }
             guard !statuses.isEmpty else {
-                throw CommandError("no kvd tells its status. See kvctl status")
+                throw CommandError("no kvd reports its status. See kvctl status")
             }
             let sharing = statuses.filter { $0.status.sharedLog != nil }
             for (_, status) in sharing
             where status.sharedLog?.etcd != nil && status.sharedLog?.hasAgreed != true {
                 Console.error(
-                    "warning: the comparison of \(status.name) has not agreed yet. See kvctl status"
+                    "warning: \(status.name) is not confirmed consistent. See kvctl status"
                 )
             }
             let leader = sharing.first { $0.status.leader == $0.status.member }

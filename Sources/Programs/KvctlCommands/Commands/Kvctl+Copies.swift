@@ -6,9 +6,9 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Print keys as lines of JSON.",
             discussion: """
-                One object a line, with key, value, ttl and expiration: kvctl export /app > \
-                app.jsonl. Directories are in it if they are empty or expire. In v2, names that \
-                begin with _ are left out; name such a directory to export it.
+                One object per line, with key, value, ttl and expiration: kvctl export /app > \
+                app.jsonl. Directories are included if they are empty or expire. In v2, names that \
+                begin with _ are omitted; name such a directory to export it.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The directory. Default: all keys.", completion: KeyCompletion.kind)
@@ -28,21 +28,21 @@ extension Kvctl {
 
     struct Import: ClusterCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write keys from JSON.",
+            abstract: "Import keys from JSON.",
             discussion: """
-                Reads what export printed, also pretty-printed or as an array. Nothing is written \
-                if the file has a mistake. A key that is there with the same value and without a \
-                TTL is left alone.
+                Reads the output of export, even pretty-printed or as an array. Nothing is written \
+                if the file has an error. A key that exists with the same value and without a TTL \
+                is left unchanged.
 
-                Keys and directories expire at the time at which they would have, and are left \
-                out if it has passed. A ttl without an expiration counts from now.
+                Keys and directories expire at their original time, and are skipped if it has \
+                passed. A ttl without an expiration counts from now.
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The file; - or none: standard input.", completion: .file())
+        @Argument(help: "The file to read. Default, or -: standard input.", completion: .file())
         var file = "-"
-        @Flag(help: "Only say what would be written, and what would be refused.")
+        @Flag(help: "Only show what would be written, and what would be refused.")
         var dryRun = false
-        @Flag(help: "Let each ttl count from now, however old the export is.")
+        @Flag(help: "Count each ttl from now, however old the export is.")
         var restartTtls = false
         var subject: KeySpaceChoice.Subject? { .keys("") }
 
@@ -52,7 +52,8 @@ extension Kvctl {
             let plan = try await keys.plan(try nodes(hasDirectories: keys.space.hasDirectories))
             guard plan.conflicts.isEmpty else {
                 for conflict in plan.conflicts.prefix(20) { Console.note("kvctl: \(conflict)") }
-                throw CommandError("\(plan.conflicts.count) cannot be written, so nothing was.")
+                throw CommandError(
+                    "\(plan.conflicts.count) cannot be written, so nothing was imported.")
             }
             let steps = plan.steps.filter(\.writes)
             if dryRun {

@@ -7,9 +7,9 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Change a value in $EDITOR.",
             discussion: """
-                The value is written only if you have changed it, and no other client has \
-                meanwhile. Otherwise the difference is shown and your text stays in a file. A key \
-                that is not there is made if you save a text. Its TTL goes on.
+                The value is written only if you have changed it, and no other client has in the \
+                meantime. Otherwise the difference is shown and your text is kept in a file. A \
+                missing key is created if you save a value. A TTL keeps counting down.
                 """)
         @OptionGroup var arguments: KeyArguments
 
@@ -27,7 +27,9 @@ extension Kvctl {
                 throw Exit(status == 0 ? 0 : 1)
             }
             do {
-                guard status == 0 else { throw CommandError("the editor ended with \(status)") }
+                guard status == 0 else {
+                    throw CommandError("the editor exited with status \(status)")
+                }
                 if try await space.replace(before, at: ByteString(key), by: new) {
                     unlink(path)
                     return
@@ -67,7 +69,8 @@ extension Kvctl {
         }
 
         private func showDifference(_ space: any KeySpace, _ path: String) async throws {
-            Console.note("kvctl: another client changed \(key) meanwhile (-), you wanted (+):")
+            Console.note(
+                "kvctl: another client changed \(key) during the edit (- current, + yours):")
             let (theirs, difference) = (path + ".theirs", path + ".diff")
             defer { for file in [theirs, difference] { unlink(file) } }
             try write(EditedText(try await current(space)?.value ?? "").shown, to: theirs)

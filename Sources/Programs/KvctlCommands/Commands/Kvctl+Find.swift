@@ -4,17 +4,18 @@ import KVClient
 extension Kvctl {
     struct Find: KeyCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the keys that contain a text, or match a pattern.",
+            abstract: "List the keys that contain a string, or match a pattern.",
             discussion: """
                 In a pattern, * stands for any text and ? for one character. It has to match the \
-                whole key or its last name: kvctl find '/app/*/port'. Exit code 1 if none is found.
+                whole key or its last component: kvctl find '/app/*/port'. Exit code 1 if none is \
+                found.
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The text or the pattern.")
+        @Argument(help: "The string or pattern to search for.")
         var pattern: String
         @Argument(help: "Only below this directory.", completion: KeyCompletion.kind)
         var directory = ""
-        @Flag(name: .shortAndLong, help: "Take upper and lower case as the same.")
+        @Flag(name: .shortAndLong, help: "Ignore case.")
         var ignoreCase = false
         @Flag(name: .shortAndLong, help: "Search the values, too.")
         var values = false

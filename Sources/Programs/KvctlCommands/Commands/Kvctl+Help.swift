@@ -14,7 +14,7 @@ extension Kvctl {
 
         func run() async throws {
             guard let shell = CompletionShell(rawValue: shell) else {
-                throw CommandError.usage("\(shell) is none of bash, zsh and fish")
+                throw CommandError.usage("\(shell) is not bash, zsh or fish")
             }
             Console.print(Kvctl.completionScript(for: shell))
             if shell == .bash { Console.print(BashCompletion.script) }

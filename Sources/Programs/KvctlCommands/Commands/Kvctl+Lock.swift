@@ -7,22 +7,24 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Run a command while holding a lock.",
             discussion: """
-                In v2 the lock is the key /_locks/NAME, and in v3 it is that of etcdctl lock \
-                NAME. It has a TTL, which is renewed as long as the command runs, so that it is \
-                free again soon after this machine is lost. The command gets KVCTL_LOCK_TOKEN: a \
-                number that grows with each holder. What the command writes to should refuse a \
-                lower one than it has seen. If the lock is lost or kvctl is killed, the command's \
-                process group gets SIGTERM, and then SIGKILL.
+                In v2 the lock is the key /_locks/NAME, and in v3 it is the same as for etcdctl \
+                lock NAME. It has a TTL, which is renewed as long as the command runs, so that it \
+                is released soon after this machine is lost. The command gets KVCTL_LOCK_TOKEN: a \
+                number that increases with each holder. Systems that the command writes to should \
+                reject a token lower than one they have seen. If the lock is lost or kvctl is \
+                killed, the command's process group gets SIGTERM, and then SIGKILL.
 
                 Exit codes: the command's own; 1 if the lock is held and --no-wait is given; 75 if \
                 it was lost.
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Option(help: ArgumentHelp("How long it outlives its holder.", valueName: "seconds"))
+        @Option(
+            help: ArgumentHelp(
+                "How long the lock lasts after its holder fails.", valueName: "seconds"))
         var ttl: Int64 = 30
         @Option(help: ArgumentHelp("The time from SIGTERM to SIGKILL.", valueName: "seconds"))
         var killAfter: UInt16 = 5
-        @Flag(help: "Give up at once if another client holds it.")
+        @Flag(help: "Fail immediately if another client holds the lock.")
         var noWait = false
         @Argument(help: "The name of the lock.")
         var name: String
@@ -35,9 +37,9 @@ extension Kvctl {
             guard parts.contains(where: { $0 != "." }), !parts.contains("..") else {
                 throw ValidationError("The name of a lock must not be empty or contain /../.")
             }
-            guard ttl >= 3 else { throw ValidationError("--ttl is at least 3 seconds.") }
+            guard ttl >= 3 else { throw ValidationError("--ttl must be at least 3 seconds.") }
             guard ttl <= Int32.max else {
-                throw ValidationError("--ttl is at most \(Int32.max) seconds.")
+                throw ValidationError("--ttl must be at most \(Int32.max) seconds.")
             }
         }
 
@@ -45,7 +47,7 @@ extension Kvctl {
             let words = command.first == "--" ? Array(command.dropFirst()) : command
             guard let program = words.first else { throw CommandError.usage("no command is given") }
             guard command.first == "--" || !program.hasPrefix("-") else {
-                throw CommandError.usage("\(program) comes too late. Put options before the name.")
+                throw CommandError.usage("\(program) is misplaced. Put options before the name.")
             }
             // After a member that does not answer, a renewal has time for another one.
             var connection = connection

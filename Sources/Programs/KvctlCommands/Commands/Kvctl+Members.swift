@@ -37,9 +37,9 @@ extension Kvctl {
 
     struct MemberAdd: ClusterCommand {
         static let configuration = CommandConfiguration(
-            commandName: "add", abstract: "Add a member, and say how to start it.")
+            commandName: "add", abstract: "Add a member, and print how to start it.")
         @OptionGroup var connection: ConnectionOptions
-        @Argument(help: "The name that it will have.")
+        @Argument(help: "The new member's name.")
         var name: String
         @Argument(help: "Its peer URLs.")
         var peerURLs: [String]
@@ -67,11 +67,11 @@ extension Kvctl {
     struct MemberRemove: ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a member, which then stops.",
-            discussion: "kvd refuses if the members that remain and answer would be no quorum.")
+            discussion: "kvd refuses if the remaining reachable members would not form a quorum.")
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "Its name or ID.")
         var member: String
-        @Flag(help: "Remove it without that check.")
+        @Flag(help: "Skip the quorum check.")
         var force = false
 
         func run() async throws {

@@ -4,39 +4,41 @@ import KVClient
 extension Kvctl {
     struct Mirror: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Copy a live store to another one, and follow it.",
+            abstract: "Copy a live store to another one, and follow its changes.",
             discussion: """
                 --from copies an etcd 2, or an etcd 3 with --enable-v2, to the cluster of \
-                --endpoints. When it says that it follows the changes, clients can switch. --to \
-                copies the cluster of --endpoints to an etcd 3, for programs that read there. Keys \
-                that expire keep doing so; in etcd 3 they get a lease.
+                --endpoints. When it reports that it is following the changes, clients can switch. \
+                --to copies the cluster of --endpoints to an etcd 3, for programs that read there. \
+                Keys with a TTL still expire; in etcd 3 they get a lease.
 
                 Keys whose names begin with _ are not in listings: name their directories with \
                 --hidden.
 
                 With --api 3 it copies v3 keys to v3 keys, in either direction, with their leases. \
-                So it does without --api and --prune if the source has v3 data and no v2 keys.
+                This is also the default without --api and --prune if the source has v3 data and \
+                no v2 keys.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Option(help: ArgumentHelp("Client URLs of the store to copy.", valueName: "urls"))
         var from: String?
         @Option(
             help: ArgumentHelp(
-                "Client URLs of the etcd 3 or kvd whose v3 keys to write.", valueName: "urls"))
+                "Client URLs of the target etcd 3 or kvd. Keys are written to v3.",
+                valueName: "urls"))
         var to: String?
         @OptionGroup(title: "The other store") var other: OtherStoreOptions
         @Option(help: "Only this directory. Default: all keys.")
         var directory: String?
         @Option(
             help: ArgumentHelp(
-                "A directory with a hidden name, to copy too (repeatable).", valueName: "directory")
+                "A hidden directory to copy as well (repeatable).", valueName: "directory")
         )
         var hidden: [String] = []
-        @Flag(help: "Remove what only the target has.")
+        @Flag(help: "Delete keys that exist only on the target.")
         var prune = false
         @Flag(help: "Copy once, and end.")
         var once = false
-        @Flag(help: "Copy nothing: say what differs.")
+        @Flag(help: "Report differences without copying.")
         var check = false
 
         func validate() throws {
@@ -45,7 +47,7 @@ extension Kvctl {
             }
             // An unset variable in a script must not select, and prune, the whole store.
             guard directory != "", !hidden.contains("") else {
-                throw ValidationError("A directory's name is empty. The whole store is /.")
+                throw ValidationError("A directory name is empty. Use / for the whole store.")
             }
         }
 
@@ -116,8 +118,8 @@ extension Kvctl {
                 target = KeysTarget(client)
             } else {
                 Console.note(
-                    "One-way: keys are copied to etcd 3 and nothing comes back. Not for "
-                        + "locks, nor for anything that both sides write.")
+                    "One-way: keys are copied to etcd 3 and never back. Do not use it for locks, "
+                        + "or for keys that both sides write.")
                 target = try await Etcd3Target(client)
             }
             return MirrorScope.distinct([directory] + hidden).map { scope in
@@ -158,7 +160,7 @@ struct OtherStoreOptions: ParsableArguments {
         help: ArgumentHelp("A file with that user's password.", valueName: "file"),
         completion: .file())
     var otherPasswordFile: String?
-    @Option(help: "Certificates that its servers are trusted by.", completion: .file())
+    @Option(help: "CA certificates for verifying its servers.", completion: .file())
     var otherCaFile: String?
     @Option(help: "The client certificate for it.", completion: .file())
     var otherCertFile: String?

@@ -7,13 +7,13 @@ import TextFormats
 extension Kvctl {
     struct History: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the versions of a key with their times, also of one that is deleted.",
+            abstract: "List a key's versions and their times, even if it was deleted.",
             discussion: """
-                The newest is last. It reaches back to the compaction in v3, and as far as \
-                --history-events in v2. A time with < is only an upper bound.
+                The newest is last. The history goes back to the last compaction in v3, and as far \
+                as --history-events in v2. A time with < is only an upper bound.
                 """)
         @OptionGroup var arguments: KeyArguments
-        @Flag(name: .shortAndLong, help: "Whole values in place of their first line.")
+        @Flag(name: .shortAndLong, help: "Print whole values instead of their first line.")
         var values = false
         @OptionGroup var display: ValueOptions
 
@@ -76,37 +76,38 @@ extension Kvctl {
 
     struct Undo: KeyCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the earlier values of a key, or of all keys in a directory, back.",
+            abstract: "Restore the earlier values of a key, or of all keys in a directory.",
             discussion: """
-                It shows its plan and asks. A key that changes meanwhile is not overwritten, and \
-                the exit code is then 1. Keys that were made since stay, and keys whose lease or \
-                TTL has ended are left out. A key whose lease is alive gets it again.
+                It shows its plan and asks for confirmation. A key that changes in the meantime is \
+                not overwritten, and the exit code is then 1. Keys created since are kept, and \
+                keys whose lease or TTL has ended are skipped. A key whose lease still exists is \
+                attached to it again.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The key or the directory.", completion: KeyCompletion.kind)
         var key: String
         @Option(
             help: ArgumentHelp(
-                "'10 minutes ago', a date with a time, or a revision of v3 or an index of v2.",
+                "'10 minutes ago', a date with a time, or a v3 revision or v2 index.",
                 valueName: "point"))
         var to: String?
         @Option(
             help: ArgumentHelp(
-                "Take the values from a data dir, an archive or a backup, and not from the "
-                    + "cluster's history. Without --to, those at its end.", valueName: "path"),
+                "Read the values from a data dir, an archive or a backup instead of the cluster's "
+                    + "history. Without --to, its latest values are used.", valueName: "path"),
             completion: .file())
         var from: String?
         @Option(help: "For --from: where the log is, if --wal-dir put it elsewhere.")
         var walDir: String?
-        @Flag(help: "For --from: accept another cluster, or writes that a restore has left behind.")
+        @Flag(help: "For --from: accept another cluster, or writes that a restore has discarded.")
         var otherHistory = false
-        @Flag(help: "In v3: all keys that begin with this text, and not only a directory.")
+        @Flag(help: "In v3: match all keys with this prefix, not only a directory.")
         var prefix = false
-        @Flag(help: "Remove the keys that were made since.")
+        @Flag(help: "Delete the keys created since that point.")
         var prune = false
         @Option(
             help: ArgumentHelp(
-                "Restore the keys whose lease or TTL has ended, too, for so long.",
+                "Also restore keys whose lease or TTL has ended, with this TTL.",
                 valueName: "seconds"))
         var revive: Int64?
         @OptionGroup var confirmation: Confirmation
@@ -120,7 +121,7 @@ extension Kvctl {
 
         func validate() throws {
             guard to != nil || from != nil else { throw ValidationError("Give --to or --from.") }
-            guard revive ?? 1 > 0 else { throw ValidationError("--revive counts from 1 on.") }
+            guard revive ?? 1 > 0 else { throw ValidationError("--revive must be at least 1.") }
         }
 
         func run() async throws {
@@ -177,14 +178,14 @@ extension Kvctl {
         /// Says which keys were compared, and how to reach the others.
         private var scope: String {
             guard connection.isV3 else {
-                return "This covers v2 without the names below it that begin with _. --api 3 "
-                    + "looks in v3."
+                return "This covers v2, except names below it that begin with _. --api 3 looks in "
+                    + "v3."
             }
             let below = V3KeySpace.prefix(of: ByteString(key))
             guard !prefix, below != ByteString(key) else {
                 return "This covers v3. --api 2 looks in v2."
             }
-            return "This covers the v3 keys \(key) and \(below)*. --prefix takes \(key)*, and "
+            return "This covers the v3 keys \(key) and \(below)*. --prefix matches \(key)*, and "
                 + "--api 2 looks in v2."
         }
 
@@ -221,7 +222,7 @@ extension Kvctl {
             }
             guard let time = RestorePoint.moment(to, now: Console.unixNanoseconds) else {
                 throw CommandError.usage(
-                    "--to \(to) is no point. Give '10 minutes ago', 2026-11-27T10:00:00Z, or a "
+                    "--to \(to) is invalid. Specify '10 minutes ago', 2026-11-27T10:00:00Z, or a "
                         + "number that kvctl history shows.")
             }
             let text = RestorePoint.seconds(time)
@@ -253,8 +254,8 @@ extension Kvctl {
             guard last > first, try await target.past(at: last, present: present).keys != past.keys
             else { return past }
             throw CommandError(
-                "the member was down or paused at that time, and these keys changed meanwhile. "
-                    + "Ask another member, add --from, or give --to \(first) to \(last).")
+                "the member was down or paused at that time, and these keys changed in that "
+                    + "period. Query another member, add --from, or give --to \(first) to \(last).")
         }
 
         private func read(
@@ -270,7 +271,7 @@ extension Kvctl {
             } catch {
                 var failure = CommandError(error, of: command(readingFrom: path))
                 if error.cause?.kind == .otherHistory {
-                    failure.description += "\nTo take its keys all the same, add --other-history."
+                    failure.description += "\nTo use its keys anyway, add --other-history."
                 }
                 throw failure
             }
@@ -301,8 +302,8 @@ extension Kvctl {
             let meanings: [(UndoPlan.Action, String)] = [
                 (.restore, "to restore"), (.revert, "to revert"),
                 (.revive, "to revive for \(revive ?? 0) s"), (.remove, "made since, to remove"),
-                (.keep, "made since and kept (--prune removes them)"),
-                (.skip, "left out as their lease or TTL has ended (--revive restores them)"),
+                (.keep, "created since and kept (--prune removes them)"),
+                (.skip, "skipped because their lease or TTL has ended (--revive restores them)"),
             ]
             let counts = meanings.filter { plan.count($0.0) > 0 }
                 .map { "\(plan.count($0.0)) \($0.1)" }.joined(separator: ", ")

@@ -5,9 +5,9 @@ extension Kvctl {
     struct Get: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             abstract: "Print the value of a key.",
-            discussion: "With -o json also its indices and how long it has to live.")
+            discussion: "With -o json, also prints its indices and remaining TTL.")
         @OptionGroup var arguments: KeyArguments
-        @Flag(help: "The latest value, also if this member is a moment behind.")
+        @Flag(help: "Read the latest value, even if this member is lagging.")
         var quorum = false
         @OptionGroup var display: ValueOptions
 
@@ -37,7 +37,7 @@ extension Kvctl {
         var recursive = false
         @Flag(name: .shortAndLong, help: "Indices, TTLs and sizes.")
         var long = false
-        @Flag(help: "The latest state, also if this member is a moment behind.")
+        @Flag(help: "Read the latest state, even if this member is lagging.")
         var quorum = false
 
         func run() async throws {

@@ -9,28 +9,29 @@ import StorageIO
 extension Kvctl {
     struct Recover: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make a new cluster from a survivor of one that has lost its quorum.",
+            abstract: "Create a new cluster from a surviving member after quorum loss.",
             discussion: """
                 Stop this machine's member, and leave the other survivors running: their logs are \
-                compared with its own. It says which writes may be missing, asks, keeps the old \
-                files, and prints how to add the other members. It refuses if a quorum is left, \
-                or if a member gives no status although one of its URLs accepts connections.
+                compared with its own. The command reports which writes may be missing, asks for \
+                confirmation, keeps the old files, and prints how to add the other members. It \
+                refuses if a quorum remains, or if a member reports no status although one of its \
+                URLs accepts connections.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "The data dir of this machine's member.", completion: .directory)
         var dataDir: String
         @Argument(
-            help: "Data dirs of other survivors, or the archive. The longest log is taken.",
+            help: "Data dirs of other survivors, or the archive. The longest log is used.",
             completion: .directory)
         var others: [String] = []
         @Option(help: "Where this member's log is, if --wal-dir put it elsewhere.")
         var walDir: String?
-        @Option(help: "Raise the v3 revision by this, so that watchers and caches read anew.")
+        @Option(help: "Raise the v3 revision by this amount, so that watchers and caches reload.")
         var bumpRevision: Int64 = 1_000_000_000
         @Option(
             help: ArgumentHelp(
-                "Members that you know not to run, although their addresses accept connections or "
-                    + "cannot be tried. Separated by commas.", valueName: "names"))
+                "Members that you know are stopped, although their addresses accept connections or "
+                    + "cannot be checked. Separated by commas.", valueName: "names"))
         var lost: [String] = []
         @OptionGroup var confirmation: Confirmation
 
@@ -71,8 +72,8 @@ extension Kvctl {
             }
             guard let member = own.membership.enrolled(own.member), !member.name.isEmpty else {
                 throw CommandError(
-                    "\(dataDir) is of no started member. Name another survivor's, or use kvd-dump "
-                        + "restore.")
+                    "\(dataDir) does not belong to a started member. Specify another survivor's, "
+                        + "or use kvd-dump restore.")
             }
             let search = try await SurvivorSearch(best, but: own.member, connection)
             let report = SurvivorReport(best, files: rows, search)
@@ -91,7 +92,7 @@ extension Kvctl {
             let raise = RevisionRaise.amount(
                 bumpRevision, from: best.revision ?? 0, above: revisionSeen)
             if let revision = best.revision, raise > 0 {
-                Console.print("The revision rises from \(revision) by \(raise).")
+                Console.print("The revision increases from \(revision) by \(raise).")
             }
             let question = "Make \(member.name) the only member of a new cluster?"
             guard try confirmation.ask(question) else { return }
@@ -105,21 +106,22 @@ extension Kvctl {
         private func checkHistory(of other: Survivor, is own: Survivor) throws {
             let path = other.path
             guard other.cluster == own.cluster else {
-                throw CommandError("\(path) is of cluster \(other.cluster), not \(own.cluster).")
+                throw CommandError(
+                    "\(path) belongs to cluster \(other.cluster), not \(own.cluster).")
             }
             if KVClient.Status.History(other.history).differs(from: .init(own.history)) {
-                throw CommandError("\(path) is of \(other.history), not \(own.history).")
+                throw CommandError("\(path) belongs to \(other.history), not \(own.history).")
             }
             guard let later = other.successors.last else { return }
             throw CommandError(
                 "the cluster of \(dataDir) was restored or recovered since, and \(path) has the "
-                    + "later \(later). To keep its writes, use kvd-dump restore --archive. To drop "
-                    + "them, name a folder of \(own.history) in place of the archive.")
+                    + "later \(later). To keep its writes, use kvd-dump restore --archive. To "
+                    + "drop them, specify a directory of \(own.history) instead of the archive.")
         }
 
         private func lock() throws -> DataDirectoryReservation<PosixStorage> {
             guard try PosixStorage().kind(of: "\(dataDir)/member") == .directory else {
-                throw CommandError("\(dataDir) has no member. Give what kvd has as --data-dir.")
+                throw CommandError("\(dataDir) has no member. Specify kvd's --data-dir.")
             }
             do {
                 return try DataDirectoryReservation(

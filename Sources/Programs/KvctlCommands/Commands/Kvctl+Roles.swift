@@ -5,9 +5,9 @@ internal import KVClient
 struct PatternOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "A key to read, or all that begin so: /app/* (repeatable).", valueName: "pattern"))
+            "A key or prefix to read, such as /app/* (repeatable).", valueName: "pattern"))
     var read: [String] = []
-    @Option(help: ArgumentHelp("The same to write (repeatable).", valueName: "pattern"))
+    @Option(help: ArgumentHelp("A key or prefix to write (repeatable).", valueName: "pattern"))
     var write: [String] = []
 
     func validate() throws {
@@ -26,7 +26,7 @@ extension Kvctl {
 
     struct RoleList: UserCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list", abstract: "List the roles and what they may do.",
+            commandName: "list", abstract: "List the roles and their permissions.",
             aliases: ["get"])
         @OptionGroup var connection: ConnectionOptions
         @Argument(help: "Only this one.")
@@ -77,7 +77,7 @@ extension Kvctl {
 
     struct RoleGrant: NameCommand {
         static let configuration = CommandConfiguration(
-            commandName: "grant", abstract: "Let a role read or write more.")
+            commandName: "grant", abstract: "Grant permissions to a role.")
         @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 
@@ -89,7 +89,7 @@ extension Kvctl {
 
     struct RoleRevoke: NameCommand {
         static let configuration = CommandConfiguration(
-            commandName: "revoke", abstract: "Let a role read or write less.")
+            commandName: "revoke", abstract: "Revoke permissions from a role.")
         @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 

@@ -6,13 +6,13 @@ import V3Model
 extension Kvctl {
     struct StatusCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "status", abstract: "Say whether the cluster works, and what is wrong.",
+            commandName: "status", abstract: "Report the cluster's health and any problems.",
             discussion: """
-                A verdict in one line, the problems with the gravest first, and all members. \
-                REVISION, SIZE and QUOTA are those of the v3 keys. MEMORY is followed by its \
-                limit, if there is one. CPU is the processor time since the start. A kvd that \
-                shares its log with etcd says whether its keys have kept equal. Exit code 1 if \
-                there is a problem.
+                Prints a one-line summary, the problems in order of severity, and all members. \
+                REVISION, SIZE and QUOTA refer to the v3 keys. MEMORY is followed by its limit, if \
+                there is one. CPU is the processor time since startup. A kvd that shares its log \
+                with etcd reports whether its data is consistent. Exit code 1 if there is a \
+                problem.
                 """, aliases: ["cluster-health"])
         @OptionGroup var connection: ConnectionOptions
 
@@ -71,18 +71,19 @@ extension Kvctl {
 
     struct Ping: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Measure how long each member takes to answer.",
+            abstract: "Measure each member's response time.",
             discussion: """
-                READ is a value from the member itself, QUORUM one that a majority agrees on: what \
-                a write takes, without the disk. Medians. Exit code 1 if a member does not answer.
+                READ is a local read on the member. QUORUM is a linearizable read, which takes as \
+                long as a write without the disk sync. Both are medians. Exit code 1 if a member \
+                does not respond.
                 """)
         @OptionGroup var connection: ConnectionOptions
-        @Option(name: .shortAndLong, help: "How often each one is asked.")
+        @Option(name: .shortAndLong, help: "The number of requests per member.")
         var count = 10
 
         func validate() throws {
             guard (1...10_000).contains(count) else {
-                throw ValidationError("--count is from 1 to 10000.")
+                throw ValidationError("--count must be from 1 to 10000.")
             }
         }
 

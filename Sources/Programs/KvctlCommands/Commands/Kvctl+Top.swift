@@ -5,18 +5,18 @@ import KVClient
 extension Kvctl {
     struct Top: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show who calls the cluster, and on which keys.",
+            abstract: "Show the cluster's requests by client and by key.",
             discussion: """
-                It sums all members and both APIs. Rates are those of the last three seconds, \
-                and a slow call takes more than 100 ms. A terminal is updated until Ctrl-C. With \
-                auth it needs root.
+                Totals cover all members and both APIs. Rates cover the last three seconds, and a \
+                slow call takes more than 100 ms. On a terminal, the output refreshes until \
+                Ctrl-C. With auth it needs root.
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Option(help: "The column to sort by.")
         var by = Order.written
-        @Option(name: [.customShort("n"), .long], help: "The rows of each table, up to 20.")
+        @Option(name: [.customShort("n"), .long], help: "The number of rows per table, up to 20.")
         var rows = 5
-        @Flag(help: "Print once, also on a terminal.")
+        @Flag(help: "Print once, even on a terminal.")
         var once = false
 
         enum Order: String, ExpressibleByArgument, CaseIterable {
@@ -24,7 +24,9 @@ extension Kvctl {
         }
 
         func validate() throws {
-            guard (1...20).contains(rows) else { throw ValidationError("--rows is from 1 to 20.") }
+            guard (1...20).contains(rows) else {
+                throw ValidationError("--rows must be from 1 to 20.")
+            }
         }
 
         func run() async throws {

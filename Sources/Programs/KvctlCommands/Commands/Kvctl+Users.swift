@@ -4,14 +4,14 @@ import KVClient
 extension Kvctl {
     struct AuthGroup: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "auth", abstract: "Turn auth on and off.",
+            commandName: "auth", abstract: "Enable or disable auth.",
             subcommands: [AuthStatus.self, AuthEnable.self, AuthDisable.self],
             defaultSubcommand: AuthStatus.self)
     }
 
     struct AuthStatus: UserCommand {
         static let configuration = CommandConfiguration(
-            commandName: "status", abstract: "Say whether auth is on.")
+            commandName: "status", abstract: "Show whether auth is enabled.")
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
@@ -24,8 +24,9 @@ extension Kvctl {
 
     struct AuthEnable: ClusterCommand {
         static let configuration = CommandConfiguration(
-            commandName: "enable", abstract: "Turn auth on. There must be a user root.",
-            discussion: "Without --api it ends with 1 if the keys of the other API stay open.")
+            commandName: "enable", abstract: "Enable auth. The root user must exist.",
+            discussion:
+                "Without --api it exits with status 1 if the keys of the other API stay open.")
         @OptionGroup var connection: ConnectionOptions
 
         func run() async throws {
@@ -99,7 +100,7 @@ extension Kvctl {
 
     struct UserPassword: NameCommand {
         static let configuration = CommandConfiguration(
-            commandName: "passwd", abstract: "Change a password, which is asked for.")
+            commandName: "passwd", abstract: "Change a password. Prompts for the new one.")
         @OptionGroup var arguments: NameArguments
 
         func run() async throws {
@@ -110,7 +111,7 @@ extension Kvctl {
 
     struct UserGrant: NameCommand {
         static let configuration = CommandConfiguration(
-            commandName: "grant", abstract: "Give a user roles.")
+            commandName: "grant", abstract: "Grant roles to a user.")
         @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]
@@ -120,7 +121,7 @@ extension Kvctl {
 
     struct UserRevoke: NameCommand {
         static let configuration = CommandConfiguration(
-            commandName: "revoke", abstract: "Take roles from a user.")
+            commandName: "revoke", abstract: "Revoke roles from a user.")
         @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]

@@ -7,14 +7,14 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Print each change of a key or a directory.",
             discussion: """
-                Goes on by itself after a lost connection, from where it was, with any member. \
-                With --exec each change runs a command, one after the other, with KVCTL_ACTION, \
-                KVCTL_KEY, KVCTL_VALUE and KVCTL_INDEX in its environment. KVCTL_VALUE_FILE names \
-                a file with the value. KVCTL_VALUE is empty if the value has about 128 KiB or \
-                more, or bytes that are not text.
+                After a lost connection, the watch resumes where it stopped, on any member. With \
+                --exec each change runs a command, one at a time, with KVCTL_ACTION, KVCTL_KEY, \
+                KVCTL_VALUE and KVCTL_INDEX in its environment. KVCTL_VALUE_FILE names a file with \
+                the value. KVCTL_VALUE is empty if the value has about 128 KiB or more, or bytes \
+                that are not text.
                 """)
         @OptionGroup var arguments: WatchArguments
-        @Flag(help: "End after the first change.")
+        @Flag(help: "Exit after the first change.")
         var once = false
         @Option(
             help: ArgumentHelp("Run this for each change, with sh.", valueName: "command"))
@@ -30,7 +30,8 @@ extension Kvctl {
     struct ExecWatch: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "exec-watch", abstract: "Run a command for each change of a key.",
-            discussion: "As watch --exec, without a shell: kvctl exec-watch /key -- CMD ARGUMENTS")
+            discussion: "Like watch --exec, without a shell: kvctl exec-watch /key -- CMD ARGUMENTS"
+        )
         @OptionGroup var arguments: WatchArguments
         @Argument(parsing: .postTerminator, help: "The command, behind --.")
         var command: [String] = []
@@ -54,7 +55,7 @@ struct WatchArguments: KeyAndConnection {
     var recursive = false
     @Option(
         help: ArgumentHelp(
-            "Begin with what changed after this index or revision.", valueName: "index"))
+            "Start with the changes after this index or revision.", valueName: "index"))
     var after: UInt64?
 
     /// - Parameter command: the command to run for each change; nil to print the changes.

@@ -4,7 +4,7 @@ import KVClient
 extension Kvctl {
     struct Set: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write a key, whatever was there.",
+            abstract: "Write a key, replacing any existing value.",
             discussion: "With --if-value or --if-index it writes only if the key is unchanged.",
             aliases: ["put"])
         @OptionGroup var arguments: WriteArguments
@@ -28,9 +28,9 @@ extension Kvctl {
 
     struct Make: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "mk", abstract: "Write a key that must not be there yet.")
+            commandName: "mk", abstract: "Create a key. Fails if it already exists.")
         @OptionGroup var arguments: WriteArguments
-        @Flag(help: "Add it to the directory <key>, under a name that comes after all others.")
+        @Flag(help: "Add it to the directory <key>, under a name that sorts after all others.")
         var inOrder = false
         var isOnlyOfV2: Bool { inOrder }
 
@@ -53,8 +53,8 @@ extension Kvctl {
 
     struct Update: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write a key that must be there.",
-            discussion: "Without --ttl it stays for ever from now on.")
+            abstract: "Update an existing key.",
+            discussion: "Without --ttl the key no longer expires.")
         @OptionGroup var arguments: WriteArguments
 
         func run() async throws {
@@ -69,13 +69,13 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             commandName: "rm", abstract: "Delete a key.", aliases: ["del"])
         @OptionGroup var arguments: KeyArguments
-        @Flag(name: .shortAndLong, help: "A directory with everything in it.")
+        @Flag(name: .shortAndLong, help: "Delete a directory and its contents.")
         var recursive = false
         @OptionGroup var condition: ComparisonOptions
 
         func validate() throws {
             if recursive, condition.comparison != nil {
-                throw ValidationError("A directory has no value to compare. Leave out --recursive.")
+                throw ValidationError("A directory has no value to compare. Omit --recursive.")
             }
         }
 
@@ -99,7 +99,7 @@ extension Kvctl {
 
     struct MakeDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "mkdir", abstract: "Make a directory that must not be there yet.")
+            commandName: "mkdir", abstract: "Create a directory. Fails if it already exists.")
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
@@ -110,7 +110,7 @@ extension Kvctl {
 
     struct SetDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "setdir", abstract: "Make a directory, also where a key is.")
+            commandName: "setdir", abstract: "Create a directory, replacing a key of that name.")
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
@@ -123,7 +123,7 @@ extension Kvctl {
 
     struct UpdateDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "updatedir", abstract: "Give a directory another TTL, or none.")
+            commandName: "updatedir", abstract: "Change or remove a directory's TTL.")
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 

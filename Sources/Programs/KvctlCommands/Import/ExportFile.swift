@@ -140,7 +140,7 @@ package struct ExportFile {
             line += rest.prefix(error.offset).count { $0 == Self.newline }
             let found = Self.excerpt(rest.dropFirst(error.offset))
             switch error.code {
-            case .unexpectedEnd: throw self.error("the file ends in an object. It is cut off")
+            case .unexpectedEnd: throw self.error("the file ends inside an object. It is cut off")
             case .badEscape: throw self.error("JSON has no such escape. Write a backslash as \\\\")
             case .tooDeep: throw self.error(error.description)
             default: throw self.error("JSON does not allow \(found) here")
@@ -178,7 +178,7 @@ package struct ExportFile {
 
     /// Returns the fields that are not null, by their names in lower case.
     private mutating func fields(of object: JSONValue) throws(ParseError) -> [String: JSONValue] {
-        guard case .object(let listed) = object else { throw error("a node is no object") }
+        guard case .object(let listed) = object else { throw error("a node is not an object") }
         var fields: [String: JSONValue] = [:]
         for field in listed where field.value != .null {
             let name = field.key.trimmingSpaces().lowercased()
@@ -197,7 +197,7 @@ package struct ExportFile {
         guard hasDirectories else { return name }
         guard name.starts(with: "/"), name.text != nil else {
             throw error(
-                "\(name) is no key of v2, which are text and begin with /. For v3 add --api 3")
+                "\(name) is not a v2 key: those are text and begin with /. For v3 add --api 3")
         }
         let path = PercentEncoding.canonicalPath(name.bytes)
         return ByteString(
@@ -248,14 +248,14 @@ package struct ExportFile {
             }
         default: break
         }
-        throw error("\"ttl\" counts whole seconds, from 1 on. Leave it out for a key that stays")
+        throw error("\"ttl\" must be whole seconds, at least 1. Omit it for a permanent key")
     }
 
     private func time(_ field: JSONValue?) throws(ParseError) -> Int64? {
         guard let field, field != .string("") else { return nil }
         guard case .string(let text) = field,
             let time = CivilTime.unixNanoseconds(rfc3339: Self.rfc3339(text))
-        else { throw error("\"expiration\" is no time such as 2026-11-27T10:00:00Z") }
+        else { throw error("\"expiration\" is not a time such as 2026-11-27T10:00:00Z") }
         return time
     }
 

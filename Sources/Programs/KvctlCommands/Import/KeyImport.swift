@@ -62,8 +62,8 @@ struct KeyImport: Sendable {
             }
             guard let failure else { continue }
             throw CommandError(
-                "\(failure.text). \(count) of \(nodes.count) writes are done, among them all "
-                    + "before line \(failure.line). The same import goes on from there.")
+                "\(failure.text). \(count) of \(nodes.count) writes are done, including all before "
+                    + "line \(failure.line). Run the import again to continue.")
         }
     }
 

@@ -57,7 +57,7 @@ struct OtherKeySpace {
         guard finding != .nothing else { return finding }
         let fact = finding == .keys ? "has keys" : "has auth on, and may have keys"
         Console.note(
-            "kvctl: the v\(version) API \(fact), which are left out. Run it with --api \(version) "
+            "kvctl: the v\(version) API \(fact), which are omitted. Run it with --api \(version) "
                 + "for those.")
         return finding
     }

@@ -32,7 +32,7 @@ enum MirrorEnds {
             guard try await shareKeys(source, target, directory) else { return }
         }
         throw CommandError.usage(
-            "--from and --endpoints name the same cluster. Give --endpoints the target.")
+            "--from and --endpoints name the same cluster. Set --endpoints to the target.")
     }
 
     /// Throws if both clients reach the same v3 keys.

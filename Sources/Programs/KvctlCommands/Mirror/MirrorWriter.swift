@@ -93,6 +93,6 @@ final class SkippedKeys: Sendable {
 
     func add(_ key: ByteString, _ reason: String) {
         total.add(1, ordering: .relaxed)
-        Console.note("kvctl: \(key) is not copied, and stays on the target as it was: \(reason)")
+        Console.note("kvctl: \(key) is not copied, and is unchanged on the target: \(reason)")
     }
 }

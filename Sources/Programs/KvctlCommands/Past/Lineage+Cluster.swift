@@ -14,12 +14,13 @@ extension Lineage {
         }
         guard let own = all.first(where: { $0.history.name != nil }) ?? all.first else {
             let failures = witnesses.map { "\($0.url): \($0.failure)" }.joined(separator: "; ")
-            throw CommandError("no endpoint tells its cluster: \(failures)")
+            throw CommandError("no endpoint reports its cluster: \(failures)")
         }
         // An etcd, an earlier kvd and a member that joins report no history.
         for other in all where !own.mayBe(other) {
             guard other.cluster != own.cluster || other.history != .inherited else { continue }
-            throw CommandError("the endpoints are of \(own), and of \(other). Name those of one.")
+            throw CommandError(
+                "the endpoints belong to \(own), and to \(other). Use only one cluster.")
         }
         return own
     }

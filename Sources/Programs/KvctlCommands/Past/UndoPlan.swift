@@ -53,7 +53,7 @@ struct UndoPlan {
 
         var text: String {
             refusal.map { "\(ByteString(key)) cannot be written: \($0)" }
-                ?? "\(ByteString(key)) has changed meanwhile, and is left as it is."
+                ?? "\(ByteString(key)) has changed in the meantime, and is skipped."
         }
     }
 
@@ -96,8 +96,8 @@ struct UndoPlan {
                 return old.isKeyLossy || old.isValueLossy ? Self.needsFiles(key) : nil
             }
             guard step.present?.isKeyLossy == true else { return nil }
-            return "the name of \(key) is not UTF-8, so the v2 API does not tell it. Remove that "
-                + "key first, or leave --prune out."
+            return "the name of \(key) is not UTF-8, so the v2 API does not return it. Remove that "
+                + "key first, or omit --prune."
         }
     }
 

@@ -30,7 +30,7 @@ struct WriteClock {
         guard let before = spans.first, before.to <= time else {
             let known = spans.first.map { "its times begin at \(Self.text($0.to))" }
             throw CommandError(
-                "the member cannot tell what was written at \(Self.text(time)): "
+                "the member cannot determine what was written at \(Self.text(time)): "
                     + "\(known ?? "it keeps no times"). Give --to a \(unit), which kvctl history "
                     + "shows, or --from a data dir or an archive.")
         }

@@ -23,7 +23,7 @@ struct Shell {
     mutating func run() async -> Int32 {
         var history = ShellHistory(
             path: Environment.value(of: "HOME").map { "\($0)/.kvctl_history" })
-        Console.print("Commands are those of kvctl --help. Tab completes, exit or Ctrl-D ends.")
+        Console.print("See kvctl --help for commands. Tab completes, exit or Ctrl-D quits.")
         Console.print("api 2 and api 3 choose the API.")
         while let line = await LineEditor(history: history.lines, complete: complete).readLine(
             prompt: connection.isV3 ? "kvctl v3> " : "kvctl> ")

@@ -49,12 +49,12 @@ struct ClusterReport {
         guard !hasQuorum, disagreement == nil else { return nil }
         let answering = started.filter(\.answers)
         guard answering.count <= started.count / 2 else {
-            return "A majority runs, and has no leader. If that lasts, see that the members reach "
-                + "each other's peer URLs, and start those that were added."
+            return "A majority is running, but has no leader. If that persists, check that the "
+                + "members can reach each other's peer URLs, and start those that were added."
         }
         let newest = answering.max { $0.raftIndex ?? 0 < $1.raftIndex ?? 0 }?.name
         return "Members cannot be removed without a quorum. Start the missing ones. If they are "
-            + "lost for good, stop \(newest ?? "the one with the longest log") and run kvctl "
+            + "permanently lost, stop \(newest ?? "the one with the longest log") and run kvctl "
             + "recover on its data dir: see \"Lost quorum\" in the manual."
     }
 

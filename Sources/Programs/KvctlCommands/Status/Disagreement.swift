@@ -9,8 +9,8 @@ enum Disagreement {
     /// A member with one of these problems does not have the state of its applied index.
     private static let unsettled = ["state-void", "catching-up", "memory-too-small"]
     private static let advice =
-        "Back both up and compare their keys. Stop the wrong member, and replace it by one with an "
-        + "empty data dir"
+        "Back up both and compare their keys. Stop the wrong member, and replace it with one with "
+        + "an empty data dir"
 
     static func find(among urls: [String], _ client: KVClient) async -> MemberReport.Problem? {
         let first = await Witness.ask(urls, client).filter { $0.cluster ?? $0.member != nil }
@@ -53,7 +53,7 @@ enum Disagreement {
         return MemberReport.Problem(
             name: splitKind,
             text: "There is \(groups.sorted().joined(separator: "; and ")). Check the endpoints. "
-                + "If they are right, choose the cluster to keep. Back the other up, stop its "
+                + "If they are right, choose the cluster to keep. Back up the other, stop its "
                 + "members, and add them again with empty data dirs")
     }
 

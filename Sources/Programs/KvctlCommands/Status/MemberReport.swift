@@ -103,7 +103,7 @@ struct MemberReport: Encodable, Sendable {
     private var verdict: String? {
         guard let sharedLog else { return nil }
         guard let etcd = sharedLog.etcd else {
-            return "\(name) has taken over from an etcd, and waits to hear the other members."
+            return "\(name) has taken over from an etcd, and waits to hear from the other members."
         }
         let start = "\(name) shares the log by the rules of etcd \(etcd)"
         let revision = "revision \(sharedLog.revision)"
@@ -112,10 +112,10 @@ struct MemberReport: Encodable, Sendable {
             return "\(start). Its keys differ from those of \(others) at \(revision)."
         }
         return switch sharedLog.check {
-        case "equal": "\(start), and has kept equal up to \(revision)."
+        case "equal": "\(start), and is consistent up to \(revision)."
         case "pending": "\(start), and has not compared its keys yet."
         case "differs": "\(start), and is being repaired."
-        default: "\(start). Its last comparison of keys had no clear result."
+        default: "\(start). Its last comparison of keys was inconclusive."
         }
     }
 
@@ -168,7 +168,7 @@ struct MemberReport: Encodable, Sendable {
         guard !isHealthy, state != .learner else { return }
         state = .unhealthy
         if problems.isEmpty {
-            problems = [Problem(name: "no-leader", text: "\(name) answers, but knows no leader.")]
+            problems = [Problem(name: "no-leader", text: "\(name) responds, but has no leader.")]
         }
     }
 

@@ -26,8 +26,8 @@ enum MissingLeader {
         }
         guard answers.contains(false), !answers.contains(true) else { return }
         Console.note(
-            "kvctl: there is no leader, which needs a quorum of the members. kvctl status shows "
-                + "the way out.")
+            "kvctl: there is no leader, and an election needs a quorum of the members. kvctl "
+                + "status shows how to fix it.")
     }
 
     /// nil if the member does not tell.

@@ -67,12 +67,12 @@ struct SurvivorReport {
         let alive = voters.intersection(running.map(\.member) + [own])
         let evidence =
             alive.count >= quorum
-            ? "\(alive.count) of \(voters.count) members are there"
+            ? "\(alive.count) of \(voters.count) members are available"
             : running.first(where: \.hasQuorum).map { "\($0.source) has one" }
         if let evidence {
             throw CommandError(
-                "the quorum is not lost: \(evidence). "
-                    + "Start this one, and replace the others by kvctl member remove and add.")
+                "the quorum is not lost: \(evidence). Start this one, and replace the others with "
+                    + "kvctl member remove and add.")
         }
         let longer = running.filter {
             $0.end.term == 0 ? $0.end.index > best.end.index : $0.end > best.end
@@ -87,7 +87,7 @@ struct SurvivorReport {
     func checkDoubts(lost: [String]) throws {
         let known = best.membership.listed.flatMap { [name($0.id), "\($0.id)"] }
         if let stranger = lost.first(where: { !known.contains($0) }) {
-            throw CommandError.usage("--lost \(stranger) is no member. Give its name or its id.")
+            throw CommandError.usage("--lost \(stranger) is not a member. Specify a name or an ID.")
         }
         let open = search.doubts.filter {
             !lost.contains(name($0.key)) && !lost.contains("\($0.key)")
@@ -98,16 +98,16 @@ struct SurvivorReport {
         }
         let names = search.doubts.keys.map(name).sorted().joined(separator: ",")
         throw CommandError(
-            "members that may be running can have a quorum or later writes, so nothing is changed. "
-                + "Give the --cacert, --cert, --key, --user or --endpoints by which they answer, "
-                + "or stop them. If you have made sure that they do not run, add --lost "
+            "members that may be running could have a quorum or later writes, so nothing is "
+                + "changed. Specify the --cacert, --cert, --key, --user or --endpoints needed to "
+                + "reach them, or stop them. If you are sure that they are stopped, add --lost "
                 + ByteText.shellWord(names))
     }
 
     /// A warning if a network partition would look the same.
     var silence: String? {
         guard !search.silent.isEmpty else { return nil }
-        return "Make sure that these members are down, and not only cut off from this machine: "
+        return "Make sure that these members are down, and not just unreachable from this machine: "
             + "\(search.silent.map(name).sorted().joined(separator: ", "))."
     }
 

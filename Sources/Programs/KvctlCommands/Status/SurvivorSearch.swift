@@ -33,10 +33,10 @@ struct SurvivorSearch {
         let findings = await probes
         for member in members where !isRunning(member.id) {
             for url in member.clientURLs + member.peerURLs where doubts[member.id] == nil {
-                switch findings[url] ?? .untried("it is no URL") {
+                switch findings[url] ?? .untried("it is not a URL") {
                 case .closed: break
                 case .silent: silent.insert(member.id)
-                case .untried(let reason): doubts[member.id] = "\(url) cannot be tried: \(reason)"
+                case .untried(let reason): doubts[member.id] = "\(url) cannot be checked: \(reason)"
                 case .listening:
                     let reason = Self.reason(witnesses.first { $0.url == url }, files)
                     doubts[member.id] = "\(url) accepts connections: \(reason)"
@@ -56,11 +56,11 @@ struct SurvivorSearch {
     /// Returns nil unless the witness is known to be of another cluster or history.
     private static func otherOrigin(of witness: Witness, than files: Survivor) -> String? {
         if let cluster = witness.cluster, cluster != "\(files.cluster)" {
-            return "it is of cluster \(cluster)"
+            return "it belongs to cluster \(cluster)"
         }
         guard let history = witness.status?.history, history.differs(from: .init(files.history))
         else { return nil }
-        return "it is of \(history)"
+        return "it belongs to \(history)"
     }
 
     private static func probe(_ members: [Survivor.Peer], timeout: Duration) async

@@ -12,7 +12,7 @@ struct Witness: Sendable {
     /// nil for an etcd.
     var status: KVClient.Status?
     /// The reason why `member` is nil.
-    var failure = "its response is no status of kvd or etcd 3"
+    var failure = "its response is not a kvd or etcd 3 status"
 
     /// Asks all URLs at once, and returns the results in their alphabetical order.
     static func ask(_ urls: [String], _ client: KVClient) async -> [Witness] {

@@ -4,7 +4,7 @@ import KVClient
 
 /// The options of a command that prints whole values.
 struct ValueOptions: ParsableArguments {
-    @Flag(help: "Show objects of Kubernetes as text, also in a pipe. A terminal always gets that.")
+    @Flag(help: "Show Kubernetes objects as text, even in a pipe. Always enabled on a terminal.")
     var decode = false
     @Flag(help: "The same, with the data of Secrets.")
     var showSecrets = false

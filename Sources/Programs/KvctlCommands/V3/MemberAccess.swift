@@ -36,7 +36,7 @@ struct MemberAccess {
                 .joined(separator: ", ")
             throw CommandError(
                 found.isEmpty
-                    ? "\(text) is no member. These are: \(names)"
+                    ? "\(text) is not a member. The members are: \(names)"
                     : "\(text) is the name of \(found.count) members. Give the ID: \(names)")
         }
         return member

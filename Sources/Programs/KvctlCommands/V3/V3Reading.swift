@@ -13,7 +13,8 @@ struct V3Reading {
         guard let kv = try await space.get(key) else {
             guard await space.hasAny(key) else { throw KeyNotFound(key: key) }
             throw CommandError(
-                "\(key) is no key, but has keys below it. List them with kvctl ls --api 3 \(key)")
+                "\(key) is not a key, but has keys below it. List them with kvctl ls --api 3 \(key)"
+            )
         }
         guard connection.output == .plain else { return try await showJSON(kv) }
         display.print(kv.value)

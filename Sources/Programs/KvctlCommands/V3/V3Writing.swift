@@ -55,7 +55,7 @@ struct V3Writing {
         for case .delete(let deletion) in result.results { count += deletion.count }
         guard count > 0 else {
             guard await space.hasAny(key) else { throw KeyNotFound(key: key) }
-            throw CommandError("\(key) is no key, but has keys below it. -r removes them.")
+            throw CommandError("\(key) is not a key, but has keys below it. -r removes them.")
         }
         if output == .json {
             try JSONOutput.show(Report(action: "delete", revision: result.revision, deleted: count))

@@ -3,7 +3,7 @@ import V3Model
 
 /// The groups `endpoint` and `alarm`, and `defrag`.
 enum Endpoint3Commands {
-    private static let cluster = GoFlag("cluster", usage: "asks all members of the cluster")
+    private static let cluster = GoFlag("cluster", usage: "queries all members of the cluster")
 
     static let all = [
         Etcdctl3Command(

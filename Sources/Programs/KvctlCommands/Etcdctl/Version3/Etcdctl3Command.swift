@@ -19,7 +19,8 @@ struct Etcdctl3Command: Sendable {
     }
 
     static func version(of tool: String) -> Etcdctl3Command {
-        Etcdctl3Command("version", "prints the version of \(tool) that this follows") { _ in
+        Etcdctl3Command("version", "prints the version of \(tool) that this is compatible with") {
+            _ in
             Console.print(
                 "\(tool) version: \(Etcdctl3App.version).16\nAPI version: \(Etcdctl3App.version)")
         }
@@ -34,13 +35,13 @@ struct Etcdctl3Command: Sendable {
             "discovery-srv-name", kind: .text(""), usage: "a suffix of the service in those records"
         ),
         GoFlag("insecure-discovery", usage: "false ignores records without TLS"),
-        GoFlag("cacert", kind: .text(""), usage: "the authorities of the servers' certificates"),
+        GoFlag("cacert", kind: .text(""), usage: "CA certificates for verifying servers"),
         GoFlag("cert", kind: .text(""), usage: "the client's certificate"),
         GoFlag("key", kind: .text(""), usage: "the key of that certificate"),
         GoFlag("insecure-transport", usage: "false uses TLS for endpoints without a scheme"),
-        GoFlag("insecure-skip-tls-verify", usage: "accepts any certificate of a server"),
+        GoFlag("insecure-skip-tls-verify", usage: "accepts any server certificate"),
         GoFlag(
-            "user", kind: .text(""), usage: "NAME:PASSWORD, or NAME to be asked for the password"),
+            "user", kind: .text(""), usage: "NAME:PASSWORD, or NAME to prompt for the password"),
         GoFlag("password", kind: .text(""), usage: "the password, if --user has only the name"),
         GoFlag("auth-jwt-token", kind: .text(""), usage: "a token to send in place of a user"),
         GoFlag("max-request-bytes", kind: .number("0"), usage: "refuses a larger request"),
@@ -49,8 +50,9 @@ struct Etcdctl3Command: Sendable {
         GoFlag("hex", usage: "prints keys and values in hexadecimal"),
         GoFlag(
             "command-timeout", kind: .duration("5s"),
-            usage: "the time for reaching a member, and for its answer"),
-        GoFlag("dial-timeout", kind: .duration("2s"), usage: "the time for one connection"),
+            usage: "the timeout for reaching a member and getting its response"),
+        GoFlag(
+            "dial-timeout", kind: .duration("2s"), usage: "the timeout for one connection attempt"),
         GoFlag("keepalive-time", kind: .duration("2s"), usage: "has no effect"),
         GoFlag("keepalive-timeout", kind: .duration("6s"), usage: "has no effect"),
         GoFlag("debug", usage: "prints the URL of each request"), .help,

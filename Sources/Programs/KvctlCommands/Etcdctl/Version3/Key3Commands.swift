@@ -4,7 +4,7 @@ import V3Model
 enum Key3Commands {
     static let prefix = GoFlag("prefix", usage: "all keys that begin with KEY")
     static let fromKey = GoFlag("from-key", usage: "all keys from KEY on")
-    static let previous = GoFlag("prev-kv", usage: "prints what was there before")
+    static let previous = GoFlag("prev-kv", usage: "prints the previous keys and values")
     static let consistency = GoFlag(
         "consistency", kind: .text("l"), usage: "l for linearizable, s for serializable")
 
@@ -30,7 +30,8 @@ enum Key3Commands {
     static let get = Etcdctl3Command(
         "get KEY [END]", "reads a key, or the keys before END",
         flags: [
-            prefix, fromKey, GoFlag("limit", kind: .number("0"), usage: "the most keys to print"),
+            prefix, fromKey,
+            GoFlag("limit", kind: .number("0"), usage: "the maximum number of keys to print"),
             GoFlag("rev", kind: .number("0"), usage: "the revision to read"),
             GoFlag("order", kind: .text(""), usage: "ASCEND or DESCEND"),
             GoFlag("sort-by", kind: .text(""), usage: "KEY, VERSION, CREATE, MODIFY or VALUE"),
@@ -40,9 +41,9 @@ enum Key3Commands {
             GoFlag("min-create-rev", kind: .number("0"), usage: "omits keys created before it"),
             GoFlag("max-create-rev", kind: .number("0"), usage: "omits keys created after it"),
             GoFlag("stream", usage: "lifts --max-recv-bytes"),
-            GoFlag("keys-only", usage: "leaves the values out"),
+            GoFlag("keys-only", usage: "omits the values"),
             GoFlag("count-only", usage: "only counts the keys, with -w fields"),
-            GoFlag("print-value-only", usage: "leaves the keys out"),
+            GoFlag("print-value-only", usage: "omits the keys"),
         ]
     ) { context in
         let (request, isValueOnly) = (

@@ -6,8 +6,8 @@ enum Lease3Commands {
     private typealias ID = KVClient.V3.LeaseID
 
     static let all = [
-        Etcdctl3Command("lease grant TTL", "makes a lease that lasts for TTL seconds", grant),
-        Etcdctl3Command("lease revoke ID", "ends a lease, and deletes its keys", revoke),
+        Etcdctl3Command("lease grant TTL", "creates a lease that lasts for TTL seconds", grant),
+        Etcdctl3Command("lease revoke ID", "revokes a lease, and deletes its keys", revoke),
         Etcdctl3Command(
             "lease timetolive ID", "prints the time that a lease has left",
             flags: [GoFlag("keys", usage: "prints its keys too")], timeToLive),

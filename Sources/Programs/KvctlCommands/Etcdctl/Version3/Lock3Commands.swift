@@ -8,10 +8,12 @@ enum Lock3Commands {
         Etcdctl3Command(
             "lock NAME [COMMAND...]", "holds a lock until it is interrupted, or while COMMAND runs",
             flags: [
-                GoFlag("ttl", kind: .number("10"), usage: "the seconds that it outlives its holder")
+                GoFlag(
+                    "ttl", kind: .number("10"),
+                    usage: "the seconds that the lock lasts after its holder fails")
             ], lock),
         Etcdctl3Command(
-            "elect NAME [PROPOSAL]", "stands for an election, and leads until it is interrupted",
+            "elect NAME [PROPOSAL]", "campaigns in an election, and leads until it is interrupted",
             flags: [GoFlag("listen", "l", usage: "prints each leader instead")], elect),
     ]
 

@@ -10,7 +10,7 @@ enum Member3Commands {
         Etcdctl3Command(
             "member list", "lists the members", flags: [Key3Commands.consistency], list),
         Etcdctl3Command(
-            "member add NAME", "adds a member, and prints the variables for its start",
+            "member add NAME", "adds a member, and prints the variables to start it with",
             flags: [peerURLs, GoFlag("learner", usage: "it gets no vote until it is promoted")], add
         ),
         Etcdctl3Command("member remove ID", "removes a member") { context in
@@ -23,7 +23,7 @@ enum Member3Commands {
                 MemberUpdateRequest(id: $0, peerURLs: urls)
             }
         },
-        Etcdctl3Command("member promote ID", "gives a learner its vote") { context in
+        Etcdctl3Command("member promote ID", "promotes a learner to a voter") { context in
             try await change(context, "promote", "promoted in") { MemberPromoteRequest(id: $0) }
         },
         Etcdctl3Command("move-leader ID", "makes a member the leader", moveLeader),

@@ -32,7 +32,7 @@ enum Role3Commands {
             "lets a role read, write or readwrite keys",
             flags: rangeFlags, grant),
         Etcdctl3Command(
-            "role revoke-permission ROLE KEY [END]", "takes a permission from a role",
+            "role revoke-permission ROLE KEY [END]", "revokes a permission from a role",
             flags: rangeFlags, revoke),
     ]
 

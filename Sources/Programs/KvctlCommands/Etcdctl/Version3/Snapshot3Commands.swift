@@ -13,9 +13,9 @@ enum Snapshot3Commands {
     /// The commands that etcdutl has, too.
     static let offline = [
         Etcdctl3Command(
-            "snapshot status FILE", "checks a snapshot, and prints its figures", status),
+            "snapshot status FILE", "checks a snapshot, and prints its statistics", status),
         Etcdctl3Command(
-            "snapshot restore FILE", "makes a data dir for kvd from a snapshot",
+            "snapshot restore FILE", "creates a data dir for kvd from a snapshot",
             flags: [
                 GoFlag(
                     "data-dir", kind: .text(""), usage: "the new data dir; by default NAME.etcd"),
@@ -27,15 +27,17 @@ enum Snapshot3Commands {
                     usage: "all members of the new cluster"),
                 GoFlag(
                     "initial-cluster-token", kind: .text("etcd-cluster"),
-                    usage: "makes the IDs of one cluster differ from another's"),
+                    usage: "a token that makes the cluster's IDs unique"),
                 GoFlag(
                     "initial-advertise-peer-urls", kind: .text(""),
                     usage: "has no effect: --initial-cluster has them"),
-                GoFlag("bump-revision", kind: .number("0"), usage: "raises the revision by this"),
+                GoFlag(
+                    "bump-revision", kind: .number("0"), usage: "raises the revision by this amount"
+                ),
                 GoFlag("mark-compacted", usage: "compacts at the raised revision"),
                 GoFlag(
                     "skip-hash-check",
-                    usage: "takes a file without a checksum, such as a copied database"),
+                    usage: "accepts a file without a checksum, such as a copied database"),
             ], restore),
     ]
 
@@ -52,7 +54,7 @@ enum Snapshot3Commands {
         }
         // The rename would replace a device or a pipe.
         guard try storage.kind(of: path) ?? .file == .file else {
-            throw Etcdctl3Error("\(path) is no regular file. Give the name of one.", .interrupted)
+            throw Etcdctl3Error("\(path) is not a regular file. Specify a file name.", .interrupted)
         }
         let temporary = path + ".part"
         do {
@@ -61,7 +63,7 @@ enum Snapshot3Commands {
                     from: cluster.client, to: storage.open(temporary, for: .replacing))
             }
             guard try DatabaseStatus(temporary, storage: storage).hasChecksum else {
-                throw Etcdctl3Error("the snapshot is cut short", .interrupted)
+                throw Etcdctl3Error("the snapshot is truncated", .interrupted)
             }
             try storage.rename(temporary, to: path)
             try storage.syncDirectory(parentPath(of: path))

@@ -10,8 +10,8 @@ import V3Model
 ///
 enum Txn3Command {
     static let command = Etcdctl3Command(
-        "txn", "runs comparisons and operations from standard input as one step",
-        flags: [GoFlag("interactive", "i", usage: "asks for each of the three lists")]
+        "txn", "runs comparisons and operations from standard input as one transaction",
+        flags: [GoFlag("interactive", "i", usage: "prompts for each of the three lists")]
     ) { context in
         let cluster = try context.cluster()
         func list<Element>(_ prompt: String, _ parse: ([UInt8]) throws -> Element) throws

@@ -12,7 +12,9 @@ enum User3Commands {
             "user add NAME", "adds a user, whose password may follow the name after a colon",
             flags: [
                 interactive, GoFlag("new-user-password", kind: .text(""), usage: "the password"),
-                GoFlag("no-password", usage: "the user is known only by the name in a certificate"),
+                GoFlag(
+                    "no-password",
+                    usage: "the user is authenticated only by the name in a certificate"),
             ], add),
         Etcdctl3Command("user delete NAME", "deletes a user") { context in
             let name = context.arguments[0].exactText
@@ -38,19 +40,19 @@ enum User3Commands {
                 name: name, password: try newPassword(of: name, context))
             try await context.change("auth/user/changepw", request, "Password updated")
         },
-        Etcdctl3Command("user grant-role NAME ROLE", "gives a role to a user") { context in
+        Etcdctl3Command("user grant-role NAME ROLE", "grants a role to a user") { context in
             let (name, role) = (context.arguments[0].exactText, context.arguments[1].exactText)
             try await context.change(
                 "auth/user/grant", AuthUserGrantRoleRequest(user: name, role: role),
                 "Role \(role) is granted to user \(name)")
         },
-        Etcdctl3Command("user revoke-role NAME ROLE", "takes a role from a user") { context in
+        Etcdctl3Command("user revoke-role NAME ROLE", "revokes a role from a user") { context in
             let (name, role) = (context.arguments[0].exactText, context.arguments[1].exactText)
             try await context.change(
                 "auth/user/revoke", AuthUserRevokeRoleRequest(name: name, role: role),
                 "Role \(role) is revoked from user \(name)")
         },
-        Etcdctl3Command("auth enable", "switches auth on, which needs the user root", enable),
+        Etcdctl3Command("auth enable", "enables auth, which requires the root user", enable),
         Etcdctl3Command("auth disable", "switches auth off") { context in
             let _: HeaderResponse = try await context.cluster().write(
                 "auth/disable", EmptyMessage())

@@ -10,7 +10,7 @@ enum Watch3Command {
         flags: [
             Key3Commands.prefix, Key3Commands.previous,
             GoFlag("rev", kind: .number("0"), usage: "the first revision to print"),
-            GoFlag("progress-notify", usage: "prints the revision during long silences"),
+            GoFlag("progress-notify", usage: "prints the revision periodically while idle"),
         ], run)
 
     private static func run(_ context: Etcdctl3Context) async throws {
@@ -97,7 +97,7 @@ enum Watch3Command {
             ]
             let code = await (try ChildProcess.start(program, adding: environment)).end()
             guard code == 0 else {
-                throw Etcdctl3Error("\(program[0]) has ended with exit status \(code)")
+                throw Etcdctl3Error("\(program[0]) exited with status \(code)")
             }
         }
     }
