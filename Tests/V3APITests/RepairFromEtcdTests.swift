@@ -72,6 +72,25 @@ struct RepairFromEtcdTests {
         #expect(try cluster.keys(on: 2).count == 21)
     }
 
+    @Test func kvdsWithoutAnEtcdRepairAWrongPermission() throws {
+        try cluster.found(count: 3)
+        try cluster.call("auth/role/add", ["name": "r"], on: 0, or: "exists")
+        let key = MixedCluster.bytes("granted-key")
+        try cluster.call("auth/role/grant", ["name": "r", "perm": ["key": key]], on: 0)
+        for n in 0...1 { try cluster.restart(n, after: SIGTERM, asKvd: true) }
+        try cluster.requireEqualHashes()
+        cluster.processes[2]?.stop(SIGTERM)
+        // The pages of etcd's database have no checksums.
+        let database = URL(filePath: "\(cluster.setups[2].dataDirectory)/member/snap/db")
+        let bytes = try Array(Data(contentsOf: database))
+        try Data(bytes.replacing("granted-key".utf8, with: "planted-key".utf8)).write(to: database)
+        try cluster.start(2, asKvd: true)
+        try cluster.processes[2]?.waitForLog("other users or roles")
+        try cluster.wait("the repair") {
+            cluster.send("auth/role/get", ["role": "r"], on: 2)?.text.contains(key) == true
+        }
+    }
+
     /// The order of equal keys decides whether a later grant replaces a permission.
     @Test func aLongRoleHasEtcdsOrder() throws {
         try cluster.found(count: 2)

@@ -41,6 +41,8 @@ struct EtcdComparison {
     /// The last index at which the samples of all etcds were equal.
     private var equalIndex: UInt64?
     private var isOutvoted = false
+    /// Whether a kvd had other users or roles in the last round of hashes.
+    private var hasOtherAuth = false
     /// See `ComparisonTally.Peer.isTrusted`.
     private var trusted: Set<MemberID> = []
     /// See `ComparisonTally.Peer.isSteady`.
@@ -178,8 +180,11 @@ struct EtcdComparison {
         noteGaps(in: round)
         let voters = engine.membership.ids
         let foreign = voters.filter { records[$0]?.mismatchCount ?? 0 > 1 }
-            .compactMap { round.hashes[$0]?.hash }
-        isOutvoted = foreign.contains { hash in 2 * foreign.count { $0 == hash } > voters.count }
+            .compactMap { round.hashes[$0] }
+        isOutvoted = foreign.contains { hash in
+            2 * foreign.count { $0.matches(hash) == true } > voters.count
+        }
+        hasOtherAuth = round.hashes.values.contains { own?.hasOtherAuth(than: $0) == true }
         // The responses wait for the next tick.
         let duration = max(0, now - since - engine.configuration.heartbeatInterval.inNanoseconds)
         let isComplete = others.allSatisfy {
@@ -253,6 +258,7 @@ struct EtcdComparison {
 
     private func detail(of id: MemberID?) -> String {
         if let id, let text = records[id]?.auth.difference { return "this member has \(text)" }
+        if hasOtherAuth { return "this member has other users or roles" }
         guard let id, let text = records[id]?.finding.difference,
             let index = records[id]?.sample?.appliedIndex
         else { return "this member has other v3 keys at revision \(check.revision)" }

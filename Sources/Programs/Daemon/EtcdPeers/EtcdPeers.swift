@@ -76,21 +76,32 @@ final class EtcdPeers: EtcdPeerIO {
             return then(.init(503, text: "this member may be behind"))
         }
         let revision = asked > 0 ? asked : space.revision
-        let etcds = engine.membership.listed.map(\.id)
-            .filter { $0 != engine.memberID && !engine.isKvd($0) }
         // A member that is joining does not know the etcds yet.
         let isFree = isOfKvd || (etcds.isEmpty && engine.isMember)
         let confirmed = isFree ? nil : ConfirmedHash(at: revision, respond: then)
         for etcd in etcds where !isFree && engine.isReachable(etcd) {
             hash(of: etcd, at: revision) { confirmed?.take(ofEtcd: $0) }
         }
-        hasher.hash(at: isOfKvd ? asked : revision) { [loop = peers.eventLoop] result in
+        ownHash(at: isOfKvd ? asked : revision) { [loop = peers.eventLoop] result in
             switch (result, confirmed) {
             case (.success(let own), let confirmed?): confirmed.take(own: own, on: loop)
             case (.success(let own), nil): then(own.response(at: revision, newest: space.revision))
             case (.failure(let error), _):
                 then(.init(400, text: error.message.replacing("etcdserver: ", with: "")))
             }
+        }
+    }
+
+    private var etcds: [MemberID] {
+        engine.membership.listed.map(\.id).filter { $0 != engine.memberID && !engine.isKvd($0) }
+    }
+
+    private func ownHash(at revision: Int64, then: @escaping (Result<KeyHash, V3Error>) -> Void) {
+        let auth = etcds.isEmpty && engine.isComparable ? AuthDigest(of: engine.state) : nil
+        hasher.hash(at: revision) { result in
+            guard case .success(var hash) = result else { return then(result) }
+            hash.auth = auth
+            then(.success(hash))
         }
     }
 
@@ -122,7 +133,7 @@ final class EtcdPeers: EtcdPeerIO {
 
     func hash(of member: MemberID, at revision: Int64, then: @escaping (KeyHash?) -> Void) {
         guard member != engine.memberID else {
-            return hasher.hash(at: revision) { then(try? $0.get()) }
+            return ownHash(at: revision) { then(try? $0.get()) }
         }
         peers.send(KeyHash.call(at: revision), to: member) { then(KeyHash($0)) }
     }

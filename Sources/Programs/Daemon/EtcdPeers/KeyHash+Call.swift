@@ -6,7 +6,8 @@ import TextFormats
 ///
 ///     {"revision":7} ─▶ {"header":{"revision":9},"hash":1084519789,"compact_revision":-1}
 ///
-/// A kvd adds `"unconfirmed":true` to its request, which an etcd ignores.
+/// A kvd adds `"unconfirmed":true` to its request, which an etcd ignores. A response can have an
+/// `AuthDigest` in `"auth"`.
 extension KeyHash {
     /// Returns nil for a refusal. etcd leaves zeros out.
     init?(_ response: EtcdCall.Response?) {
@@ -18,6 +19,7 @@ extension KeyHash {
         // The only negative one is -1.
         let compacted = (try? object.unsigned("compact_revision")).flatMap { Int64(exactly: $0) }
         self.init(hash, compactRevision: compacted ?? -1, newestRevision: Int64(clamping: newest))
+        auth = (try? object.string("auth")).flatMap { AuthDigest(text: $0) }
     }
 
     static func call(at revision: Int64) -> EtcdCall {
@@ -39,6 +41,7 @@ extension KeyHash {
         object.number("hash", hash)
         object.number("compact_revision", compactRevision)
         object.number("hash_revision", revision)
+        if let auth { object.string("auth", auth.text) }
         return EtcdCall.Response(200, object.bytes)
     }
 }

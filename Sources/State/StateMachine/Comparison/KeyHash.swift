@@ -8,6 +8,7 @@ package struct KeyHash: Sendable {
     package let compactRevision: Int64
     /// The revision that the member has reached.
     package let newestRevision: Int64
+    package var auth: AuthDigest?
 
     package init(_ hash: UInt32, compactRevision: Int64, newestRevision: Int64) {
         (self.hash, self.compactRevision) = (hash, compactRevision)
@@ -16,7 +17,13 @@ package struct KeyHash: Sendable {
 
     /// Returns nil if the two cannot be compared.
     package func matches(_ other: KeyHash) -> Bool? {
-        compactRevision == other.compactRevision ? hash == other.hash : nil
+        if hasOtherAuth(than: other) { return false }
+        return compactRevision == other.compactRevision ? hash == other.hash : nil
+    }
+
+    package func hasOtherAuth(than other: KeyHash) -> Bool {
+        guard let auth, let theirs = other.auth else { return false }
+        return auth.contradicts(theirs)
     }
 }
 
