@@ -3,15 +3,15 @@ internal import DataDirTools
 
 struct VerifyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Read every byte and say whether it is what was written.",
+        commandName: "verify", abstract: "Verify the checksums of all files.",
         discussion: """
-            A line a file: the log's segments, snapshots (their keys hashed anew), the vote record \
-            and the mark. Exit status 1: something is damaged. INCOMPLETE marks the traces that \
-            copying the dir of a running member leaves; they alone end with 0. An archive \
+            Prints one line per file: log segments, snapshots (with their keys hashed again), vote \
+            record and mark. Exits with status 1 on damage. INCOMPLETE marks a file that was \
+            copied while its member was running, and does not count as damage. An archive \
             is restored from its first snapshot to its end, and each state is compared.
             """)
     @OptionGroup var files: SourceArguments
-    @Option(help: "What --wal-archive was, in place of a source.", completion: .directory)
+    @Option(help: "The --wal-archive directory, as the source.", completion: .directory)
     var archive: String?
 
     func validate() throws {
@@ -31,7 +31,7 @@ struct VerifyCommand: ParsableCommand {
 struct StatCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stat",
-        abstract: "Say whose files these are, how far they go, what a start does.")
+        abstract: "Show the member, the end of its log, and what kvd would do at startup.")
     @OptionGroup var files: SourceArguments
     @Flag(help: "As one JSON object.")
     var json = false

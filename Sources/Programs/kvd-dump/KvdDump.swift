@@ -7,10 +7,10 @@ internal import Glibc
 struct KvdDump: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kvd-dump",
-        abstract: "Look into, check, back up and restore the data dirs of kvd and etcd.",
+        abstract: "Inspect, verify, back up and restore the data dirs of kvd and etcd.",
         discussion: """
-            Reads only, and takes no lock: it may be used beside a running server. Exit status 0: \
-            all is well; 1: damage was found, or it failed; 2: the command makes no sense.
+            It never modifies its source and takes no lock, so the server may be running. Exit \
+            status 0: success; 1: damage or failure; 2: usage error.
             """,
         subcommands: [
             LogCommand.self, VerifyCommand.self, StatCommand.self, SnapshotCommand.self,
@@ -35,8 +35,9 @@ struct LogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "wal", abstract: "Print the records of a write-ahead log.",
         discussion: """
-            A line a record: segment/offset, type, size, crc, whether it is intact, and what it \
-            says. Goes on behind damage. Ends with a summary.
+            Prints one line per record (segment/offset, type, size, CRC, state, content), and then \
+            a summary. Continues after damaged records. Without a source, reads the data dir that \
+            kvd would use without flags, or else the only *.etcd in the current directory.
             """)
     @OptionGroup var files: SourceArguments
     @Option(help: "Only entries and snapshots from this index on.")
@@ -54,9 +55,9 @@ struct LogCommand: ParsableCommand {
     var grep: String?
     @Option(help: "Bytes of a value to show, or full.")
     var values = ByteText.Limit.bytes(40)
-    @Flag(help: "One JSON object a line.")
+    @Flag(help: "One JSON object per line.")
     var json = false
-    @Flag(help: "Each record's data in hex too.")
+    @Flag(help: "Also print each record's data in hex.")
     var hex = false
     @Flag(help: "Only the summary.")
     var summary = false
@@ -70,7 +71,7 @@ struct LogCommand: ParsableCommand {
         }
         (dump.isJSON, dump.showsHex, dump.showsOnlySummary) = (json, hex, summary)
         try Console.run { output, progress throws(DumpError) in
-            (dump.directory, dump.walDirectory) = (try files.path(), files.walDir)
+            (dump.directory, dump.walDirectory) = try files.pathsOrDefault()
             return try dump.run(Console.storage, output, progress)
         }
     }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import DataDirTools
+internal import Glibc
 
 /// The files that a command reads. Every command takes them as its one argument.
 struct SourceArguments: ParsableArguments {
@@ -12,7 +13,7 @@ struct SourceArguments: ParsableArguments {
     /// Scripts for kvd 0.1 name the source with these options.
     @Option(name: [.customLong("data-dir"), .customLong("from")], help: .hidden)
     private var options: [String] = []
-    @Option(help: "Where the log is, if --wal-dir put it elsewhere.")
+    @Option(help: "The server's --wal-dir, if it has one.")
     var walDir: String?
 
     /// - Parameter archive: is the source if there is no other.
@@ -21,6 +22,14 @@ struct SourceArguments: ParsableArguments {
             throw .usage("Give the data dir, or the file, to read.")
         }
         return path
+    }
+
+    /// Without a source, looks for the data dir and reports its choice.
+    func pathsOrDefault() throws(DumpError) -> (String, String?) {
+        guard argument == nil, options.isEmpty else { return (try path(), walDir) }
+        let found = try DefaultDataDirectory.find { getenv($0).map { String(cString: $0) } }
+        Console.note("reading \(ByteText.shellWord(found.path))")
+        return (found.path, walDir ?? found.wal)
     }
 
     func validate() throws {
@@ -33,7 +42,7 @@ struct SourceArguments: ParsableArguments {
 /// The file or directory that a command writes.
 struct TargetOption: ParsableArguments {
     @Option(
-        help: ArgumentHelp("What to write; it must not be there yet.", valueName: "target"),
+        help: ArgumentHelp("The path to write. It must not exist.", valueName: "target"),
         completion: .file())
     private var to: String?
     @Option(help: .hidden)

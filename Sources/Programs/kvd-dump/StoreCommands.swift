@@ -3,12 +3,12 @@ internal import DataDirTools
 
 struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "snap", abstract: "Say what a snapshot is of, and list its keys.")
+        commandName: "snap", abstract: "Describe a snapshot, and list its keys.")
     @OptionGroup var files: SourceArguments
     @Flag(help: "List its keys: path, indices, size, expiration.")
     var keys = false
     @OptionGroup var sizes: SizeOptions
-    @Flag(help: "One JSON object a line.")
+    @Flag(help: "One JSON object per line.")
     var json = false
 
     func run() throws {
@@ -24,7 +24,7 @@ struct StoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store", abstract: "List the store at the end of the committed log.",
         discussion: """
-            From the newest whole snapshot and the log behind it. It prints the store's paths: a \
+            Reads the newest intact snapshot and the later log. It prints the store's paths: a \
             client's /a is /1/a, /0 is the cluster's own, and /2 has the users. The v3 keys \
             follow, in quotes.
             """)
@@ -39,13 +39,13 @@ struct StoreCommand: ParsableCommand {
             """)
     var path = ""
     @OptionGroup var sizes: SizeOptions
-    @Flag(help: "Values too.")
+    @Flag(help: "Also print values.")
     var values = false
     @Flag(help: "Values, with objects of Kubernetes as text. A terminal gets that with --values.")
     var decode = false
     @Flag(help: "The same, with the data of Secrets.")
     var showSecrets = false
-    @Flag(help: "One JSON object a line.")
+    @Flag(help: "One JSON object per line.")
     var json = false
 
     func run() throws {
@@ -90,7 +90,7 @@ struct BackupCommand: ParsableCommand {
     @OptionGroup var files: SourceArguments
     @OptionGroup var target: TargetOption
     @OptionGroup var point: RestorePointOptions
-    @Flag(help: "Say what was written as one JSON object.")
+    @Flag(help: "Print the result as one JSON object.")
     var json = false
 
     func run() throws {
@@ -113,7 +113,7 @@ struct RestoreCommand: ParsableCommand {
         discussion: """
             Run it once for each member, with the same source and --initial-cluster, then start \
             kvd on each with that --data-dir and --name. The new cluster is a new history: members \
-            of the old one cannot join it by mistake. TTLs go on from the moment of the source. \
+            of the old one cannot join it by mistake. TTLs continue from the source's time. \
             The source may also be a file of `etcdctl snapshot save`, or the database of an etcd 3.
             """)
     @OptionGroup var files: SourceArguments
@@ -131,7 +131,7 @@ struct RestoreCommand: ParsableCommand {
             made; repeatedly, if the archive has seen more. Needs --mark-compacted.
             """)
     var bumpRevision: Int64 = 0
-    @Flag(help: "Compact at the raised revision, so that v3 watchers and caches read anew.")
+    @Flag(help: "Compact at the raised revision, so that v3 watchers and caches reload.")
     var markCompacted = false
     @Flag(name: .customLong("drop-v3"), help: "Restore the v2 keys alone.")
     var dropsV3 = false
@@ -164,7 +164,7 @@ struct RestorePointOptions: ParsableArguments {
     var atTime: String?
     @Option(help: "As of this revision of the v3 store.")
     var atRevision: Int64?
-    @Option(help: "What --wal-archive was. It needs no other source.")
+    @Option(help: "The --wal-archive directory. It needs no other source.")
     var archive: String?
 
     func value() throws(DumpError) -> RestorePoint {
@@ -174,14 +174,14 @@ struct RestorePointOptions: ParsableArguments {
 
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Make a data dir that etcd 2.3 opens, for going back.",
+        commandName: "export", abstract: "Make a data dir that etcd 2.3 opens, for a rollback.",
         discussion: """
             Stop kvd first: what it writes later is not in the export. Then start etcd 2.3 on the \
             new dir with the flags that kvd had. Ids, members, term and vote stay.
             """)
     @OptionGroup var files: SourceArguments
     @OptionGroup var target: TargetOption
-    @Flag(name: .customLong("drop-v3"), help: "Export the v2 keys although there are v3 data.")
+    @Flag(name: .customLong("drop-v3"), help: "Export the v2 keys even if there is v3 data.")
     var dropsV3 = false
 
     func run() throws {
