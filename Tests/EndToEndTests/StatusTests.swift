@@ -6,13 +6,13 @@ import Testing
 
 /// `/v2/status` of real members names problems while they last.
 @Suite(.long, .serialized) struct StatusTests {
-    /// Returns the problems by name, but for a slow disk, which a busy machine has.
+    /// Returns the problems by name, except those of this machine's disk.
     private func problems(_ n: Int, _ cluster: KvdCluster) throws -> [String: String] {
         let answer = try cluster.client(n).request("GET", "/v2/status")
         #expect(answer.status == 200)
         let list = answer.json["problems"] as? [[String: Any]] ?? []
         let named = list.map { ($0["name"] as? String ?? "", $0["problem"] as? String ?? "") }
-        return Dictionary(named.filter { $0.0 != "slow-disk" }) { $1 }
+        return Dictionary(named.filter { !["slow-disk", "little-space"].contains($0.0) }) { $1 }
     }
 
     private func knowsAll(_ n: Int, _ cluster: KvdCluster) throws -> Bool {

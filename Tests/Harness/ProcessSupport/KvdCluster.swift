@@ -23,6 +23,9 @@ package final class KvdCluster {
         for _ in 0..<size { try prepareMember() }
     }
 
+    /// Members that still write would keep the folder from being deleted.
+    deinit { members = [] }
+
     package var clientPorts: [Int] { setups.map(\.clientPort) }
     package var peerPorts: [Int] { setups.map(\.peerPort) }
 
