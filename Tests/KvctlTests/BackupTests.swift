@@ -8,11 +8,17 @@ import Testing
     private static let etcd23 = ProcessInfo.processInfo.environment["ETCD_23_BIN"]
         .map { URL(fileURLWithPath: $0) }
 
-    /// Covers all pairs of kvd and etcd 2.3.8. Pairs with etcd run only if it is available.
-    @Test(arguments: [(false, false), (true, false), (false, true), (true, true)])
-    func aBackupStarts(_ isFromEtcd: Bool, _ isToEtcd: Bool) throws {
+    @Test func aBackupStarts() throws { try startBackup(isFromEtcd: false, isToEtcd: false) }
+
+    @Test(
+        .enabled(if: etcd23 != nil, "no etcd 2.3.8 in ETCD_23_BIN"),
+        arguments: [(true, false), (false, true), (true, true)])
+    func aBackupStartsWithEtcd(_ isFromEtcd: Bool, _ isToEtcd: Bool) throws {
+        try startBackup(isFromEtcd: isFromEtcd, isToEtcd: isToEtcd)
+    }
+
+    private func startBackup(isFromEtcd: Bool, isToEtcd: Bool) throws {
         let kvd = ProcessSupport.executable("kvd")
-        if isFromEtcd || isToEtcd, Self.etcd23 == nil { return }
         let source = try KvdCluster(
             size: 1, executable: isFromEtcd ? try #require(Self.etcd23) : kvd)
         let target = try KvdCluster(

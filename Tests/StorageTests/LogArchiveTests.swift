@@ -250,9 +250,9 @@ import Testing
     }
 
     /// The `lz4` tool restores the segment.
-    @Test func lz4ToolRestoresASegment() throws {
+    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/lz4"), "no lz4"))
+    func lz4ToolRestoresASegment() throws {
         let tool = "/usr/bin/lz4"
-        guard FileManager.default.isExecutableFile(atPath: tool) else { return }
         let directory = try TemporaryDirectory()
         let storage = PosixStorage()
         try storage.createDirectory("\(directory.path)/wal")

@@ -164,7 +164,7 @@ import Testing
         var order = RequestOrder(firstNumber: 0, inFlightMax: 3)
         guard case .request(let put) = request(.PUT), case .request(let get) = request(.GET),
             case .request(let last) = request(.PUT, keepsAlive: false)
-        else { return }
+        else { return _ = Issue.record("a request is refused") }
         #expect(order.startAtOnce(put) == 0)
         #expect(order.startAtOnce(put) == 1)
         #expect(order.startAtOnce(get) == nil)

@@ -185,7 +185,7 @@ struct UnsharedLogTests {
         try cluster.found(count: 1)
         // `ETCD_BIN` can name a later release.
         let version = cluster.get("/version", on: 0)?["etcdserver"] as? String
-        guard version?.hasPrefix("3.4.") == true else { return }
+        guard version?.hasPrefix("3.4.") == true else { try Test.cancel("no etcd 3.4") }
         try cluster.add(1, asLearner: true, through: 0)
         try cluster.start(1, asKvd: true)
         let kvd = try #require(cluster.processes[1])
