@@ -164,6 +164,8 @@ import Testing
 
     @Test(.long) func aForcedClusterIsAChildAndStopsTheOldMembers() throws {
         let parent = try cluster.historyName(of: 0)
+        cluster.killNine(1)
+        try put("last")
         killAll()
         try cluster.startAndWait(0, adding: ["--force-new-cluster"])
         let name = try cluster.historyName(of: 0)
@@ -180,6 +182,26 @@ import Testing
         try cluster.startAll()
         for n in 1..<3 { try cluster.members[n]?.waitForLog("history mismatch") }
         #expect(try keys(of: 1) == ["/early"])
+    }
+
+    @Test(.long) func aForcedClusterCostsTheOthersNoLaterWrite() throws {
+        cluster.killNine(2)
+        try put("later")
+        _ = try keys(of: 1)
+        for n in 0..<2 { cluster.members[n]?.stop(SIGTERM) }
+        killAll()
+        try cluster.startAndWait(2, adding: ["--force-new-cluster"])
+        try cluster.start(0)
+        try cluster.members[0]?.waitForLog("Keep this data dir")
+        #expect(cluster.members[0]?.wait() == 1)
+        #expect(cluster.members[0]?.log.contains("must be removed") == false)
+
+        cluster.killNine(2)
+        for n in 0..<2 { try cluster.start(n, adding: ["--election-timeout", "5000"]) }
+        try cluster.waitReady()
+        try cluster.start(2)
+        for n in 0..<2 { try cluster.members[n]?.waitForLog("history mismatch") }
+        for n in 0..<2 { #expect(try keys(of: n).contains("/later")) }
     }
 
     @Test(.long) func aDamagedNoteCostsNoMember() throws {

@@ -20,7 +20,7 @@ final class ClusterNode {
     /// Takes effect with the next restart.
     var claim: HistoryClaim?
     /// What each peer lists as its members.
-    var peersListing: [Member] = []
+    var listings: [MemberID: [Member]] = [:]
     private unowned let cluster: EngineCluster
     private let i: Int
     private let files: DriverFiles<SimulatedStorage>
@@ -257,7 +257,7 @@ extension ClusterNode: MemberIO {
     func disconnect(_ member: MemberID) {}
 
     func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
-        jobs.append { [peersListing] in then(peersListing) }
+        jobs.append { [listings] in then(listings[member.id] ?? []) }
     }
 
     func askVersions(

@@ -10,20 +10,25 @@ import Testing
     private var node: ClusterNode { cluster.members[0] }
     private var peer: MemberID { cluster.ids[2] }
 
+    private func listing(started: [Int]) -> [Member] {
+        cluster.ids.enumerated().map {
+            Member(id: $1, peerURLs: [], clientURLs: started.contains($0) ? ["http://a:1"] : [])
+        }
+    }
+
     /// - Parameter started: the members that the peer lists as started; nil if it gives no list.
-    private func votes(_ stage: HistoryClaim.Stage, started: [Int]?, peersTag: UInt64? = nil) throws
+    private func votes(
+        _ stage: HistoryClaim.Stage, started: [Int]?, peersTag: UInt64? = nil, hasEtcd: Bool = false
+    ) throws
         -> Bool
     {
         node.crash()
         node.claim = HistoryClaim(of: cluster.ids[0], stage, in: .init(origin: .new), tag: 7)
         if let peersTag { node.claim?.record(peer, tag: peersTag) }
+        if hasEtcd { node.claim?.record(cluster.ids[1]) }
         node.restart()
         cluster.settle()
-        if let started {
-            node.peersListing = cluster.ids.enumerated().map {
-                Member(id: $1, peerURLs: [], clientURLs: started.contains($0) ? ["http://a:1"] : [])
-            }
-        }
+        node.listings[peer] = started.map(listing)
         let driver = try #require(node.driver)
         #expect(driver.admit(peer, claim: nil, isKvd: false) == nil)
         driver.receive([
@@ -36,7 +41,7 @@ import Testing
     @Test(arguments: [HistoryClaim.Stage.fresh, .settled])
     func theDirOfAnEarlierClusterIsKeptOutUntilItIsEmptied(stage: HistoryClaim.Stage) throws {
         #expect(try !votes(stage, started: [0, 1, 2]))
-        node.peersListing = [Member(id: peer, peerURLs: [])]
+        node.listings[peer] = [Member(id: peer, peerURLs: [])]
         #expect(node.driver?.admit(peer, claim: nil, isKvd: false) != nil)
         cluster.settle()
         #expect(node.driver?.admit(peer, claim: nil, isKvd: false) == nil)
@@ -44,6 +49,12 @@ import Testing
 
     @Test func foundersMayHaveBegunWithoutThisMember() throws {
         #expect(try votes(.fresh, started: [1, 2]))
+    }
+
+    @Test(arguments: [nil, [0, 1], [0, 1, 2]] as [[Int]?])
+    func anEtcdThatTakesPartHasToKnowOfThePeersStart(known: [Int]?) throws {
+        node.listings[cluster.ids[1]] = known.map(listing)
+        #expect(try votes(.settled, started: [0, 1, 2], hasEtcd: true) == (known?.count == 3))
     }
 
     @Test func aLongerLogOfUnknownOriginGetsNoVote() throws {

@@ -22,7 +22,7 @@ extension PeerTransport {
                 claim.map({ $0.member == peer }) ?? (head.status != .preconditionFailed)
             else { return false }
         }
-        if head.status == .gone, let claim, delegate?.historyClaim?.isSucceeded(by: claim) == true {
+        if head.status == .gone, let claim, delegate?.acceptsRemoval(by: claim) == true {
             return false
         }
         return conflict(with: peer, head.headers) != nil

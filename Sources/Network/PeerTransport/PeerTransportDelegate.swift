@@ -41,6 +41,8 @@ package protocol PeerTransportDelegate: AnyObject {
     var historyClaim: HistoryClaim? { get }
     /// Returns nil if a connection of `peer` may carry messages. Called before `learnt`.
     func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict?
+    /// Whether a removal counts although the peer that reports it has another history.
+    func acceptsRemoval(by claim: HistoryClaim) -> Bool
     /// For `GET /members`.
     var members: [Member] { get }
     /// For `GET /version`; nil until the cluster has agreed on one.
@@ -67,6 +69,8 @@ extension PeerTransportDelegate {
     package func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
         nil
     }
+
+    package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
 
     package var historyClaim: HistoryClaim? { nil }
     package var status: [UInt8] { [] }

@@ -176,6 +176,8 @@ extension RunningMember: PeerTransportDelegate {
         driver.admit(peer, claim: claim, isKvd: isKvd)
     }
 
+    func acceptsRemoval(by claim: HistoryClaim) -> Bool { driver.acceptsRemoval(by: claim) }
+
     var historyClaim: HistoryClaim? { driver.historyClaim }
     var members: [Member] { engine.membership.listed }
     var clusterVersion: SemanticVersion? { engine.clusterVersion }

@@ -41,20 +41,56 @@ extension MemberDriver {
         return conflict
     }
 
+    /// Whether a removal by a peer of another history counts. It does if that peer has forced a new
+    /// cluster from this one, unless this one has a leader.
+    package func acceptsRemoval(by claim: HistoryClaim) -> Bool {
+        guard engine.leader == .none, historyClaim.isSucceeded(by: claim) else { return false }
+        // Start scripts delete the data dir of a removed member.
+        let forkIndex = claim.history.fork.index
+        guard engine.appliedIndex > forkIndex else { return true }
+        giveUp(for: .forcedOut(by: claim.member, after: forkIndex))
+        return false
+    }
+
     private func ask(newcomer peer: MemberID) {
         guard let member = engine.membership.enrolled(peer), gate.newcomers.beginAsking(peer) else {
             return
         }
         io.askMembers(of: member) { [weak self] members in
             guard let self else { return }
-            var verdict = Newcomers.Verdict.unknown
-            if members.contains(where: { $0.id == peer }) {
-                verdict = gate.claim.isStranger(peer, listing: members) ? .stranger : .founder
+            guard members.contains(where: { $0.id == peer }) else {
+                return decide(.unknown, on: peer)
             }
-            let held = gate.newcomers.decide(verdict, on: peer)
-            updateHistory(reviewsPeers: true)
-            receive(held)
+            guard gate.claim.isStranger(peer, listing: members) else {
+                return decide(.founder, on: peer)
+            }
+            ask(gate.claim.namelessMembers[...], about: peer, otherwise: .stranger)
         }
+    }
+
+    /// A newcomer that seems a stranger is none if one of `witnesses` knows of its start.
+    private func ask(
+        _ witnesses: ArraySlice<MemberID>, about peer: MemberID, otherwise: Newcomers.Verdict
+    ) {
+        guard let first = witnesses.first else { return decide(otherwise, on: peer) }
+        guard let witness = engine.membership.enrolled(first) else {
+            return ask(witnesses.dropFirst(), about: peer, otherwise: otherwise)
+        }
+        io.askMembers(of: witness) { [weak self] members in
+            guard let self else { return }
+            if members.contains(where: { $0.id == peer && !$0.clientURLs.isEmpty }) {
+                return decide(.founder, on: peer)
+            }
+            ask(
+                witnesses.dropFirst(), about: peer,
+                otherwise: members.isEmpty ? .unknown : otherwise)
+        }
+    }
+
+    private func decide(_ verdict: Newcomers.Verdict, on peer: MemberID) {
+        let held = gate.newcomers.decide(verdict, on: peer)
+        updateHistory(reviewsPeers: true)
+        receive(held)
     }
 
     /// Returns the messages that the engine may take now.

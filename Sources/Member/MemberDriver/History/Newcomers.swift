@@ -6,7 +6,7 @@ struct Newcomers {
     enum Verdict {
         case founder
         case stranger
-        /// It gave no list.
+        /// It, or a member that may know it, gave no list.
         case unknown
     }
 

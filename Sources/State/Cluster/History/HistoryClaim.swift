@@ -117,11 +117,13 @@ extension HistoryClaim {
         stage != .joining && (history.origin == .new || history.isByOtherTool)
     }
 
-    /// Whether a peer that tells no history has to show that it is new. An etcd that takes part
-    /// would admit it unasked, and tell no one.
-    package func isNewcomer(_ peer: MemberID) -> Bool {
-        mayRepeatIDs && tags[peer] == nil
-            && (history.name != nil || !tags.values.contains(Self.noTag))
+    /// Whether a peer that tells no history has to show that it is new.
+    package func isNewcomer(_ peer: MemberID) -> Bool { mayRepeatIDs && tags[peer] == nil }
+
+    /// The members that can have let a newcomer start in this history without telling this one.
+    package var namelessMembers: [MemberID] {
+        tags.filter { history.name == nil && $0.key != member && $0.value == Self.noTag }.keys
+            .sorted()
     }
 
     /// Whether a newcomer's list of members has a start that this history lacks.
