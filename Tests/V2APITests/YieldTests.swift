@@ -50,11 +50,15 @@ import V3Model
             )
             let first = try fill(writer, revisions: 10)
             try fill(writer, revisions: 45)
-            let last: PutResponse = try writer.call(Self.kv + "Put", PutRequest(key: [2]))
+            let last: DeleteRangeResponse = try writer.call(
+                Self.kv + "DeleteRange", DeleteRangeRequest(key: [1, 0]))
             let streams = try (0..<30).map { _ in try reader.open("/etcdserverpb.Watch/Watch") }
             try reader.ping()
 
-            let creation = WatchRequest.create(WatchCreateRequest(key: [2], startRevision: first))
+            // Every put is in its range, so it can skip none.
+            var request = WatchCreateRequest(key: [1], rangeEnd: [2], startRevision: first)
+            request.filters = [.noPut]
+            let creation = WatchRequest.create(request)
             var calls: [GRPCStream] = []
             let watch = { for stream in streams { try stream.send(creation) } }
             let write = { calls.append(try writer.start(Self.kv + "Put", PutRequest(key: [3]))) }

@@ -10,6 +10,31 @@ import V3Model
     private static let scale = ProcessInfo.processInfo.environment["KVD_SCALE"].flatMap { Int($0) }
     private let keysCount = 10_000 * (scale ?? 1)
 
+    @Test(arguments: ["1", "2"]) func aResumedWatchCostsOnlyItsEvents(threads: String) throws {
+        let keys = try KeysCluster(["--client-threads", threads]).keys
+        let old = try keys.put("other")
+        var revisions: [Int64] = []
+        for _ in 0..<2 {
+            try keys.fill("busy", count: keysCount)
+            revisions += [
+                try keys.put("quiet/a"), try keys.delete(prefix: "quiet").header.revision,
+            ]
+        }
+        let last = try keys.put("last")
+        func resume(_ prefix: String, from revision: Int64, expecting expected: [Int64]) throws {
+            let watches = try keys.watches()
+            try watches.create(WatchCreateRequest(prefix: prefix, from: revision))
+            #expect(try watches.events(expected.count).map(\.kv.modRevision) == expected)
+            watches.stream.cancel()
+        }
+        try resume("quiet", from: old, expecting: revisions)
+        try compare("a resumed watch", on: (keys, keys)) {
+            try resume("last", from: old, expecting: [last])
+        } with: {
+            try resume("last", from: last, expecting: [last])
+        }
+    }
+
     @Test func pagesCountsAndListsDoNotGrowWithTheRange() throws {
         let server = try KeysCluster()
         let keys = server.keys

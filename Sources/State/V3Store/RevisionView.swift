@@ -112,6 +112,26 @@ package struct RevisionView: Sendable {
 
     package func changes(from revision: Int64) -> ChangeCursor { history.changes(from: revision) }
 
+    /// Returns a revision from `first` on before which no key of `range` changes. It is the last
+    /// such revision, unless a compaction has reached `first`. Returns nil if the budget ends.
+    ///
+    /// - Parameter budget: counts keys, and more for each that has changed.
+    package func nextChange(in range: KeyRange, from first: Int64, budget: inout Int) -> Int64? {
+        // The tree may have dropped the deletions of the compacted revision.
+        guard first > compactRevision, first <= revision else { return first }
+        let (history, horizon) = (space.history, space.history.position(after: first - 1))
+        var next = revision + 1
+        let isComplete = space.tree.allSatisfy(within: Bounds(range)) { slot in
+            budget -= slot.position < horizon ? 1 : 8
+            if slot.position >= horizon {
+                let change = history.firstChange(from: horizon, ofKeyChangedAt: slot.position)
+                next = min(next, change.main)
+            }
+            return budget > 0
+        }
+        return isComplete ? next : nil
+    }
+
     var header: ResponseHeader { ResponseHeader(revision: revision) }
 
     func checkIsKept(_ revision: Int64) throws(V3Error) {

@@ -89,6 +89,15 @@ import V3Store
         let expected = outcome { try reference.range(range) }
         try #require(outcome { try view.range(range) } == expected, "\(range)")
         guard requests.oneIn(4) else { return }
+        var budget = Int.max
+        let first = min(
+            max(requests.someRevision(), view.compactRevision + 1, 1), view.revision + 1)
+        let change = reference.keptChanges.first {
+            $0.main >= first && range.range.contains($0.key)
+        }
+        try #require(
+            view.nextChange(in: range.range, from: first, budget: &budget)
+                == change?.main ?? view.revision + 1, "\(range) from \(first)")
         var copy = reference
         let txn = requests.txn(isReadOnly: true)
         try #require(

@@ -32,6 +32,8 @@ final class ChangeFeed {
     private(set) var position: Int64
     /// Every watcher was handed all its events up to this revision.
     private(set) var completed: Int64
+    /// nil unless a client has resumed a watcher in this feed, and searching still pays.
+    var search: ChangeSearch?
     private let index = RangeIndex<Watcher>()
     private var scan: Scan?
     /// The watchers that have a batch. Some may have left.
@@ -42,6 +44,7 @@ final class ChangeFeed {
     }
 
     var isEmpty: Bool { index.isEmpty }
+    var watchers: [Watcher] { index.elements }
     var isCollecting: Bool { scan != nil }
     var isBetweenRounds: Bool { scan == nil && matched.isEmpty }
     /// A watcher can join if it needs nothing below this revision.
@@ -59,7 +62,7 @@ final class ChangeFeed {
         index.remove(watcher.filter.span, serial: watcher.serial)
     }
 
-    /// Moves a feed that has no watchers, or that has not read anything yet.
+    /// Moves a feed that has no watchers, or one between rounds whose watchers miss no event by it.
     func move(to revision: Int64) {
         (position, completed, scan) = (revision, revision - 1, nil)
         matched.removeAll()

@@ -72,6 +72,7 @@ final class WatchHub {
         watcher.serial = serial
         guard watcher.next < firstLiveRevision() else { return addLive(watcher) }
         putBehind(watcher)
+        watcher.feed?.search = ChangeSearch()
     }
 
     /// Does nothing if the watcher has lost its history or was removed.
@@ -235,7 +236,7 @@ final class WatchHub {
             lose(feed.dissolve(), of: receiver, compactRevision: newest.revision)
             return false
         }
-        if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp) }
+        if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp, &turn) }
         feed.collect(during: &turn)
         while !turn.isOver, !feed.isBetweenRounds, receiver.isWritable {
             feed.handOut { watcher, batch in
@@ -258,12 +259,24 @@ final class WatchHub {
         return false
     }
 
-    private func beginRound(of catchUp: CatchUp) {
+    private func beginRound(of catchUp: CatchUp, _ turn: inout Turn) {
         let (feed, backlog, view) = (catchUp.feed, catchUp.receiver.backlog, newest)
         if backlog.forming === feed { backlog.forming = nil }
         let lost = feed.skipCompacted(below: view.compactRevision)
         lose(lost, of: catchUp.receiver, compactRevision: view.compactRevision)
-        if !feed.isEmpty { feed.beginRound(in: view) }
+        if !feed.isEmpty, skipOtherKeys(in: feed, &turn) { feed.beginRound(in: view) }
+    }
+
+    /// Returns false if the feed's search needs another turn.
+    private func skipOtherKeys(in feed: ChangeFeed, _ turn: inout Turn) -> Bool {
+        guard var search = feed.search.take(),
+            search.paysOff(eventCount: newest.changes(from: feed.position).remainingCount)
+        else { return true }
+        // The keys can be of a later version, and so of a repaired history.
+        let keys = loop.engine.view.v3.keys
+        guard feed.historyNumber == loop.engine.historyNumber else { return true }
+        defer { feed.search = search }
+        return search.advance(feed, in: keys, during: &turn)
     }
 
     private func lose(_ lost: [Watcher], of receiver: any WatchReceiver, compactRevision: Int64) {

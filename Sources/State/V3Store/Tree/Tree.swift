@@ -166,6 +166,21 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
         return sum
     }
 
+    /// Unlike a cursor, it also visits the elements that are not live.
+    func allSatisfy(within bounds: Bounds, _ test: (Element) -> Bool) -> Bool {
+        bounds.isEmpty || Self.allSatisfy(below: root, bounds, test)
+    }
+
+    private static func allSatisfy(below node: Node, _ bounds: Bounds, _ test: (Element) -> Bool)
+        -> Bool
+    {
+        let indices = node.indices(within: bounds)
+        guard !node.isLeaf else { return indices.allSatisfy { test(node.elements[$0]) } }
+        return indices.allSatisfy {
+            allSatisfy(below: node.children[$0], bounds.forChild(at: $0, of: indices), test)
+        }
+    }
+
     /// Makes each node on the way to a leaf unique. It counts no reference, as the tree holds all.
     @inline(__always)
     private static func uniqueLeaf(
