@@ -63,6 +63,14 @@ import Testing
         #expect(publication.loadKeys(&copy).authRevision == 1)
     }
 
+    @Test func theEngineRunsLookupsOnlyWhileWritesOutnumberThem() {
+        var quota = LookupQuota()
+        let counts = [0, 40, 40, 1_000_000].map { (index: UInt64) in
+            (0..<1000).count { _ in quota.take(appliedIndex: index) }
+        }
+        #expect(counts == [0, 10, 0, 256])
+    }
+
     @Test func theV3HistoryWakesOnlyAThreadThatFollowsIt() {
         let (box, bounds) = (DeliveryBox(), node.engine.state.historyBounds)
         func wakes() -> Bool {

@@ -3,9 +3,10 @@ import Testing
 import V3Model
 
 @Suite struct KeyPermissionTests {
-    @Test func readsAndWatchesNeedPermissions() throws {
-        let server = try KeysCluster()
+    @Test(arguments: ["1", "2"]) func readsAndWatchesNeedPermissions(threads: String) throws {
+        let server = try KeysCluster(["--client-threads", threads])
         let keys = server.keys
+        let revision = try keys.put("a")
         func auth(_ method: String, _ request: some WireMessage) throws {
             let _: HeaderResponse = try keys.grpc.call("/etcdserverpb.Auth/" + method, request)
         }
@@ -23,7 +24,13 @@ import V3Model
             "/etcdserverpb.Auth/Authenticate", AuthenticateRequest(name: "reader", password: "p"))
         keys.grpc.metadata["token"] = login.token
 
-        #expect(try keys.range(RangeRequest(prefix: "a")).count == 0)
+        #expect(try keys.range(RangeRequest(prefix: "a")).count == 1)
+        // The engine runs the first gets for a client thread, which runs the others itself.
+        for _ in 0..<10 {
+            #expect(throws: V3Error.permissionDenied) { try keys.range(RangeRequest(key: [98])) }
+            let response = try keys.range(RangeRequest(key: [97]))
+            #expect(response.kvs.map(\.name) == ["a"] && response.header.revision == revision)
+        }
         #expect(throws: V3Error.emptyKey) { try keys.range(RangeRequest()) }
         let foreign = RangeRequest(prefix: "b", revision: 99)
         #expect(throws: V3Error.permissionDenied) { try keys.range(foreign) }

@@ -191,6 +191,19 @@ package final class EngineAccess {
         }
     }
 
+    /// Returns whether the next linearizable read of one key should go by `lookUp`.
+    package func takeLookup() -> Bool {
+        if case .remote(let remote) = location { remote.takeLookup() } else { false }
+    }
+
+    /// As `readLinearizably`. The lookup has its result when the outcome arrives.
+    package func lookUp(_ lookup: KeyLookup, ticket: Ticket) {
+        switch location {
+        case .local: assertionFailure("`takeLookup` allows none")
+        case .remote(let remote): remote.enqueue(.lookUp(lookup), ticket)
+        }
+    }
+
     package func ask(_ question: LeaderQuestion, ticket: Ticket) {
         switch location {
         case .local(let engine):

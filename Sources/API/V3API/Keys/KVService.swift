@@ -1,5 +1,6 @@
 import ClientPort
 import GRPCServer
+import MemberEngine
 import StateMachine
 import V3Model
 import V3Store
@@ -37,6 +38,9 @@ final class KVService: V3Service {
         if !request.serializable, v3.isLearner { throw .notForLearner }
         try RequestCheck.check(request)
         v3.traffic?.count(call, caller, key: request.key, value: nil)
+        if !request.serializable, request.rangeEnd.isEmpty, v3.engine.takeLookup() {
+            return lookUp(KeyLookup(request, by: caller), for: call)
+        }
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: request.range, by: caller)
             let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
@@ -52,6 +56,20 @@ final class KVService: V3Service {
             response.header = header
             reply(response, to: call, LargeResponse.init)
         }
+    }
+
+    private func lookUp(_ lookup: KeyLookup, for call: any Call) {
+        let ticket = v3.ticket { [self] outcome in
+            guard call.isOpen else { return }
+            if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
+            switch lookup.result ?? .failure(V3Error(.loadingSnapshot)) {
+            case .failure(let error): call.finish(error)
+            case .success(var response):
+                response.header = v3.header(revision: response.header.revision)
+                reply(response, to: call, LargeResponse.init)
+            }
+        }
+        v3.engine.lookUp(lookup, ticket: ticket)
     }
 
     private func read(_ request: TxnRequest, by caller: Caller, for call: any Call) throws(V3Error)

@@ -18,6 +18,8 @@ final class ClientThreads {
     private var tickers: [RepeatedTask] = []
     /// One for each thread. They are empty between deliveries.
     private var changes: [StateChanges]
+    /// Each runs when the engine answers its linearizable read.
+    private var lookups: [Ticket: KeyLookup] = [:]
     private var authRevisionSent: UInt64 = 0
     /// The engine has stopped.
     private var isFinished = false
@@ -75,7 +77,10 @@ final class ClientThreads {
     func deliver(answers: [(Ticket, Outcome)], changes all: StateChanges) {
         // The state is first, so that a client sees its own writes on all threads.
         publication.publish(PublishedState(engine), keys: engine.state.readView)
-        for answer in answers { append(answer) }
+        for answer in answers {
+            if !lookups.isEmpty { lookups.removeValue(forKey: answer.0)?.run(in: engine.state) }
+            append(answer)
+        }
         all.distribute(to: &changes)
         // All threads have to check their watches when users or roles have changed.
         let hasAuthChanged = engine.authRevision != authRevisionSent
@@ -120,6 +125,9 @@ final class ClientThreads {
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .abandon(let departure): engine.abandon(ticket, departure)
         case .readLinearizably: engine.readLinearizably(ticket: ticket)
+        case .lookUp(let lookup):
+            lookups[ticket] = lookup
+            engine.readLinearizably(ticket: ticket)
         case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
         case .ask(let question): engine.ask(question, ticket: ticket)
         case .job(let job):

@@ -16,6 +16,7 @@ struct EngineRequest: Sendable {
         case changeMembers(ConfChange, isForced: Bool)
         case abandon(Departure)
         case readLinearizably
+        case lookUp(KeyLookup)
         case waitUntilReadable(storeIndex: UInt64)
         case ask(LeaderQuestion)
         case job(EngineJob)

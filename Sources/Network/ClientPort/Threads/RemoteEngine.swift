@@ -13,6 +13,7 @@ final class RemoteEngine {
     private let requestsCount: ThreadCounter
     private var queued: [EngineRequest] = []
     private var proposals = ProposalBuffer()
+    private var lookups = LookupQuota()
     private let send: @Sendable ([EngineRequest], ProposalBuffer) -> Void
 
     /// - Parameter send: passes a batch to the engine's thread.
@@ -36,6 +37,8 @@ final class RemoteEngine {
     func refresh() { publication.refresh(&copy) }
 
     func recordClientRequest() { requestsCount.increment() }
+
+    func takeLookup() -> Bool { lookups.take(appliedIndex: copy.state.appliedAt.raftIndex) }
 
     func propose(_ proposal: Proposal, _ ticket: Ticket) {
         enqueue(.write(proposals.add(proposal)), ticket)
