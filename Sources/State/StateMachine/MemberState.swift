@@ -183,7 +183,7 @@ package final class MemberState {
         guard entry.index > v3.skipsThrough else { return .nothing }
         return entry.data.withUnsafeBytes { bytes in
             if let plain = PlainPutEntry(bytes),
-                let result = v3.apply(plain.put, budget: &removalBudget)
+                let result = v3.apply(plain, budget: &removalBudget)
             {
                 isWithinEntry = false
                 return .command(Applied.Outcome(id: plain.id, result: result))

@@ -38,7 +38,9 @@ import V3Store
             result: random.pick([.equal, .equal, .equal, .less]),
             target: random.pick([.mod, .mod, .mod, .create]),
             key: random.chance(perMille: 100) ? [1] : key, operand: operand)
-        let failure: [RequestOp] = random.pick([[], [.range(RangeRequest(key: key))], [.put(put)]])
+        let failure: [RequestOp] = random.pick([
+            [], [.range(RangeRequest(key: key))], [.range(RangeRequest(key: [1]))], [.put(put)],
+        ])
         let alarm = AlarmRequest(
             action: random.chance(perMille: 150) ? .activate : .deactivate, memberID: 1,
             alarm: .noSpace)
@@ -52,12 +54,39 @@ import V3Store
         }
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>) func bothFormsHaveOneEffect(seed: UInt64) {
+    /// The user `u` may read the keys from "key 1" up to "key 3", and write those from "key 2" on.
+    private func enableAuth(in state: MemberState) {
+        var commands: [AuthCommand] = []
+        for name in ["root", "u"] {
+            commands.append(.userAdd(.init(name: name, options: UserAddOptions(noPassword: true))))
+            commands += [
+                .roleAdd(.init(name: name)), .userGrantRole(.init(user: name, role: name)),
+            ]
+        }
+        for permission in [
+            Permission(permType: .read, key: Array("key 1".utf8), rangeEnd: Array("key 3".utf8)),
+            Permission(permType: .write, key: Array("key 2".utf8), rangeEnd: [0]),
+        ] {
+            commands.append(.roleGrantPermission(.init(name: "u", perm: permission)))
+        }
+        for command in commands + [.enable] {
+            _ = apply(Proposal(.v3(V3Entry(.auth(command)))).entryData(id: 1), to: state)
+        }
+        #expect(state.v3.users.isEnabled)
+    }
+
+    @Test(arguments: 1...3 as ClosedRange<UInt64>, [false, true])
+    func bothFormsHaveOneEffect(seed: UInt64, hasAuth: Bool) {
         var random = SplitMix64(seed: seed)
         let (plain, general) = (switchedOn(), switchedOn())
         var plainForms: Set<Bool> = []
-        for _ in 0..<600 {
-            let entry = V3Entry(command(for: plain, &random))
+        if hasAuth { for state in [plain, general] { enableAuth(in: state) } }
+        let revision = plain.v3.users.revision
+        for _ in 0..<(hasAuth ? 3000 : 600) {
+            let caller = Caller(
+                username: random.pick(["u", "u", "u", "root", "other", ""]),
+                authRevision: random.pick([revision, revision, revision, .max, revision - 1, 0]))
+            let entry = V3Entry(command(for: plain, &random), by: caller)
             let data = Proposal(.v3(entry)).entryData(id: random.next() | 1)
             // The guesses are right for this entry, or are left for later ones and other trees.
             data.withUnsafeBytes { bytes in
@@ -76,18 +105,6 @@ import V3Store
         #expect(plainForms == [false, true] && plain.v3.view.keys.brokenInvariant == nil)
         #expect(plain.v3.counts.puts == general.v3.counts.puts)
         #expect(plain.v3.counts.transactions == general.v3.counts.transactions)
-    }
-
-    @Test func aPutWithoutRightsIsRefused() {
-        let state = switchedOn()
-        let root = AuthUserAddRequest(name: "root", options: UserAddOptions(noPassword: true))
-        for command in [
-            .auth(.userAdd(root)), .auth(.userGrantRole(.init(user: "root", role: "root"))),
-            .auth(.enable), V3Command.put(PutRequest(key: [1])),
-        ] {
-            _ = apply(Proposal(.v3(V3Entry(command))).entryData(id: 1), to: state)
-        }
-        #expect(state.v3.users.isEnabled && state.v3.view.keys.keyCount == 0)
     }
 
     @Test func damagedEntriesAreReadAsInGeneralOrNotAtAll() throws {

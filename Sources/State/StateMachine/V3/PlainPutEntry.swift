@@ -6,7 +6,7 @@ internal import V3Store
 ///
 ///     entry   = (4 put | 6 txn)  100 header
 ///     put     = 1 key  [2 value]  [3 lease]
-///     txn     = 1 compare  2 { 2 put }  [3 { 1 { 1 key } }]
+///     txn     = 1 compare  2 { 2 put }  [3 { 1 { 1 the put's key } }]
 ///     compare = 2 MOD  3 the put's key  [6 mod_revision]
 ///     header  = [1 id]  [2 username]  [3 auth_revision]
 ///
@@ -14,6 +14,8 @@ internal import V3Store
 struct PlainPutEntry {
     let put: PlainPut
     let id: UInt64
+    private let username: UnsafeRawBufferPointer?
+    private let authRevision: UInt64
 
     init?(_ bytes: UnsafeRawBufferPointer) {
         var entry = OrderedFields(bytes)
@@ -21,8 +23,15 @@ struct PlainPutEntry {
             var header = entry.fields(V3Entry.headerField), entry.isAtEnd
         else { return nil }
         (self.put, id) = (put, header.varint(1) ?? 0)
-        _ = (header.bytes(2), header.varint(3))
+        (username, authRevision) = (header.bytes(2), header.varint(3) ?? 0)
         guard header.isAtEnd else { return nil }
+    }
+
+    /// nil for a name that is missing or not ASCII, which `V3Entry` has to read.
+    var caller: Caller? {
+        guard let username, username.allSatisfy({ $0 < 0x80 }) else { return nil }
+        return Caller(
+            username: String(decoding: username, as: UTF8.self), authRevision: authRevision)
     }
 
     /// Returns the first key that an entry puts or compares, and reads no more than that.
@@ -52,7 +61,8 @@ struct PlainPutEntry {
         else { return nil }
         put.modRevision = Int64(bitPattern: compare.varint(6) ?? 0)
         if var failure = txn.fields(3) {
-            guard var range = failure.fields(1), range.bytes(1) != nil, range.isAtEnd,
+            guard var range = failure.fields(1), range.bytes(1)?.isEqual(to: put.key) == true,
+                range.isAtEnd,
                 failure.isAtEnd
             else { return nil }
         }

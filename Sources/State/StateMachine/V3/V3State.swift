@@ -93,8 +93,15 @@ package final class V3State {
     }
 
     /// Returns nil, and changes nothing, if the entry's general form has to be applied.
-    func apply(_ put: PlainPut, budget: inout Int) -> CommandResult? {
-        guard budget > 0, !users.isEnabled else { return nil }
+    func apply(_ entry: PlainPutEntry, budget: inout Int) -> CommandResult? {
+        let put = entry.put
+        guard budget > 0 else { return nil }
+        if users.isEnabled {
+            // In a shared log, etcd's release decides on the rights.
+            guard mode.isOwn, let caller = entry.caller, users.permits(put, by: caller) else {
+                return nil
+            }
+        }
         newest = nil
         guard let revision = store.apply(put, budget: &budget) else { return nil }
         let result = PlainPutResult(revision: revision, isOfTxn: put.modRevision != nil)

@@ -36,6 +36,16 @@ extension UserTable {
         }
     }
 
+    /// Whether `authorize` passes the put's general form. False also if that has to decide.
+    package func permits(_ put: PlainPut, by caller: Caller) -> Bool {
+        guard caller.authRevision >= revision, let account = account(caller.username) else {
+            return false
+        }
+        return account.isRoot
+            || (put.lease == 0 && account.writable.span(containing: put.key) != nil
+                && (put.modRevision == nil || account.readable.span(containing: put.key) != nil))
+    }
+
     /// The checks that are made only before a client's command is proposed.
     package func authorize(proposing command: V3Command, by caller: Caller) throws(V3Error) {
         guard isEnabled else { return }

@@ -24,17 +24,17 @@ struct KeyCover: Sendable {
         }
     }
 
-    func span(containing key: [UInt8]) -> Span? {
+    func span(containing key: some ContiguousKey) -> Span? {
         lastSpan(notAfter: key).flatMap {
-            $0.end.map(key.lexicographicallyPrecedes) ?? true ? $0 : nil
+            $0.end.map { ByteOrder.compare(key, $0) < 0 } ?? true ? $0 : nil
         }
     }
 
-    private func lastSpan(notAfter key: [UInt8]) -> Span? {
+    private func lastSpan(notAfter key: some ContiguousKey) -> Span? {
         var (low, high) = (0, spans.count)
         while low < high {
             let middle = (low + high) / 2
-            if key.lexicographicallyPrecedes(spans[middle].first) {
+            if ByteOrder.compare(key, spans[middle].first) < 0 {
                 high = middle
             } else {
                 low = middle + 1

@@ -7,7 +7,7 @@ struct Rights: Sendable {
     var covers: [KeyCover] = []
 
     /// Returns a range of permitted keys that has `key`, or nil.
-    func span(containing key: [UInt8]) -> KeyCover.Span? {
+    func span(containing key: some ContiguousKey) -> KeyCover.Span? {
         for cover in covers {
             if let span = cover.span(containing: key) { return span }
         }
