@@ -22,6 +22,10 @@ serve() { # serve STEP SERVER URLS
     pids[$2]=$! urls[$2]=$3
     # A signal that comes before the program runs is lost.
     until [ -s "steps/$1.errors" ] || ! kill -0 "${pids[$2]}" 2>/dev/null; do sleep 0.05; done
+    while [[ $command = *Scripts/run* ]] && kill -0 "${pids[$2]}" 2>/dev/null; do
+        grep -q 'the tools are ready' "steps/$1.errors" && break
+        sleep 0.05
+    done
     echo 0 >"steps/$1.status"
 }
 
