@@ -83,7 +83,9 @@ struct PageOutput {
     }
 
     private static func withoutNumbers(_ text: String) -> String {
-        text.replacing(/\b[0-9a-f]{12,32}\b/, with: "ID").replacing(/[0-9]+/, with: "0")
-            .trimmingCharacters(in: .whitespacesAndNewlines)
+        text.replacing(/\b[0-9a-f]{12,32}\b|[0-9a-f]{8}(?= ok)/, with: "ID").replacing(
+            /[0-9]+/, with: "0"
+        )
+        .trimmingCharacters(in: .whitespacesAndNewlines)
     }
 }
