@@ -1,3 +1,4 @@
+import Foundation
 import ProcessSupport
 import TestSupport
 import Testing
