@@ -61,7 +61,12 @@ extension Host {
         guard isImporting, !simulator.faultsAreOver, simulator.diskRandom.chance(percent: 70) else {
             return
         }
-        storage.inject(StorageFault(nth: 1 + simulator.diskRandom.below(150), .powerFailure))
+        // Most calls read the database, so every second run counts only the syncs.
+        let nth = simulator.diskRandom.below(150)
+        storage.inject(
+            simulator.scenario.seed.isMultiple(of: 2)
+                ? StorageFault(nth: 1 + nth, .powerFailure)
+                : StorageFault(.sync, nth: 1 + nth % 6, .powerFailure))
     }
 
     /// Called in each turn.
@@ -78,9 +83,10 @@ extension Host {
             state.logMode == .own || state.appliedIndex > process.lastIndexAtStart
         else { return }
         process.hasTakenOver = true
-        guard EtcdDatabaseName.current.exists(in: parentPath(of: Self.databasePath), storage) else {
-            return
-        }
+        // The power can fail while this check reads the placeholder.
+        guard EtcdDatabaseName.current.exists(in: parentPath(of: Self.databasePath), storage),
+            !storage.isPoweredOff
+        else { return }
         throw Violation("etcd's database loses its name", "\(id) takes v3 writes beside it")
     }
 

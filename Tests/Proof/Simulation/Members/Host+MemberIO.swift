@@ -176,7 +176,12 @@ extension Host: MemberIO {
             ticket.connection < SimulatedPort.connectionsEnd
         }
         process.port?.deliver(answers: answers.filter { isForPort($0.0) }, changes: changes)
+        let revision = process.engine.state.v3.outline.revision
+        let earlier = exchange(&process.deliveredRevision, with: revision) ?? revision
         simulator.checking { () throws(Violation) in
+            guard revision <= earlier || !changes.v3Histories.isEmpty else {
+                throw Violation("watchers hear of each revision", "\(id) withholds \(revision)")
+            }
             for (ticket, outcome) in answers where !isForPort(ticket) {
                 try simulator.receive(outcome, ticket, from: self)
             }

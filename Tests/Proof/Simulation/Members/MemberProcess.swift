@@ -38,6 +38,8 @@ final class MemberProcess {
     var keyDropsCount = 0
     /// Set once it takes v3 writes on a data dir that was etcd's.
     var hasTakenOver = false
+    /// The v3 revision at the last delivery; nil before the first.
+    var deliveredRevision: Int64?
     let lastIndexAtStart: UInt64
     var firstLogIndex: UInt64 = 0
     /// The sizes of the entries that it has sent as the leader.
