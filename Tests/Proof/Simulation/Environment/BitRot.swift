@@ -21,6 +21,7 @@ extension Simulator {
     ///
     /// Only one member is damaged at a time, and only while the others are a majority without it.
     func rot(_ random: inout SplitMix64) {
+        guard conditions.members != 2 else { return damageLongerLog() }
         let membership = checker.reference.membership
         guard membership.ids.count > 2, allKnowTheMembers, removals.isDone(membership),
             !hosts.contains(where: \.isDamaged),
@@ -36,6 +37,18 @@ extension Simulator {
             host.rot(target, &random)
         }
         host.restartLater()
+    }
+
+    /// Leaves a cluster of two with a damaged member, and one whose log is too short to be elected.
+    private func damageLongerLog() {
+        guard !hosts.contains(where: \.isDamaged),
+            let leader = hosts.first(where: { $0.engine?.isLeader == true }),
+            let follower = hosts.first(where: { $0.durable.lastIndex > leader.durable.lastIndex }),
+            follower.engine != nil
+        else { return }
+        for host in [leader, follower] { host.losePower(keeping: .nothing) }
+        follower.markStoreAsDamaged()
+        for host in [leader, follower] { host.restartLater() }
     }
 
     /// A member that has not heard of a removal may still need the vote of the removed member, and

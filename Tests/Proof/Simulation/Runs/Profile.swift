@@ -32,7 +32,7 @@ package struct Profile: Sendable {
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
         memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
-        etcdImport, repair, restores, mixed,
+        etcdImport, repair, pair, restores, mixed,
     ]
 
     static let everything = Profile(
@@ -286,6 +286,11 @@ package struct Profile: Sendable {
             .oldDirReturned, .otherHistoryRefused, .twinRefused, .historyRevived, .memberInvited,
             .powerLostInCall, .snapshotInstalled, .writeAcknowledged,
         ])
+
+    static let pair = Profile(
+        name: "pair", purpose: "the member with the longer of two logs has a damaged store",
+        members: [2], faults: [(.rot, 300)], network: false, snapshots: true,
+        requiredEvents: [.storeReplaced])
 
     static let rot = Profile(
         name: "rot", purpose: "files of one member are damaged while it is down",

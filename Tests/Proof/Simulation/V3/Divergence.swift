@@ -48,6 +48,7 @@ final class Divergence: Workload {
         state.v3.restore(V3View(keys: store.view, users: state.v3.users))
         (host.hasDiverged, restartsCount) = (true, 0)
         host.divergenceCount += 1
+        host.process?.deliveredRevision = nil
         simulator.coverage.count(.storeDiverged)
         simulator.trace.note(simulator.now) { "the keys of \(host.id) change" }
     }
