@@ -58,6 +58,15 @@ import Testing
         #expect(storage.contents(of: "\(directory.snapPath)/db.emptied-auth") == [])
     }
 
+    @Test func anUnusedDatabaseIsNeverReplaced() throws {
+        for byte: UInt8 in 1...3 {
+            try storage.open("\(directory.snapPath)/db", for: .replacing).write([byte], at: 0)
+            try directory.renameEtcdDatabase(.current, to: .unused)
+        }
+        let paths = ["", ".2", ".3"].map { "\(directory.snapPath)/db.unused\($0)" }
+        #expect(paths.map(storage.contents) == [[1], [2], [3]])
+    }
+
     @Test func aSnapshotBeginsAndEndsBeforeTheLogTakesItsSpace() {
         var policy = SnapshotPolicy()
         policy.measured(roomBytes: 40 << 20, snapshotBytes: 10 << 20)

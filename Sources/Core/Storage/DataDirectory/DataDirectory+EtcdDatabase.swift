@@ -3,10 +3,21 @@ package import StorageIO
 extension DataDirectory {
     package var etcdDatabases: [EtcdDatabaseName] { EtcdDatabaseName.all(in: snapPath, storage) }
 
+    /// Replaces no unused database, which can be the only copy of its keys. A further one gets a
+    /// number after its name.
+    ///
+    /// - Returns: the file's new path.
+    @discardableResult
     package func renameEtcdDatabase(
         _ old: EtcdDatabaseName, to new: EtcdDatabaseName
-    ) throws(StorageError) {
-        try storage.rename(old.path(in: snapPath), to: new.path(in: snapPath))
+    ) throws(StorageError) -> String {
+        var (path, number) = (new.path(in: snapPath), 1)
+        while new == .unused, try storage.kind(of: path) != nil {
+            number += 1
+            path = "\(new.path(in: snapPath)).\(number)"
+        }
+        try storage.rename(old.path(in: snapPath), to: path)
         try storage.syncDirectory(snapPath)
+        return path
     }
 }

@@ -40,17 +40,16 @@ extension MemberDriver {
             case .imported: false
             }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }
-        let path = name.path(in: files.directory.snapPath)
         do throws(StorageError) {
-            try files.directory.renameEtcdDatabase(.current, to: name)
+            let path = try files.directory.renameEtcdDatabase(.current, to: name)
             // The server reports a failure when it tries again.
             try? DatabasePlaceholder.create(in: files.directory)
             log.notice("etcd's database gets no further writes, and is now \(path)")
         } catch {
             log.warning(
                 """
-                \(error). Rename etcd's database to \(path): a restore from it would lack all \
-                later writes
+                \(error). Rename etcd's database to \(name.rawValue), without replacing a file: a \
+                restore from it would lack all later writes
                 """)
         }
     }
