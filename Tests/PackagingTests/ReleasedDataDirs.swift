@@ -121,8 +121,11 @@ final class ReleasedDataDirs {
                 .map { names in names.filter { $0.hasSuffix("snap") }.max() }
         }
         let (old, client) = (try newest(), try client())
+        func write() throws { _ = try client.request("PUT", "/v2/keys/_new", form: "value=1") }
+        // The deadline begins when a snapshot is due, however slow the writes are.
+        for _ in 0...20 { try write() }
         try waitUntil("new snapshots") {
-            _ = try client.request("PUT", "/v2/keys/_new", form: "value=1")
+            try write()
             return try zip(old, newest()).allSatisfy { $0 != $1 }
         }
     }

@@ -314,6 +314,9 @@ final class GrowingCluster {
     /// The members that this value has added.
     private(set) var members: [Member] = []
 
+    /// A running member would write into the folder while it is deleted.
+    deinit { for member in members { member.killNine() } }
+
     /// Starts the first members, and waits until they are ready.
     init(
         size: Int, extra: [String] = MemberSetup.fastTiming
