@@ -216,6 +216,24 @@ import V3Store
         }
     }
 
+    @Test func memberListsDifferOnlyAtACommonIndex() throws {
+        func hash(_ lists: [String]) -> KeyHash {
+            var ledger = FactLedger()
+            var facts = EtcdFacts(revision: 1, authRevision: 1, alarms: [], members: [])
+            for (index, list) in lists.enumerated() {
+                facts.members = [list]
+                ledger.record(UInt64(index), revision: 1) { facts }
+            }
+            var hash = KeyHash(1, compactRevision: -1, newestRevision: 1)
+            hash.members = ledger.membersDigest.flatMap { MembersDigest(text: $0.text) }
+            return hash
+        }
+        let own = hash(["a.1", "a.2", "a.2", "a.2"])
+        #expect(own.matches(hash(["a.1"])) == true)
+        #expect(own.matches(hash(["a.1", "a.2"])) == true)
+        #expect(own.matches(hash(["a.1", "a.1"])) == false)
+    }
+
     @Test func disputedEntriesAreKeptOut() throws {
         func error(_ command: V3Command, after commands: [V3Command] = []) throws -> V3Error? {
             let view = try state("3.5.16", after: commands).v3.view

@@ -41,8 +41,8 @@ struct EtcdComparison {
     /// The last index at which the samples of all etcds were equal.
     private var equalIndex: UInt64?
     private var isOutvoted = false
-    /// Whether a kvd had other users or roles in the last round of hashes.
-    private var hasOtherAuth = false
+    /// What differed from a kvd in the last round of hashes, apart from the keys.
+    private var otherSettings: String?
     /// See `ComparisonTally.Peer.isTrusted`.
     private var trusted: Set<MemberID> = []
     /// See `ComparisonTally.Peer.isSteady`.
@@ -184,7 +184,7 @@ struct EtcdComparison {
         isOutvoted = foreign.contains { hash in
             2 * foreign.count { $0.matches(hash) == true } > voters.count
         }
-        hasOtherAuth = round.hashes.values.contains { own?.hasOtherAuth(than: $0) == true }
+        otherSettings = round.hashes.values.compactMap { own?.otherSettings(than: $0) }.min()
         // The responses wait for the next tick.
         let duration = max(0, now - since - engine.configuration.heartbeatInterval.inNanoseconds)
         let isComplete = others.allSatisfy {
@@ -258,7 +258,7 @@ struct EtcdComparison {
 
     private func detail(of id: MemberID?) -> String {
         if let id, let text = records[id]?.auth.difference { return "this member has \(text)" }
-        if hasOtherAuth { return "this member has other users or roles" }
+        if let otherSettings { return "this member has \(otherSettings)" }
         guard let id, let text = records[id]?.finding.difference,
             let index = records[id]?.sample?.appliedIndex
         else { return "this member has other v3 keys at revision \(check.revision)" }

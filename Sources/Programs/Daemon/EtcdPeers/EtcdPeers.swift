@@ -97,10 +97,11 @@ final class EtcdPeers: EtcdPeerIO {
     }
 
     private func ownHash(at revision: Int64, then: @escaping (Result<KeyHash, V3Error>) -> Void) {
-        let auth = etcds.isEmpty && engine.isComparable ? AuthDigest(of: engine.state) : nil
+        let state = etcds.isEmpty && engine.isComparable ? engine.state : nil
+        let (auth, members) = (state.map(AuthDigest.init), state?.digestMembers())
         hasher.hash(at: revision) { result in
             guard case .success(var hash) = result else { return then(result) }
-            hash.auth = auth
+            (hash.auth, hash.members) = (auth, members)
             then(.success(hash))
         }
     }

@@ -7,7 +7,7 @@ import TextFormats
 ///     {"revision":7} ─▶ {"header":{"revision":9},"hash":1084519789,"compact_revision":-1}
 ///
 /// A kvd adds `"unconfirmed":true` to its request, which an etcd ignores. A response can have an
-/// `AuthDigest` in `"auth"`.
+/// `AuthDigest` in `"auth"`, and a `MembersDigest` in `"members"`.
 extension KeyHash {
     /// Returns nil for a refusal. etcd leaves zeros out.
     init?(_ response: EtcdCall.Response?) {
@@ -20,6 +20,7 @@ extension KeyHash {
         let compacted = (try? object.unsigned("compact_revision")).flatMap { Int64(exactly: $0) }
         self.init(hash, compactRevision: compacted ?? -1, newestRevision: Int64(clamping: newest))
         auth = (try? object.string("auth")).flatMap { AuthDigest(text: $0) }
+        members = (try? object.string("members")).flatMap { MembersDigest(text: $0) }
     }
 
     static func call(at revision: Int64) -> EtcdCall {
@@ -42,6 +43,7 @@ extension KeyHash {
         object.number("compact_revision", compactRevision)
         object.number("hash_revision", revision)
         if let auth { object.string("auth", auth.text) }
+        if let members { object.string("members", members.text) }
         return EtcdCall.Response(200, object.bytes)
     }
 }

@@ -29,6 +29,13 @@ struct FactLedger {
 
     init(firstIndex: UInt64 = 0) { self.firstIndex = firstIndex }
 
+    var membersDigest: MembersDigest? {
+        guard let last = indices.last, let members = changes.last?.facts.members,
+            let first = changes.reversed().prefix(while: { $0.facts.members == members }).last
+        else { return nil }
+        return MembersDigest(indices: first.index...last, members: members.joined(separator: " "))
+    }
+
     private mutating func forget(before index: UInt64) {
         revisions.removeFirst(Int(index - exchange(&firstIndex, with: index)))
         changes.removeFirst(place(of: index))

@@ -9,6 +9,7 @@ package struct KeyHash: Sendable {
     /// The revision that the member has reached.
     package let newestRevision: Int64
     package var auth: AuthDigest?
+    package var members: MembersDigest?
 
     package init(_ hash: UInt32, compactRevision: Int64, newestRevision: Int64) {
         (self.hash, self.compactRevision) = (hash, compactRevision)
@@ -17,13 +18,15 @@ package struct KeyHash: Sendable {
 
     /// Returns nil if the two cannot be compared.
     package func matches(_ other: KeyHash) -> Bool? {
-        if hasOtherAuth(than: other) { return false }
+        if otherSettings(than: other) != nil { return false }
         return compactRevision == other.compactRevision ? hash == other.hash : nil
     }
 
-    package func hasOtherAuth(than other: KeyHash) -> Bool {
-        guard let auth, let theirs = other.auth else { return false }
-        return auth.contradicts(theirs)
+    /// Names what differs apart from the keys.
+    package func otherSettings(than other: KeyHash) -> String? {
+        if let auth, other.auth?.contradicts(auth) == true { return "other users or roles" }
+        guard let members, other.members?.contradicts(members) == true else { return nil }
+        return "another member list"
     }
 }
 
