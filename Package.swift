@@ -25,6 +25,7 @@ func outside(_ name: String, _ package: String) -> Target.Dependency {
 let nioCore = outside("NIOCore", "swift-nio")
 let nioPosix = outside("NIOPosix", "swift-nio")
 let nioHTTP = outside("NIOHTTP1", "swift-nio")
+let nioHTTP2 = outside("NIOHTTP2", "swift-nio-http2")
 let nioEmbedded = outside("NIOEmbedded", "swift-nio")
 let nioTLS = outside("NIOTLS", "swift-nio")
 let nioSSL = outside("NIOSSL", "swift-nio-ssl")
@@ -206,7 +207,7 @@ let swiftTargets: [Target] = [
         "Sources/Client/KVClient",
         [
             "CertificateRules", "Metrics", "NameLookup", "TextFormats", "V3Model", httpClient,
-            nioCore, nioHTTP, nioPosix, nioSSL,
+            nioCore, nioHTTP, nioHTTP2, nioPosix, nioSSL,
         ]),
 
     module(
@@ -424,6 +425,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-nio-http2.git", from: "1.46.0"),
         .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.37.0"),
         .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),

@@ -91,6 +91,21 @@ struct RepairFromEtcdTests {
         }
     }
 
+    @Test func statusReachesAnEtcdWhoseURLServesOnlyGRPC() throws {
+        try cluster.found(count: 3)
+        try cluster.restart(0, after: SIGTERM, asKvd: true)
+        cluster.processes[2]?.stop(SIGTERM)
+        cluster.flags += ["--listen-client-http-urls=\(cluster.setups[3].clientURL)"]
+        try cluster.start(2, asKvd: false)
+        let kvctl = ProcessSupport.executable("kvctl").path
+        for n in [0, 2] {
+            try cluster.wait("the status by member \(n)") {
+                let words = ["--endpoints", cluster.setups[n].clientURL, "status"]
+                return try Invocation([kvctl] + words).run().output.contains("All is well")
+            }
+        }
+    }
+
     /// The order of equal keys decides whether a later grant replaces a permission.
     @Test func aLongRoleHasEtcdsOrder() throws {
         try cluster.found(count: 2)

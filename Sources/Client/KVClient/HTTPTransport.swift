@@ -135,7 +135,7 @@ package final class HTTPTransport: Sendable {
 
     /// AsyncHTTPClient also accepts URLs of Unix sockets. A member list must not direct the client
     /// to one.
-    private static func server(_ text: String) -> URL? {
+    static func server(_ text: String) -> URL? {
         guard let url = URL(string: text, encodingInvalidCharacters: false),
             ["http", "https"].contains(url.scheme?.lowercased()), url.host?.isEmpty == false,
             url.user == nil, (1...65_535).contains(url.port ?? 80)

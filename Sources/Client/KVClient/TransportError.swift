@@ -42,7 +42,14 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
     package private(set) var tlsProblem: TLSProblem?
 
     /// The description of a response that cannot be parsed.
-    package static let noHTTP = "the answer is not HTTP: the URL may have to begin with https"
+    package static let noHTTP =
+        "the answer is not HTTP: the URL may have to begin with https, or serves only gRPC. "
+        + "An etcd with --listen-client-http-urls serves HTTP at those URLs"
+
+    /// Whether a port that serves only gRPC can cause an error with this description.
+    package static func suggestsGRPC(_ description: String) -> Bool {
+        [noHTTP, of(.remoteConnectionClosed).description, text(ECONNRESET)].contains(description)
+    }
 
     /// A part of the description of a key that belongs to another certificate.
     package static let wrongKey = "is not the key of"

@@ -42,9 +42,8 @@ extension KVClient.V3 {
                 try await stream.message()
             }
         } catch {
-            guard let method = Self.grpcMethods[path], let refusing = Self.gatewayRefusing(error)
-            else { throw error }
-            return try await readByGRPC(method, request, at: refusing)
+            guard let method = Self.grpcMethods[path] else { throw error }
+            return try await readByGRPC(method, request, after: error)
         }
     }
 

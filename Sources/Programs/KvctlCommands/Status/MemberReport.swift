@@ -76,6 +76,10 @@ struct MemberReport: Encodable, Sendable {
                     await ask(endpoint, client, isHealthy: false)
                     return
                 }
+                if TransportError.suggestsGRPC(error.description) {
+                    await askByGRPC(endpoint, client)
+                    if answers { return }
+                }
                 reasons.append("\(endpoint): \(error)")
             }
         }
@@ -138,8 +142,9 @@ struct MemberReport: Encodable, Sendable {
             if let v3 = status.v3 {
                 (revision, sizeBytes, quotaBytes) = (v3.revision, v3.sizeBytes, v3.quotaBytes)
                 v3Refusal = v3.refusal
-            } else {
-                await askForFigures(endpoint, client)
+            } else if let status = try? await client.v3.status(of: endpoint) {
+                // A kvd before 0.4 reports these only by the v3 API.
+                takeFigures(of: status)
             }
             state = status.leader == id ? .leader : .follower
             if knowsLeader,
@@ -157,7 +162,7 @@ struct MemberReport: Encodable, Sendable {
             // It answers, even if it tells this user nothing.
             state = .follower
             await askEtcd(endpoint, client)
-            await askByV3(endpoint, client)
+            if let status = try? await client.v3.status(of: endpoint) { take(status) }
             await readMetrics(endpoint, client)
             // An alarm also makes an etcd 3 unhealthy.
             if state == .leader { knowsLeader = true }
@@ -172,18 +177,25 @@ struct MemberReport: Encodable, Sendable {
         }
     }
 
-    /// Asks the v3 API of an etcd or a kvd before 0.4. Returns nil if it does not tell this user.
-    @discardableResult
-    private mutating func askForFigures(_ endpoint: String, _ client: KVClient) async
-        -> KVClient.V3.Status?
-    {
-        guard let status = try? await client.v3.status(of: endpoint) else { return nil }
+    private mutating func takeFigures(of status: KVClient.V3.Status) {
         (revision, sizeBytes, quotaBytes) = (status.revision, status.size, status.quota)
-        return status
     }
 
-    private mutating func askByV3(_ endpoint: String, _ client: KVClient) async {
-        guard let status = await askForFigures(endpoint, client) else { return }
+    /// For a URL without `/health` and `/metrics`.
+    private mutating func askByGRPC(_ endpoint: String, _ client: KVClient) async {
+        do {
+            let status = try await client.v3.status(of: endpoint)
+            (url, hasQuorum) = (endpoint, status.leader != nil)
+            state = hasQuorum ? .follower : .unhealthy
+            take(status)
+        } catch {
+            // It answers, even if it tells this user nothing.
+            if error.status != nil { (url, state) = (endpoint, .follower) }
+        }
+    }
+
+    private mutating func take(_ status: KVClient.V3.Status) {
+        takeFigures(of: status)
         if status.leader == status.member { state = .leader }
         if status.isLearner, status.leader != nil { state = .learner }
         (term, raftIndex) = (status.raftTerm, status.raftIndex)

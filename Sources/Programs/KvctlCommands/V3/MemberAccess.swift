@@ -15,8 +15,13 @@ struct MemberAccess {
                 (members, self.isV3) = (listed, false)
                 return
             } catch {
-                guard case .notEtcd = error else { throw error }
-                refusal = error
+                switch error {
+                case .notEtcd: refusal = error
+                case .unreachable(let failures)
+                where failures.map(\.reason).contains(where: TransportError.suggestsGRPC):
+                    refusal = error
+                default: throw error
+                }
             }
         }
         let listed: [KVClient.V3.Member]
