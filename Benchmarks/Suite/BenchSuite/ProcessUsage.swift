@@ -7,6 +7,8 @@ import TestSupport
 struct ProcessUsage: Sendable {
     /// By name of the thread. Threads that differ only in a number at the end count as one.
     var cpuByThread: [String: Nanoseconds] = [:]
+    /// Includes the threads that have ended.
+    var cpuSeconds = 0.0
     /// Bytes that were written to the disk.
     var writtenBytes = 0
     var residentBytes = 0
@@ -27,10 +29,18 @@ struct ProcessUsage: Sendable {
                 else { continue }
                 cpuByThread[Self.group(name), default: 0] += cpu
             }
+            cpuSeconds += Self.readCPUClock(of: id)
             writtenBytes += ProcessFiles.number("write_bytes", in: "io", of: id) ?? 0
             residentBytes += ProcessFiles.number("VmRSS", of: id) ?? 0
         }
         writtenBytes = folder.flatMap(Self.bytesWritten(toDeviceOf:)) ?? writtenBytes
+    }
+
+    private static func readCPUClock(of process: Int32) -> Double {
+        var (clock, time) = (clockid_t(), timespec())
+        guard clock_getcpuclockid(process, &clock) == 0 else { return 0 }
+        clock_gettime(clock, &time)
+        return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
     private static func bytesWritten(toDeviceOf folder: String) -> Int? {
@@ -58,6 +68,7 @@ struct ProcessUsage: Sendable {
     /// CPU time and written bytes since `earlier`, and the memory that is resident now.
     func since(_ earlier: ProcessUsage) -> ProcessUsage {
         var used = self
+        used.cpuSeconds -= earlier.cpuSeconds
         used.writtenBytes -= earlier.writtenBytes
         for (name, cpu) in earlier.cpuByThread {
             // The sum falls when a thread has ended.

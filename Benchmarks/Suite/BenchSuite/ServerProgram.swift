@@ -28,6 +28,12 @@ struct ServerProgram: Codable, Sendable, Equatable {
             command: words)
     }
 
+    /// Asks the program's help. Only a kvd has the flag.
+    func takesClientThreads() -> Bool {
+        let help = try? Program.output(of: [command[0], "--help"])
+        return help?.contains("--client-threads") ?? false
+    }
+
     /// Returns the first word that looks like a version: `3.4.23` of `etcd Version: 3.4.23`.
     static func version(in text: String) -> String? {
         text.split(whereSeparator: \.isWhitespace).first { word in

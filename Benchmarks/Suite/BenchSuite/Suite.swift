@@ -56,6 +56,8 @@ final class Suite {
 
     func run() throws(BenchError) {
         let start = MonotonicClock.now()
+        let trialServers = Array(servers.prefix(settings.trialServersMax))
+        result.threads = try settings.inUse.run(trialServers, on: testbed, report: report)
         for members in settings.memberCounts { try compare(members) }
         for server in servers { try measureValueSizes(server) }
         for server in servers { try measureFailover(server) }
@@ -63,7 +65,7 @@ final class Suite {
             for server in servers { try measureFanout(server, load) }
         }
         for server in servers { try measureManyKeys(server) }
-        try runTrials(Array(servers.prefix(settings.trialServersMax)))
+        try runTrials(trialServers)
         if let kvd = servers.first { try measureThreads(kvd) }
         result.elapsedSeconds = (Double(MonotonicClock.now() - start) / 1e9).rounded()
     }
@@ -197,7 +199,8 @@ final class Suite {
         result.catchUps = try settings.catchUps.run(servers, on: testbed, report: report)
         result.distances = try settings.distances.run(servers, on: testbed, report: report)
         let kvd = Array(servers.prefix(1))
-        result.threads = try settings.threads?.run(kvd, on: testbed, report: report)
+        let threads = try settings.threads?.run(kvd, on: testbed, report: report)
+        result.threads?.append(contentsOf: threads ?? [])
         result.replications = try (settings.replication?.run()).map { [$0] }
     }
 
@@ -211,10 +214,8 @@ final class Suite {
     /// On few processors kvd serves clients on the engine's thread, which hides what each part
     /// costs. Two client threads show it.
     private func measureThreads(_ kvd: ServerProgram) throws(BenchError) {
-        let flag = "--client-threads"
-        let help = try? Program.output(of: [kvd.command[0], "--help"])
-        guard let help, help.contains(flag) else { return }
-        let cluster = try preloadedCluster(kvd, flags: [flag, "2"])
+        guard kvd.takesClientThreads() else { return }
+        let cluster = try preloadedCluster(kvd, flags: ["--client-threads", "2"])
         for kind in Self.kinds {
             try measure(cluster, .threads, kind) { $0.connectionCount = 256 }
         }

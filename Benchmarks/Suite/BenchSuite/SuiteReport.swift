@@ -39,8 +39,15 @@ struct SuiteReport {
         return all.compactMap { name, title, table in table.map { (name, title, $0) } }
     }
 
+    /// The table of the section `in-use`; nil for the results of older versions.
+    var inUse: String? { result.threads.flatMap(ThreadTrials.inUseTable) }
+
+    fileprivate var headline: String {
+        inUse.map { "Three members, each with writers, readers and a watcher:\n\n\($0)\n\n" } ?? ""
+    }
+
     /// The comparison of the servers, for a terminal.
-    var summary: String { "\(machine)\n\n\(comparison)" }
+    var summary: String { "\(headline)\(machine)\n\n\(comparison)" }
 
     private func image(_ name: String, _ text: String) -> String {
         "![\(text)](\(folder)\(name).svg)"
@@ -276,6 +283,7 @@ extension SuiteResult {
         let report = SuiteReport(self, images: "")
         let sections = report.sections.map { "\n### \($0.title)\n\n\($0.table)\n" }.joined()
         try FileText.write(
-            "# Benchmarks\n\n\(report.markdown)\(sections)", to: "\(folder)/report.md")
+            "# Benchmarks\n\n\(report.headline)\(report.markdown)\(sections)",
+            to: "\(folder)/report.md")
     }
 }

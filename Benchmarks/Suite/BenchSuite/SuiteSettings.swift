@@ -25,15 +25,16 @@ struct SuiteSettings: Sendable {
     var restarts: RestartTrials
     var catchUps: CatchUpTrials
     var distances: DistanceTrials
-    /// How many of the servers take those three trials. Each start of a cluster costs seconds.
+    var inUse: ThreadTrials
+    /// How many of the servers take those four trials. Each start of a cluster costs seconds.
     var trialServersMax = Int.max
     /// These two measure kvd alone.
     var threads: ThreadTrials?
     var replication: ReplicationTrial?
 
-    /// Fifteen to twenty minutes.
+    /// About 25 minutes.
     static let full = SuiteSettings(
-        expectedSeconds: 1140, roundCount: 8, roundLoad: .milliseconds(600),
+        expectedSeconds: 1500, roundCount: 8, roundLoad: .milliseconds(600),
         load: .milliseconds(1500),
         connectionCounts: [1, 8, 64, 256],
         ratePercents: [5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 100], rateRoundCount: 3,
@@ -47,12 +48,14 @@ struct SuiteSettings: Sendable {
         catchUps: CatchUpTrials(size: StoreSize(keys: 100_000), gaps: [10_000, 200_000]),
         distances: DistanceTrials(
             connectionCounts: [1, 64, 256], load: .seconds(1), roundCount: 3),
-        threads: ThreadTrials(duration: .seconds(2), roundCount: 3),
+        inUse: ThreadTrials(loads: ThreadTrials.Load.inUse, duration: .seconds(3), roundCount: 3),
+        threads: ThreadTrials(
+            loads: [.v3Put, .v2Put, .update], duration: .seconds(2), roundCount: 3),
         replication: ReplicationTrial(load: .seconds(2)))
 
     /// About three minutes: enough to see a large change.
     static let quick = SuiteSettings(
-        expectedSeconds: 160, roundCount: 1, roundLoad: .milliseconds(1000),
+        expectedSeconds: 175, roundCount: 1, roundLoad: .milliseconds(1000),
         load: .milliseconds(1000),
         connectionCounts: [1, 64, 256], ratePercents: [10, 40, 60, 80, 100], rateRoundCount: 1,
         rateLoad: .milliseconds(1500), valueSizes: [128, 8192, 1 << 20], memberCounts: [1, 3],
@@ -61,12 +64,14 @@ struct SuiteSettings: Sendable {
         catchUps: CatchUpTrials(size: StoreSize(keys: 10_000), gaps: [20_000]),
         distances: DistanceTrials(
             connectionCounts: [1, 64], load: .milliseconds(600), roundCount: 1),
+        inUse: ThreadTrials(
+            loads: [.putInUse], duration: .seconds(1), roundCount: 1, keyCount: 10_000),
         threads: ThreadTrials(loads: [.v3Put], duration: .seconds(1), roundCount: 1),
         replication: ReplicationTrial(load: .seconds(1)))
 
     /// Takes each kind of measurement once. It shows that the suite works, also with debug builds.
     static let smoke = SuiteSettings(
-        expectedSeconds: 60, roundCount: 1, roundLoad: .milliseconds(300),
+        expectedSeconds: 75, roundCount: 1, roundLoad: .milliseconds(300),
         load: .milliseconds(300), warmup: .milliseconds(100),
         connectionCounts: [1, 64], ratePercents: [40, 80], rateRoundCount: 1,
         rateLoad: .milliseconds(500), valueSizes: [128, 8192], memberCounts: [1, 3],
@@ -76,5 +81,7 @@ struct SuiteSettings: Sendable {
         distances: DistanceTrials(
             roundTripMilliseconds: [30], connectionCounts: [8], load: .milliseconds(200),
             roundCount: 1),
+        inUse: ThreadTrials(
+            loads: ThreadTrials.Load.inUse, duration: .seconds(1), roundCount: 1, keyCount: 1000),
         trialServersMax: 1)
 }

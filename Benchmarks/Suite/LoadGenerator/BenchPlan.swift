@@ -1,3 +1,5 @@
+import FoundationEssentials
+
 /// A load on the v2 API, built from the command line and checked by `validate()`.
 package struct BenchPlan: LoadPlan {
     package enum Kind: String, Sendable {
@@ -45,6 +47,9 @@ package struct BenchPlan: LoadPlan {
     package var timelineInterval: Duration?
     package var watcherCount = 0
     package var watchMode = WatchMode.stream
+    package var ttlSeconds: Int?
+    /// `NAME:PASSWORD`
+    package var user: String?
 
     package init(_ kind: Kind, _ endpoints: [Endpoint]) {
         self.kind = kind
@@ -54,6 +59,12 @@ package struct BenchPlan: LoadPlan {
     /// Bytes of the time stamp in a value: the scheduled time of the write in hexadecimal.
     package static let stampSizeBytes = 16
     package static let valueSizeBytesMax = 8 << 20
+
+    /// The header lines that every request has.
+    func headers(host: String) -> String {
+        let login = user.map { "Authorization: Basic \(Data($0.utf8).base64EncodedString())\r\n" }
+        return "Host: \(host)\r\n" + (login ?? "")
+    }
 
     package var preloading: BenchPlan {
         var load = self

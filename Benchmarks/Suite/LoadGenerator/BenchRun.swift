@@ -104,7 +104,7 @@ package struct BenchRun: ~Copyable {
         return try result(of: state, start: start)
     }
 
-    private static func work(_ plan: some LoadPlan, index: Int, control: RunControl) {
+    static func work(_ plan: some LoadPlan, index: Int, control: RunControl) {
         let outcome: Result<Recorder, BenchError>
         do throws(BenchError) {
             outcome = .success(try plan.work(WorkShare(plan, index: index, control: control)))

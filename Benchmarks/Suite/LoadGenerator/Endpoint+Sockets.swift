@@ -20,13 +20,15 @@ extension Endpoint {
         call == "socket" ? .system(call, code) : .noConnection(self, errnoText(code))
     }
 
-    /// Sends one request without a body, on a connection of its own. Blocks, so it is no part of a
-    /// measured load.
-    package func request(_ method: String, _ path: String) throws(BenchError) -> HTTPResponse {
+    /// Sends one request on a connection of its own. Blocks, so it is no part of a measured load.
+    package func request(
+        _ method: String, _ path: String, json: String? = nil
+    ) throws(BenchError) -> HTTPResponse {
         do throws(HTTPConnectionError) {
             let connection = try HTTPConnection(
                 address: address, host: hostAndPort, timeout: .seconds(5))
             connection.bodyBytesMax = 1 << 20
+            if let json { return try connection.json(method, path, json) }
             return try connection.request(method, path, headers: "Content-Length: 0\r\n")
         } catch {
             switch error {

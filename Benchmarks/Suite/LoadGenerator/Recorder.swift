@@ -77,6 +77,21 @@ package struct Recorder: Sendable {
     }
     package var eventCount: Int { Int(eventLatencies.totalCount) }
 
+    /// Throws unless requests succeeded, none failed, and the watches got all events.
+    package func requireNoFaults(of load: String) throws(BenchError) {
+        guard let fault else { return }
+        throw BenchError(
+            .program(load, reason: fault),
+            advice: "The figures would mislead. Run again on an idle machine.")
+    }
+
+    var fault: String? {
+        if failureCount > 0 { return BenchReport.describe(failures: failures) }
+        if successCount == 0 { return "no request was answered" }
+        guard eventCount < causedEventCount else { return nil }
+        return "the watchers got only \(eventCount) of \(causedEventCount) events"
+    }
+
     /// Records an answer. Returns whether it is a success, even if it is not measured.
     package mutating func answered(
         _ request: InFlightQueue.Request, status: Int, now: Nanoseconds

@@ -25,12 +25,14 @@ package struct RequestTemplate: Sendable {
         let keyPlaceholder = String(repeating: "0", count: plan.keySizeBytes)
         let path = "/v2/keys/\(plan.prefix)/\(keyPlaceholder)"
         (valueKind, seed) = (plan.valueKind, plan.seed)
+        let headers = plan.headers(host: host)
         switch operation {
         case .put:
             let filler = plan.valueKind.filler(count: plan.valueSizeBytes, seed: plan.seed)
             let body = "value=" + String(decoding: filler, as: UTF8.self)
+            let query = plan.ttlSeconds.map { "?ttl=\($0)" } ?? ""
             let head =
-                "PUT \(path) HTTP/1.1\r\nHost: \(host)\r\n"
+                "PUT \(path)\(query) HTTP/1.1\r\n\(headers)"
                 + "Content-Type: application/x-www-form-urlencoded\r\n"
                 + "Content-Length: \(body.utf8.count)\r\n\r\n"
             bytes = Array((head + body).utf8)
@@ -39,7 +41,7 @@ package struct RequestTemplate: Sendable {
             keyEnd = "PUT \(path)".utf8.count
         case .get, .quorumGet:
             let query = operation == .quorumGet ? "?quorum=true" : ""
-            bytes = Array("GET \(path)\(query) HTTP/1.1\r\nHost: \(host)\r\n\r\n".utf8)
+            bytes = Array("GET \(path)\(query) HTTP/1.1\r\n\(headers)\r\n".utf8)
             stampStart = bytes.count
             stampSizeBytes = 0
             keyEnd = "GET \(path)".utf8.count

@@ -15,10 +15,12 @@ final class WatchConnection {
     var lastIndex: UInt64?
     private let mode: BenchPlan.WatchMode
     private let path: String
+    private let headers: String
 
     init(_ plan: BenchPlan, endpoint: Endpoint, token: Int) {
         link = Link(endpoint, token: token)
         mode = plan.watchMode
+        headers = plan.headers(host: endpoint.hostAndPort)
         path = "/v2/keys/\(plan.prefix)?wait=true&recursive=true"
     }
 
@@ -30,6 +32,6 @@ final class WatchConnection {
         // With an index, a stream returns at most one event from the history and then none.
         case .longPoll: if let lastIndex { path += "&waitIndex=\(lastIndex + 1)" }
         }
-        return Array("GET \(path) HTTP/1.1\r\nHost: \(link.endpoint.hostAndPort)\r\n\r\n".utf8)
+        return Array("GET \(path) HTTP/1.1\r\n\(headers)\r\n".utf8)
     }
 }

@@ -27,10 +27,33 @@ import Testing
     @Test func theCeilingIsThatOfTheBusiestThreadThatCannotBeMultiplied() {
         let row = ThreadTrials.Row(
             server: "a", load: .v3Put, leader: ["kvd-engine": 2, "kvd-client": 9, "kvd-wal": 1],
-            follower: ["kvd-engine": 1, "kvd-idle": 4, "kvd-memory": 0.5])
+            follower: ["kvd-engine": 1, "kvd-apply": 4, "kvd-memory": 0.5])
         let lines = ThreadTrials.table([row]).split(separator: "\n")
-        #expect(lines[2].hasSuffix("| leader | 2.0 µs | 9.0 µs | 1.0 µs | 0.0 µs | 250000/s |"))
-        #expect(lines[3].hasSuffix("| follower | 1.0 µs | 0.0 µs | 0.0 µs | 4.5 µs |  |"))
+        #expect(lines[2].hasSuffix("| 2.0 µs | 9.0 µs | 1.0 µs | 0.0 µs | 0.0 µs | 250000/s |"))
+        #expect(lines[3].hasSuffix("| follower | 1.0 µs | 0.0 µs | 0.0 µs | 4.0 µs | 0.5 µs |  |"))
+        #expect(lines[0].hasSuffix("| `kvd-apply` | others | ceiling |"))
+        #expect(ThreadTrials.inUseTable([row]) == nil)
+    }
+
+    @Test func theTableOfLoadsInUseComparesRatesAndShowsMissingReads() throws {
+        let fast = ThreadTrials.Row(
+            server: "a", load: .v2InUse, writesPerSecond: 500, cpuMicroseconds: 2,
+            readsPerSecond: 899)
+        let slow = ThreadTrials.Row(
+            server: "b", load: .v2InUse, writesPerSecond: 20, cpuMicroseconds: 9, readsPerSecond: 7)
+        let table = try #require(ThreadTrials.inUseTable([fast, slow]))
+        #expect(table.hasSuffix("| 500/s | 2.0 µs | 20/s, **only 7 gets/s** | 9.0 µs | 25.0 |"))
+    }
+
+    @Test func silenceMissingEventsAndFailuresAreFaults() {
+        var recorder = Recorder(measureFrom: 0)
+        #expect(recorder.fault == "no request was answered")
+        recorder.succeeded(InFlightQueue.Request(.put, intended: 0), now: 1000)
+        #expect(recorder.fault == nil)
+        recorder.causedEventCount = 3
+        #expect(recorder.fault == "the watchers got only 0 of 3 events")
+        recorder.failed(.watchEnded, now: 1000)
+        #expect(recorder.fault == "watch-ended: 1")
     }
 
     @Test func replicationAloneCommitsOnAllMembers() throws {

@@ -35,6 +35,7 @@ struct ResultOptions: ParsableArguments {
         let report = SuiteReport(result, images: "../Benchmarks/results/published/")
         try fillPage("suite", with: report.markdown)
         let origin = result.machine.origin(date: result.date, command: result.command)
+        if let table = report.inUse { try fillPage("in-use", with: "\(origin)\n\n\(table)") }
         for section in report.sections {
             try fillPage(section.name, with: "\(origin)\n\n\(section.table)")
         }
@@ -65,7 +66,7 @@ struct RunSuite: ParsableCommand {
         discussion: """
             KVD_BIN and ETCD_BIN name the programs, KVD_FLAGS and ETCD_FLAGS add flags to them.
             """)
-    @Flag(help: "Three minutes instead of twenty.")
+    @Flag(help: "Three minutes instead of 25.")
     var quick = false
     @Flag(help: "Only show that the suite works. The figures are too rough to compare.")
     var smoke = false

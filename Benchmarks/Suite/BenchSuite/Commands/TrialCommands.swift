@@ -23,15 +23,18 @@ struct TrialOptions: ParsableArguments {
 
     /// - Parameter words: the command's name, which is also that of its section of the docs, and
     ///   its own options.
+    /// - Returns: the sentence that says where and how the table was measured.
+    @discardableResult
     func run(
         _ words: [String], _ table: ([ServerProgram], Testbed) throws -> String
-    ) throws {
+    ) throws -> String {
         let testbed = try Testbed(valueKind: content.values)
         let origin = MachineFacts(folder: testbed.folder).origin(
             command: content.command(words, peers: peer))
         let text = "\(origin)\n\n\(try table(ServerProgram.kvd(with: peer), testbed))"
         print(text)
         try results.fillPage(words[0], with: text)
+        return origin
     }
 }
 
@@ -111,7 +114,7 @@ extension ThreadTrials.Load: ExpressibleByArgument {}
 struct Threads: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Measure each thread's CPU time for a write, and the ceiling that follows.",
-        discussion: "A peer must be another kvd, of version 0.3.0 or later.")
+        discussion: "A peer is a kvd of version 0.3.0 or later, or an etcd with the v2 API.")
     @Option(parsing: .upToNextOption, help: "The loads.")
     var loads = ThreadTrials.Load.allCases
     @Option(help: "Measured seconds of each load.")
@@ -125,9 +128,15 @@ struct Threads: ParsableCommand {
     func run() throws {
         let trials = ThreadTrials(loads: loads, duration: .seconds(seconds), roundCount: rounds)
         let chosen = loads == ThreadTrials.Load.allCases ? [] : ["--loads"] + loads.map(\.rawValue)
-        try trial.run(["threads", "--seconds", "\(seconds)", "--rounds", "\(rounds)"] + chosen) {
-            ThreadTrials.table(try trials.run($0, on: $1, report: Console.note))
+        let words = ["threads", "--seconds", "\(seconds)", "--rounds", "\(rounds)"] + chosen
+        var rows: [ThreadTrials.Row] = []
+        let origin = try trial.run(words) { servers, testbed in
+            rows = try trials.run(servers, on: testbed, report: Console.note)
+            return ThreadTrials.table(rows)
         }
+        guard let table = ThreadTrials.inUseTable(rows) else { return }
+        print("\n\(table)")
+        try trial.results.fillPage("in-use", with: "\(origin)\n\n\(table)")
     }
 }
 

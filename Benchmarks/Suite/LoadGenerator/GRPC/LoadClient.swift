@@ -5,7 +5,8 @@ import V3Model
 /// The connections of one thread, spread over the servers' URLs.
 final class LoadClient {
     enum Method: Int, CaseIterable {
-        case put, range, txn, watch, status, authenticate
+        case put, range, txn, watch, status, authenticate, compact
+        case userAdd, roleAdd, userGrantRole, roleGrantPermission, authEnable
 
         var path: String {
             switch self {
@@ -15,6 +16,12 @@ final class LoadClient {
             case .watch: "/etcdserverpb.Watch/Watch"
             case .status: "/etcdserverpb.Maintenance/Status"
             case .authenticate: "/etcdserverpb.Auth/Authenticate"
+            case .compact: "/etcdserverpb.KV/Compact"
+            case .userAdd: "/etcdserverpb.Auth/UserAdd"
+            case .roleAdd: "/etcdserverpb.Auth/RoleAdd"
+            case .userGrantRole: "/etcdserverpb.Auth/UserGrantRole"
+            case .roleGrantPermission: "/etcdserverpb.Auth/RoleGrantPermission"
+            case .authEnable: "/etcdserverpb.Auth/AuthEnable"
             }
         }
     }

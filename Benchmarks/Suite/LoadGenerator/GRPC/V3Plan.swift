@@ -33,6 +33,8 @@ package struct V3Plan: LoadPlan {
     package var watchCount = 10_000
     /// Each has a connection of its own.
     package var watchStreamCount = 100
+    /// Watches of all keys with their previous values, spread over the URLs. Not for `.watch`.
+    package var prefixWatchCount = 0
     package var seed: UInt64 = 1
     private(set) var isPreload = false
     /// Copies of a plan share them, so that a load knows those of its preload.
@@ -42,13 +44,14 @@ package struct V3Plan: LoadPlan {
         (self.kind, self.servers) = (kind, servers)
         // A closed loop would measure how the server catches up with its watchers.
         if kind == .watch { ratePerSecond = 1000 }
+        if kind == .kubernetes { prefixWatchCount = 1 }
     }
 
     /// Whether the load expects its keys to exist.
     package var readsKeys: Bool { kind != .put && kind != .watch }
 
     var comparesRevisions: Bool { kind == .kubernetes || kind == .update }
-    var hasWatches: Bool { kind == .watch || kind == .kubernetes }
+    var hasWatches: Bool { kind == .watch || prefixWatchCount > 0 }
 
     package var limit: LoadLimit { isPreload ? .requests(keyCount) : .duration(duration) }
 

@@ -104,6 +104,7 @@ struct V3Worker: Worker {
         var refusal = call.code == nil ? nil : call.failure ?? "it ended"
         while let response: WatchResponse = call.takeResponse() {
             if response.canceled { refusal = "canceled: \(response.cancelReason)" }
+            if response.compactRevision > 0 { refusal = "it fell behind a compaction" }
             if response.created { uncreatedWatchesCount -= 1 }
             // Another client's value holds no time of this load.
             for time in response.events.compactMap(V3Workload.scheduledTime) where time <= heardAt {

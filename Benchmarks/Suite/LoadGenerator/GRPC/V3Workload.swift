@@ -155,7 +155,8 @@ struct V3Workload {
 
     var watchStreamCount: Int {
         guard plan.hasWatches, !plan.isPreload else { return 0 }
-        return plan.kind == .watch ? min(plan.watchStreamCount, plan.watchCount) : 1
+        guard plan.kind == .watch else { return plan.prefixWatchCount }
+        return min(plan.watchStreamCount, plan.watchCount)
     }
 
     func watches(onStream stream: Int) -> [WatchCreateRequest] {
