@@ -64,9 +64,10 @@ import V2Store
     /// A member where auth is on, guests may do nothing, and bob may use `/b/`.
     private func withAuth(
         _ configuration: ClientServerConfiguration = ClientServerConfiguration(),
+        clientThreads: Int = SingleNode.clientThreads,
         _ body: (SingleNode, HTTPConnection) throws -> Void
     ) throws {
-        try SingleNode.with(configuration) { node in
+        try SingleNode.with(configuration, clientThreads: clientThreads) { node in
             let client = try HTTPConnection(port: node.port)
             try change(
                 client, "PUT", "/v2/auth/users/root",
@@ -91,6 +92,29 @@ import V2Store
                 + #""cause":"Insufficient credentials","index":0}"#
                 + "\n")
         #expect(try watcher.chunk() == nil)
+    }
+
+    /// The engine looks up the first reads after many writes, and the client thread the later ones.
+    @Test func bothWaysToReadGiveOneResponse() throws {
+        try withAuth(clientThreads: 2) { _, client in
+            let targets = ["b/k", "b/k?quorum=true", "b/none", "b/k/x", "b/?recursive=true", "c"]
+            func readAll() throws -> [String] {
+                try targets.map {
+                    try client.send(Self.text("GET", "/v2/keys/\($0)", Self.bob))
+                    let response = try client.response()
+                    return "\(response.status) \(response["X-Etcd-Index"] ?? "") \(response.text)"
+                }
+            }
+            for round in 0..<3 {
+                let put = Self.put("/v2/keys/b/k", "round\(round)", Self.bob)
+                try client.send(String(repeating: put, count: 100))
+                for _ in 0..<100 { #expect(try client.response().status < 300) }
+                let first = try readAll()
+                #expect(first.map { $0.prefix(3) } == ["200", "200", "404", "400", "200", "401"])
+                #expect(first[0].contains("round\(round)"))
+                for _ in 0..<6 { #expect(try readAll() == first) }
+            }
+        }
     }
 
     @Test func aSingleMemberTakesUsersBeforeItHasLoggedItsVersion() throws {

@@ -65,10 +65,13 @@ import Testing
 
     @Test func theEngineRunsLookupsOnlyWhileWritesOutnumberThem() {
         var quota = LookupQuota()
-        let counts = [0, 40, 40, 1_000_000].map { (index: UInt64) in
+        let counts = [0, 40, 120, 120, 1_000_000].map { (index: UInt64) in
             (0..<1000).count { _ in quota.take(appliedIndex: index) }
         }
-        #expect(counts == [0, 10, 0, 256])
+        #expect(counts == [0, 0, 20, 0, 256])
+        for index: UInt64 in [2_000_000, 2_000_001] { quota.tick(appliedIndex: index) }
+        let isTaken = quota.take(appliedIndex: 2_000_001)
+        #expect(!isTaken, "the writes have ended")
     }
 
     @Test func theV3HistoryWakesOnlyAThreadThatFollowsIt() {

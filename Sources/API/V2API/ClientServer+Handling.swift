@@ -3,6 +3,7 @@ internal import Monitoring
 internal import HTTPServer
 internal import MemberEngine
 internal import RouteServer
+internal import StateMachine
 internal import V2Store
 internal import NIOCore
 internal import NIOHTTP1
@@ -14,7 +15,7 @@ enum Handling {
     /// The engine has the request, and an `Outcome` follows.
     case proposed
     /// Handle the request again when the engine says `.readable`; it may then read.
-    case waitsToRead
+    case waitsToRead(NodeLookup? = nil)
     /// Handle the request again from the start when the engine says `.readable`.
     case waitsForStore
     /// Handle the request again from the start when its credentials have been checked.
@@ -38,7 +39,6 @@ extension ClientServer {
     func handle(_ request: ClientRequest, ticket: Ticket, isReadable: Bool) -> Handling {
         body.removeAll()
         if request.isBodyRefused { return .answer(refusalForMemory()) }
-        if !request.isWrite { engine.loadKeys() }
         if let router {
             return handle(request, by: router, ticket: ticket, isReadable: isReadable)
         }
@@ -55,8 +55,9 @@ extension ClientServer {
         let method = request.head.method
         if method == .OPTIONS, ByteSearch.equal(line, "*") { return .answer(Answer(.ok, nil)) }
         let route = RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch)
-        if case .endpoint(let endpoint, _) = route, endpoint.expectsSyncs {
-            engine.recordClientRequest()
+        if case .endpoint(let endpoint, _) = route {
+            if endpoint.expectsSyncs { engine.recordClientRequest() }
+            if !request.isWrite, endpoint != .keys { engine.loadKeys() }
         }
         switch route {
         case .endpoint(let endpoint, _) where !servesV2 && endpoint.isOfV2:

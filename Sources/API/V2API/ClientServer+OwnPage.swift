@@ -53,7 +53,7 @@ extension ClientServer {
             let instead = try check(request, ticket) { identity throws(AuthError) in
                 isOn = true
                 if case .user(let name, _) = identity { user = name }
-                permissions = try gate.directory.permissions(of: identity, engine.tree)
+                permissions = try gate.directory.permissions(of: identity, gate.tree)
                 return true
             }
             if let instead { return instead }

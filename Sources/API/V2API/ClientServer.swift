@@ -31,6 +31,8 @@ final class ClientServer: RootRoutes {
     var current = RequestStart()
     /// The connection whose request is being handled. It is not valid at other times.
     unowned(unsafe) var caller: V2Connection?
+    /// The result of the lookup of the request that is being handled.
+    var found: FoundNode?
     let traffic: TrafficMeter?
     let audit: AuditLog?
     /// Whether the audit log or `kvctl top` wants more than the count of each write.

@@ -15,6 +15,7 @@ final class V2Connection: ConnectionRoutes {
         let number: UInt32
         /// The request waited with its read, and not with a check before it.
         let mayReadAfter: Bool
+        var lookup: NodeLookup?
     }
 
     /// A read with a larger answer is refused while the memory for requests is used up.
@@ -95,7 +96,9 @@ final class V2Connection: ConnectionRoutes {
 
     private func carryOut(_ handling: Handling, _ request: ClientRequest, _ number: UInt32) {
         switch handling {
-        case .waitsToRead: pause(request, number, mayReadAfter: true)
+        case .waitsToRead(let lookup):
+            pause(request, number, mayReadAfter: true)
+            paused?.lookup = lookup
         case .waitsForStore, .waitsForCheck: pause(request, number, mayReadAfter: false)
         case .watch(let query, let access): begin(query, access: access, request.framing, number)
         case .stream(let start): open(start, request.framing, number)
@@ -156,11 +159,10 @@ final class V2Connection: ConnectionRoutes {
         self.paused = nil
         http.release()
         server.loop.resumeRequest()
-        // A client thread's view can be later than the outcome.
-        let isReadable = paused.mayReadAfter && !server.engine.view.lacksKeys
-        server.caller = self
+        (server.caller, server.found) = (self, paused.lookup?.result)
         let handling = server.handle(
-            paused.request, ticket: http.ticket(paused.number), isReadable: isReadable)
+            paused.request, ticket: http.ticket(paused.number), isReadable: paused.mayReadAfter)
+        server.found = nil
         if server.isObserved { observe(paused.request, handling, paused.number) }
         carryOut(handling, paused.request, paused.number)
     }

@@ -91,7 +91,11 @@ extension RequestView {
         size += WireSize.varintField(7, previousIndex)
         if previousExists != nil { size += 2 }
         size += WireSize.varintField(9, UInt64(bitPattern: expiration))
-        size += 2 + WireSize.varintField(11, since) + 2 + 2 + 2
+        return size + sizeAfterExpiration
+    }
+
+    package var sizeAfterExpiration: Int {
+        var size = 2 + WireSize.varintField(11, since) + 2 + 2 + 2
         size += WireSize.varintField(15, UInt64(bitPattern: time))
         // Fields above 15 have two-byte tags.
         size += 3

@@ -379,7 +379,7 @@ extension Engine {
     /// Proposes a client's command. The answer is in the `Effects` of a later pump, under `ticket`.
     ///
     /// A time to live counts from the last `advance`.
-    package func propose(_ proposal: Proposal, ticket: Ticket) {
+    package func propose(_ proposal: consuming Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
         if state.logMode.admitsEtcds, let refusal = sharing.refusal(of: proposal, state) {
             return refuse(ticket, refusal)
@@ -389,11 +389,7 @@ extension Engine {
             return refuseWrite(ticket, error)
         }
         assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
-        if proposal.switchesV3On || proposal.hasByteNames,
-            let refusal = v3.refusal(of: proposal, state)
-        {
-            return refuse(ticket, refusal)
-        }
+        if let refusal = v3.refusal(of: proposal, state) { return refuse(ticket, refusal) }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuseWrite(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }

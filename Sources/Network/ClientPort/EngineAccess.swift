@@ -91,6 +91,22 @@ package final class EngineAccess {
         }
     }
 
+    /// As `isReadable`, for a request that reads no key.
+    package var servesReads: Bool {
+        switch location {
+        case .local(let engine): engine.isReadable
+        case .remote(let remote): remote.state.isReadable
+        }
+    }
+
+    /// See `ReadView.lacksKeys`.
+    package var lacksKeys: Bool {
+        switch location {
+        case .local(let engine): engine.state.lacksKeys
+        case .remote(let remote): remote.state.lacksKeys
+        }
+    }
+
     package var standing: Standing {
         switch location {
         case .local(let engine): engine.standing
@@ -154,7 +170,7 @@ package final class EngineAccess {
 
     // MARK: - Requests
 
-    package func propose(_ proposal: Proposal, ticket: Ticket) {
+    package func propose(_ proposal: consuming Proposal, ticket: Ticket) {
         switch location {
         case .local(let engine):
             // The engine's clock is stale after the process was paused.
@@ -191,16 +207,17 @@ package final class EngineAccess {
         }
     }
 
-    /// Returns whether the next linearizable read of one key should go by `lookUp`.
+    /// Returns whether the next read of one key should go by `lookUp`.
     package func takeLookup() -> Bool {
         if case .remote(let remote) = location { remote.takeLookup() } else { false }
     }
 
-    /// As `readLinearizably`. The lookup has its result when the outcome arrives.
-    package func lookUp(_ lookup: KeyLookup, ticket: Ticket) {
+    /// As `readLinearizably` or `whenReadable`. The lookup has its result when the outcome arrives.
+    package func lookUp(_ lookup: KeyLookup<some Any>, isLinearizable: Bool, ticket: Ticket) {
         switch location {
         case .local: assertionFailure("`takeLookup` allows none")
-        case .remote(let remote): remote.enqueue(.lookUp(lookup), ticket)
+        case .remote(let remote):
+            remote.enqueue(.lookUp(lookup.run, isLinearizable: isLinearizable), ticket)
         }
     }
 
@@ -275,6 +292,7 @@ package final class EngineAccess {
     func tick(now: Int64) {
         advancedAt = now
         refresh()
+        if case .remote(let remote) = location { remote.tick() }
     }
 
     func refresh() { if case .remote(let remote) = location { remote.refresh() } }

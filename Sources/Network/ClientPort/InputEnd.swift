@@ -9,7 +9,7 @@ package struct InputEnd {
     private let leaderChanges: UInt64?
 
     package init(_ engine: EngineAccess) {
-        leaderChanges = engine.leader != .none && engine.isReadable() ? engine.leaderChanges : nil
+        leaderChanges = engine.leader != .none && engine.servesReads ? engine.leaderChanges : nil
     }
 
     /// Whether the client counts as gone, so that no further write of it may be proposed.

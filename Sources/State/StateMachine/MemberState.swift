@@ -182,7 +182,7 @@ package final class MemberState {
     private func applyV3(_ entry: Entry) -> Applied {
         guard entry.index > v3.skipsThrough else { return .nothing }
         return entry.data.withUnsafeBytes { bytes in
-            if let plain = PlainPutEntry(bytes),
+            if let plain = PlainWriteEntry(bytes),
                 let result = v3.apply(plain, budget: &removalBudget)
             {
                 isWithinEntry = false

@@ -7,7 +7,7 @@
 ///                          ├─ Membership     the members, which are also in the store, below /0
 ///                          └─ ClusterClock   the time by which keys expire
 ///
-/// `LookAhead` loads the memory of the next entries, and `PlainPutEntry` reads the usual write of
+/// `LookAhead` loads the memory of the next entries, and `PlainWriteEntry` reads the usual write of
 /// v3 in place. Both only save time.
 ///
 ///     MemberState.image ─▶ StateImage ─▶ StateEncoder ─▶ bytes of a snapshot      any thread

@@ -12,7 +12,7 @@ package struct Tree: @unchecked Sendable {
     package internal(set) var index: UInt64
 
     /// Makes the tree of a new cluster: `/`, `/0` and `/1`, created at index 0.
-    init() {
+    package init() {
         let stamp = Item.Stamp(createdIndex: 0, modifiedIndex: 0)
         root = .directory(name: UnsafeRawBufferPointer(start: nil, count: 0), stamp)
         index = 0

@@ -54,11 +54,11 @@ package final class RevisionStore {
         return try resume(budget: &budget, isLong: false)
     }
 
-    /// Applies a put that succeeds, and returns the new revision. In any other case it changes
+    /// Applies a write that succeeds, and returns the new revision. In any other case it changes
     /// nothing and returns nil, and the command's general form has to be applied.
-    package func apply(_ put: PlainPut, budget: inout Int) -> Int64? {
+    package func apply(_ write: PlainWrite, budget: inout Int) -> Int64? {
         guard case .none = pending else { return nil }
-        return view.apply(put, guess: guesses.popLast(), budget: &budget)
+        return view.apply(write, guess: guesses.popLast(), budget: &budget)
     }
 
     /// Starts to load the memory that writes of these keys will touch. Plain puts that come in this

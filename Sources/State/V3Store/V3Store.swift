@@ -15,7 +15,7 @@
 // each other by position and not by reference. So a compaction only moves the history's start, and
 // no chain of objects is freed recursively.
 //
-// The usual write is a `PlainPut`, which is applied from the bytes of its entry. Watchers read a
+// The usual write is a `PlainWrite`, which is applied from the bytes of its entry. Watchers read a
 // `HistoryView`, which holds no tree.
 //
 // A command that may visit many keys goes in steps (`LongCommand`), and leaves the ranges of its

@@ -12,56 +12,29 @@ import V3Model
         return expected.encoded()
     }
 
-    /// What the engine makes of a proposal.
-    private struct Judged: Equatable {
-        let data: [UInt8]
-        let timeToLive: Int64?
-        let addedBytes: Int?
-        let demand: [Int]
-        let growth: Growth
-        let hasByteNames: Bool
-
-        init(_ proposal: Proposal, id: UInt64, in state: MemberState) {
-            data = proposal.entryData(id: id, expiration: 9)
-            (timeToLive, addedBytes) = (proposal.timeToLive, state.v3AddedBytes(by: proposal))
-            let wanted = state.demand(of: proposal)
-            demand = [wanted.bytes, wanted.marginBytes, wanted.deletedCount]
-            (growth, hasByteNames) = (state.growth(by: proposal), proposal.hasByteNames)
+    /// The long name gives the header a length of two bytes, but only with a long id.
+    @Test(arguments: [0, 1, 300, 1 << 62, UInt64.max], [0, 120, 20_000])
+    func anIdIsInsertedAsTheEncoderWritesIt(id: UInt64, size: Int) {
+        let put = V3Command.put(PutRequest(key: [1], value: [UInt8](repeating: 7, count: size)))
+        let caller = Caller(username: String(repeating: "u", count: size), authRevision: 3)
+        let commands = [
+            put, .auth(.roleAdd(AuthRoleAddRequest(name: "r"))), .auth(.enable), .other,
+        ]
+        for var entry in commands.flatMap({ [V3Entry($0), V3Entry($0, by: caller)] }) {
+            let proposal = Proposal(.v3(entry))
+            entry.header.id = id
+            #expect(proposal.entryData(id: id) == entry.encoded())
         }
     }
 
-    /// The long name gives the header a length of two bytes, but only with a long id.
-    @Test(arguments: [1, 300, 1 << 62, UInt64.max], [0, 120, 20_000])
-    func aBufferChangesNoProposal(id: UInt64, size: Int) {
-        let (key, value) = (Array("k".utf8), [UInt8](repeating: 7, count: size))
-        let write = PutRequest(key: key, value: value, lease: 5)
-        let commands: [V3Command] = [
-            .put(write), .put(PutRequest(key: key, ignoreValue: true)),
-            .put(PutRequest(key: Array("compact_rev_key".utf8), value: [1])),
-            .txn(TxnRequest(success: [.put(write)], failure: [.range(RangeRequest(key: key))])),
-            .txn(TxnRequest(success: [.put(write), .deleteRange(DeleteRangeRequest(key: [1]))])),
-            .auth(.roleAdd(AuthRoleAddRequest(name: "r"))),
-        ]
-        let caller = Caller(username: String(repeating: "u", count: size), authRevision: 3)
-        let state = MemberState()
-        var (buffer, items, expected) = (ProposalBuffer(), [ProposalBuffer.Item](), [Judged]())
-        func add(_ proposal: Proposal) {
-            items.append(buffer.add(proposal))
-            expected.append(Judged(proposal, id: id, in: state))
-        }
-        for command in commands {
-            add(Proposal(.v3(V3Entry(command))))
-            add(Proposal(.v3(V3Entry(command, by: caller))))
-        }
-        add(Proposal(.v3Switch))
-        Request(method: .put, path: put.path, value: value).withView {
-            add(Proposal(.v2($0), timeToLive: 3))
-        }
-        let sent = buffer.take()
-        for (item, expected) in zip(items, expected) {
-            var judged: Judged?
-            sent.withProposal(item) { judged = Judged($0, id: id, in: state) }
-            #expect(judged == expected)
+    @Test(arguments: [0, 300, UInt64.max], [0, 9, -1, Int64.max])
+    func soIsAnExpiration(id: UInt64, expiration: Int64) {
+        for refresh in [nil, true] {
+            var request = put
+            request.refresh = refresh
+            let proposal = request.withView { Proposal(.v2($0), timeToLive: 3) }
+            (request.id, request.expiration) = (id, expiration)
+            #expect(proposal.entryData(id: id, expiration: expiration) == request.encoded())
         }
     }
 

@@ -17,11 +17,13 @@ struct AuthGate {
 
     /// The revision at which auth is known to be off, and the keys to be open.
     var openRevision = UInt64.max
-    /// The revision of `mode` and `directory`.
+    /// The revision of `mode`, `tree` and `directory`.
     var revision = UInt64.max
     /// The revision that open watches were checked for.
     var watchesRevision = UInt64.max
     var mode = Mode.off
+    /// It has only users and roles, so a check makes no write copy nodes.
+    var tree = Tree()
     var directory = AuthDirectory()
     var cache: CredentialCache
     /// Requests that wait for the check of their credentials. Many connections may send the same

@@ -53,7 +53,7 @@ extension ClientServer {
     private func content(
         of page: AuthPage, _ name: [UInt8]?
     ) throws(AuthError) -> [UInt8] {
-        let tree = engine.tree
+        let tree = gate.tree
         switch (page, name) {
         case (.enabled, _):
             return Array("{\"enabled\":\(try gate.directory.isEnabled(tree))}".utf8)
@@ -141,7 +141,7 @@ extension ClientServer {
     private func plan(_ pending: inout PendingAuthChange, _ ticket: Ticket) -> Answer? {
         refreshGate()
         let outcome = AuthPlan.make(
-            pending.change, hash: pending.hash, &gate.directory, engine.tree)
+            pending.change, hash: pending.hash, &gate.directory, gate.tree)
         switch outcome {
         case .ready(let plan):
             pending.end = .success(plan.answer)

@@ -23,7 +23,7 @@ extension ClientServer {
             key: key, isWrite: !keys.method.isRead, isRecursive: keys.isRecursive)
         do throws(AuthRefusal) {
             let instead = try check(request, ticket) { identity throws(AuthError) in
-                guard try gate.directory.allows(identity, access, engine.tree) else {
+                guard try gate.directory.allows(identity, access, gate.tree) else {
                     return false
                 }
                 if keys.operation == .watch {
@@ -49,7 +49,7 @@ extension ClientServer {
         _ request: ClientRequest, _ ticket: Ticket
     ) throws(AuthError) -> AuthDirectory.Identity? {
         guard configuration.hasCommonNamesForV2, let name = commonName(of: request, ticket),
-            let user = try gate.directory.user(name, engine.tree)
+            let user = try gate.directory.user(name, gate.tree)
         else { return nil }
         return .user(name, hash: user.value.passwordHash)
     }
@@ -59,7 +59,7 @@ extension ClientServer {
         if engine.authRevision == gate.openRevision { return nil }
         do throws(AuthRefusal) {
             return try check(request, ticket) { identity throws(AuthError) in
-                try gate.directory.isRoot(identity, engine.tree)
+                try gate.directory.isRoot(identity, gate.tree)
             }
         } catch {
             return .answer(answer(to: error))
@@ -72,7 +72,7 @@ extension ClientServer {
     ) throws(AuthRefusal) -> Handling? {
         (gate.watchAccess, gate.user) = (nil, nil)
         // After a restart, the entry that enabled auth may not be applied yet.
-        guard engine.isReadable() else { return waitForStore(ticket) }
+        guard engine.servesReads else { return waitForStore(ticket) }
         // A write would wait for the next leader, whose log may have other users.
         let isAlone = engine.standing == .alone
         if isAlone, request.isWrite {
@@ -115,7 +115,7 @@ extension ClientServer {
         guard let credentials = BasicCredentials(header: header) else { throw .denied }
         let hash: [UInt8]?
         do throws(AuthError) {
-            hash = try gate.directory.user(credentials.name, engine.tree)?.value.passwordHash
+            hash = try gate.directory.user(credentials.name, gate.tree)?.value.passwordHash
         } catch {
             throw .unreadable(error)
         }
@@ -177,10 +177,12 @@ extension ClientServer {
     /// Takes up changes below `/2`.
     func refreshGate() {
         guard gate.revision != engine.authRevision else { return }
+        // The keys come first, because they can bring a later revision.
+        gate.tree = AuthDirectory.excerpt(of: engine.tree)
         gate.revision = engine.authRevision
         gate.directory.forget()
         do throws(AuthError) {
-            let isOn = try gate.directory.isEnabled(engine.tree)
+            let isOn = try gate.directory.isEnabled(gate.tree)
             note(isOn ? .on : .off)
         } catch {
             note(.unreadable(error))
@@ -223,7 +225,7 @@ extension ClientServer {
         return access.key.withUnsafeBytes { key in
             let isAllowed = try? gate.directory.allows(
                 access.identity, .init(key: key, isWrite: false, isRecursive: access.isRecursive),
-                engine.tree)
+                gate.tree)
             return isAllowed ?? false
         }
     }

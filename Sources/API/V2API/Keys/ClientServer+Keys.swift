@@ -22,6 +22,7 @@ extension ClientServer {
                 let keys = try KeysRequest.parse(
                     method, query: target.query, form: form, scratch: &formScratch)
                 count(keys, isResumed: request.isResumed)
+                let isLookup = prepareRead(keys, isReadable: isReadable)
                 if engine.authRevision != gate.openRevision,
                     let instead = checkKeys(
                         request, key: target.keysPath, keys, ticket: ticket)
@@ -29,7 +30,10 @@ extension ClientServer {
                     return instead
                 }
                 if !isReadable { countTraffic(keys, key: target.keysPath) }
-                return handle(keys, target, ticket: ticket, isReadable: isReadable)
+                if isLookup { return lookUp(storePath(target.keysPath), keys, ticket: ticket) }
+                // A client thread's state can be later than the outcome.
+                return handle(
+                    keys, target, ticket: ticket, isReadable: isReadable && !engine.lacksKeys)
             }
         } catch {
             return .answer(answer(to: error))
@@ -80,19 +84,19 @@ extension ClientServer {
         case .quorumRead:
             guard isReadable else {
                 engine.readLinearizably(ticket: ticket)
-                return .waitsToRead
+                return .waitsToRead()
             }
             return read(path, keys)
         case .read:
             guard isReadable || engine.isReadable(at: keys.minIndex) else {
                 engine.whenReadable(at: keys.minIndex, ticket: ticket)
-                return .waitsToRead
+                return .waitsToRead()
             }
             return read(path, keys)
         case .watch:
-            guard isReadable || engine.isReadable() else {
+            guard isReadable || engine.servesReads else {
                 engine.whenReadable(ticket: ticket)
-                return .waitsToRead
+                return .waitsToRead()
             }
             let query = WatchQuery(
                 path: Array(path), isRecursive: keys.isRecursive, isStream: keys.stream,
@@ -155,7 +159,7 @@ extension ClientServer {
             }
             return .keys(event.status, storeIndex: event.index, at: at)
         case .applied(.v2Error(let error), _): return answer(to: error)
-        case .applied(.v3, _), .applied(.v3Deferred, _), .applied(.v3Put, _), .answered:
+        case .applied(.v3, _), .applied(.v3Deferred, _), .applied(.v3Plain, _), .answered:
             return internalError()
         case .refused where start.kind.keysMethod == nil: return internalError()
         case .refused(let refusal):

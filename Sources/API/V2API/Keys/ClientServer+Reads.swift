@@ -2,15 +2,51 @@ internal import Monitoring
 internal import ClientPort
 internal import MemberEngine
 internal import RouteServer
+internal import StateMachine
 internal import V2Store
 internal import Platform
 internal import Synchronization
 
+/// What one version of the store has at a path.
+struct FoundNode: Sendable {
+    let node: Result<Node, StoreError>
+    let storeIndex: UInt64
+
+    @inline(__always)
+    init(at path: UnsafeRawBufferPointer, in tree: borrowing Tree) {
+        do { node = .success(try tree.node(at: path)) } catch { node = .failure(error) }
+        storeIndex = tree.index
+    }
+}
+
+typealias NodeLookup = KeyLookup<FoundNode>
+
 /// Plain GETs. Source: `reference/client-api.md` §4. An etcd has no pages and counts
 /// (`PageRequest`).
 extension ClientServer {
+    /// Returns whether the engine is to find the node of a read. If not, it loads the keys, so that
+    /// the rights are checked in the version that is read.
+    func prepareRead(_ keys: KeysRequest, isReadable: Bool) -> Bool {
+        guard keys.operation == .read || keys.operation == .quorumRead, found == nil else {
+            return false
+        }
+        let needsVersion = keys.page.version != 0 || keys.page.limit != .max || keys.minIndex != 0
+        if !isReadable, !needsVersion, engine.takeLookup() { return true }
+        engine.loadKeys()
+        return false
+    }
+
+    func lookUp(_ path: UnsafeRawBufferPointer, _ keys: KeysRequest, ticket: Ticket) -> Handling {
+        let lookup = NodeLookup { [path = Array(path)] view in
+            path.withUnsafeBytes { FoundNode(at: $0, in: view.v2Tree) }
+        }
+        engine.lookUp(lookup, isLinearizable: keys.operation == .quorumRead, ticket: ticket)
+        return .waitsToRead(lookup)
+    }
+
     /// Answers from the store, or from the earlier version that the request names.
     func read(_ path: UnsafeRawBufferPointer, _ keys: KeysRequest) -> Handling {
+        if let found { return answer(with: found, path, keys, of: nil) }
         let version = keys.page.version
         let newest = engine.tree
         guard version != 0, version != newest.index else { return read(path, keys, in: newest) }
@@ -28,13 +64,21 @@ extension ClientServer {
     }
 
     private func read(
-        _ path: UnsafeRawBufferPointer, _ keys: KeysRequest, in tree: borrowing Tree
+        _ path: UnsafeRawBufferPointer, _ keys: KeysRequest, in tree: Tree
+    ) -> Handling {
+        answer(with: FoundNode(at: path, in: tree), path, keys, of: tree)
+    }
+
+    /// - Parameter tree: is kept if the answer is a page.
+    private func answer(
+        with found: FoundNode, _ path: UnsafeRawBufferPointer, _ keys: KeysRequest, of tree: Tree?
     ) -> Handling {
         do throws(StoreError) {
             if keys.isRecursive { meter.countRecursiveRead() }
-            let node = try tree.node(at: path)
+            let node = try found.node.get()
             reads.count(isFound: true)
-            return list(node, ByteWriter.clientKey(path), keys, of: tree)
+            return list(
+                node, ByteWriter.clientKey(path), keys, storeIndex: found.storeIndex, of: tree)
         } catch {
             reads.count(isFound: false)
             return .answer(answer(to: error))
@@ -42,7 +86,8 @@ extension ClientServer {
     }
 
     private func list(
-        _ node: Node, _ key: UnsafeRawBufferPointer, _ keys: KeysRequest, of tree: borrowing Tree
+        _ node: Node, _ key: UnsafeRawBufferPointer, _ keys: KeysRequest, storeIndex: UInt64,
+        of tree: Tree?
     ) -> Handling {
         let page = keys.page
         guard let after = page.relativeAfter(in: key), after.isEmpty || Node.isClean(after) else {
@@ -54,13 +99,13 @@ extension ClientServer {
             now: node.expires ? engine.clusterTime : 0, wallOffset: engine.wallOffset)
         let plan = ListingPlan(
             isRecursive: keys.isRecursive, keysOnly: page.keysOnly, isCount: page.isCount,
-            limit: page.limit, time: time, version: tree.index)
+            limit: page.limit, time: time, version: storeIndex)
         let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
-        if page.limit != .max, listing.isCut || !isWhole {
-            let (kept, now) = (copy tree, MachineClock.monotonicNanoseconds)
-            shared.keptVersions.withLock { $0.keep(kept, now: now) }
+        if page.limit != .max, listing.isCut || !isWhole, let tree {
+            let now = MachineClock.monotonicNanoseconds
+            shared.keptVersions.withLock { $0.keep(tree, now: now) }
         }
-        let answer = Answer.keys(.ok, storeIndex: tree.index, at: engine.appliedAt)
+        let answer = Answer.keys(.ok, storeIndex: storeIndex, at: engine.appliedAt)
         guard !isWhole else { return .answer(answer) }
         var writer = ListingWriter()
         swap(&writer, &listing)

@@ -163,15 +163,15 @@ package final class V3Loop {
         }
     }
 
-    private func proposeWhenOn(_ proposal: Proposal, for waiter: Waiter) {
+    private func proposeWhenOn(_ proposal: consuming Proposal, for waiter: Waiter) {
         guard !outline.takesWrites else { return propose(proposal, for: waiter) }
-        firstWrite.wait { [self] error in
+        firstWrite.wait { [self, proposal = consume proposal] error in
             if let error { return waiter.receive(.failure(error)) }
             propose(proposal, for: waiter)
         }
     }
 
-    private func propose(_ proposal: Proposal, for waiter: Waiter) {
+    private func propose(_ proposal: consuming Proposal, for waiter: Waiter) {
         let call = waiter.call
         if let call, isAbandoned(call) { return waiter.receive(.failure(V3Error(.abandoned))) }
         let ticket = waiters.add(waiter)

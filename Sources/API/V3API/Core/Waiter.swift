@@ -56,7 +56,7 @@ extension Outcome {
     var ofCommand: Result<CommandOutcome, V3Error> {
         switch self {
         case .applied(.v3(let result), _): result.map(CommandOutcome.ready)
-        case .applied(.v3Put(let put), _): .success(.ready(put.resolved()))
+        case .applied(.v3Plain(let write), _): .success(.ready(write.resolved()))
         case .applied(.v3Deferred(let result), _): .success(.deferred(result))
         case .refused(let refusal): .failure(V3Error(refusal))
         default: .failure(.timedOut)

@@ -38,8 +38,8 @@ final class KVService: V3Service {
         if !request.serializable, v3.isLearner { throw .notForLearner }
         try RequestCheck.check(request)
         v3.traffic?.count(call, caller, key: request.key, value: nil)
-        if !request.serializable, request.rangeEnd.isEmpty, v3.engine.takeLookup() {
-            return lookUp(KeyLookup(request, by: caller), for: call)
+        if request.rangeEnd.isEmpty, v3.engine.takeLookup() {
+            return lookUp(request, by: caller, for: call)
         }
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: request.range, by: caller)
@@ -58,7 +58,13 @@ final class KVService: V3Service {
         }
     }
 
-    private func lookUp(_ lookup: KeyLookup, for call: any Call) {
+    private func lookUp(_ request: RangeRequest, by caller: Caller, for call: any Call) {
+        let lookup = KeyLookup { view in
+            Result { () throws(V3Error) in
+                try view.v3.users.authorize(reading: request.range, by: caller)
+                return try view.v3.keys.range(request)
+            }
+        }
         let ticket = v3.ticket { [self] outcome in
             guard call.isOpen else { return }
             if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
@@ -69,7 +75,7 @@ final class KVService: V3Service {
                 reply(response, to: call, LargeResponse.init)
             }
         }
-        v3.engine.lookUp(lookup, ticket: ticket)
+        v3.engine.lookUp(lookup, isLinearizable: !request.serializable, ticket: ticket)
     }
 
     private func read(_ request: TxnRequest, by caller: Caller, for call: any Call) throws(V3Error)

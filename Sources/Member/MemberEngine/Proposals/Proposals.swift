@@ -65,7 +65,9 @@ struct Proposals {
     ///
     /// - Parameter clusterTime: needed for a time to live. nil if it is unknown.
     @discardableResult
-    mutating func add(_ proposal: Proposal, ticket: Ticket, clusterTime: Int64?, now: Int64)
+    mutating func add(
+        _ proposal: consuming Proposal, ticket: Ticket, clusterTime: Int64?, now: Int64
+    )
         -> UInt64
     {
         let id = nextID(for: .client(ticket), now: now)

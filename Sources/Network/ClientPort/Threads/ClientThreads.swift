@@ -18,8 +18,8 @@ final class ClientThreads {
     private var tickers: [RepeatedTask] = []
     /// One for each thread. They are empty between deliveries.
     private var changes: [StateChanges]
-    /// Each runs when the engine answers its linearizable read.
-    private var lookups: [Ticket: KeyLookup] = [:]
+    /// Each runs when the engine answers its read.
+    private var lookups: [Ticket: @Sendable (ReadView) -> Void] = [:]
     private var authRevisionSent: UInt64 = 0
     /// The engine has stopped.
     private var isFinished = false
@@ -45,9 +45,10 @@ final class ClientThreads {
         _ counts: ConnectionCounts
     ) {
         let (number, requestsCount, deliveries) = (threads.count, ThreadCounter(), DeliveryBox())
-        let remote = RemoteEngine(state, publication, deliveries, clientLoop, requestsCount) {
-            [requests, eventLoop, address] in
-            let batch = RequestBatch(thread: number, requests: $0, proposals: $1)
+        let remote = RemoteEngine(
+            state, publication, deliveries, clientLoop, requestsCount, thread: number
+        ) {
+            [requests, eventLoop, address] batch in
             guard requests.put(batch) else { return }
             eventLoop.execute { address.value?.runRequests() }
         }
@@ -76,9 +77,14 @@ final class ClientThreads {
 
     func deliver(answers: [(Ticket, Outcome)], changes all: StateChanges) {
         // The state is first, so that a client sees its own writes on all threads.
-        publication.publish(PublishedState(engine), keys: engine.state.readView)
+        let keys = engine.state.readView
+        publication.publish(PublishedState(engine), keys: keys)
         for answer in answers {
-            if !lookups.isEmpty { lookups.removeValue(forKey: answer.0)?.run(in: engine.state) }
+            switch answer.1 {
+            case .readable: lookups.removeValue(forKey: answer.0)?(keys)
+            case .refused: lookups[answer.0] = nil
+            default: break
+            }
             append(answer)
         }
         all.distribute(to: &changes)
@@ -115,18 +121,19 @@ final class ClientThreads {
         for thread in threads.indices { send(to: thread) }
     }
 
-    private func run(_ request: EngineRequest, of batch: borrowing RequestBatch) {
+    private func run(_ request: EngineRequest, of batch: RequestBatch) {
         let ticket = request.ticket
         guard !isFinished else { return append((ticket, .refused(.stopped))) }
         switch request.kind {
-        case .write(let item):
-            batch.proposals.withProposal(item) { engine.propose($0, ticket: ticket) }
+        case .write:
+            if let proposal = batch.takeProposal() { engine.propose(proposal, ticket: ticket) }
         case .changeMembers(let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .abandon(let departure): engine.abandon(ticket, departure)
         case .readLinearizably: engine.readLinearizably(ticket: ticket)
-        case .lookUp(let lookup):
+        case .lookUp(let lookup, let isLinearizable):
             lookups[ticket] = lookup
+            guard isLinearizable else { return engine.whenReadable(ticket: ticket) }
             engine.readLinearizably(ticket: ticket)
         case .waitUntilReadable(let storeIndex): engine.whenReadable(at: storeIndex, ticket: ticket)
         case .ask(let question): engine.ask(question, ticket: ticket)

@@ -12,11 +12,12 @@ package typealias JobReply = @Sendable () -> Void
 /// A request from a client thread to the engine.
 struct EngineRequest: Sendable {
     enum Kind {
-        case write(ProposalBuffer.Item)
+        /// It is the next of the batch's proposals.
+        case write
         case changeMembers(ConfChange, isForced: Bool)
         case abandon(Departure)
         case readLinearizably
-        case lookUp(KeyLookup)
+        case lookUp(@Sendable (ReadView) -> Void, isLinearizable: Bool)
         case waitUntilReadable(storeIndex: UInt64)
         case ask(LeaderQuestion)
         case job(EngineJob)
@@ -27,8 +28,19 @@ struct EngineRequest: Sendable {
 }
 
 /// The requests of one turn of a client thread.
-struct RequestBatch: Sendable {
+///
+/// `@unchecked Sendable`: only the engine's thread uses it after `init`.
+final class RequestBatch: @unchecked Sendable {
     let thread: Int
     let requests: [EngineRequest]
-    let proposals: ProposalBuffer
+    /// The next one is the last.
+    private var proposals: [Proposal]
+
+    init(thread: Int, _ requests: consuming [EngineRequest], _ proposals: consuming [Proposal]) {
+        (self.thread, self.requests, self.proposals) = (thread, requests, proposals)
+        self.proposals.reverse()
+    }
+
+    /// The batch lets go of it, so that the engine can complete it in place.
+    func takeProposal() -> Proposal? { proposals.popLast() }
 }

@@ -1,16 +1,26 @@
-/// Decides which reads of a client thread the engine runs. That pays while writes outnumber them.
-/// More reads stay on the client threads, which can be multiplied.
+/// Decides whether the engine runs the reads of a client thread. That pays while writes are
+/// frequent and outnumber them. Otherwise the client threads run them, which can be multiplied.
 struct LookupQuota {
     private static let entriesPerLookup: UInt64 = 4
+    /// Lookups begin with this credit. A few among other reads would save the engine no copy.
+    private static let entriesMin: UInt64 = 64
     /// Older entries earn no lookup.
     private static let entriesMax: UInt64 = 1024
 
     private var spentIndex: UInt64 = 0
+    private var tickIndex: UInt64 = 0
+    private var isOn = false
 
     mutating func take(appliedIndex: UInt64) -> Bool {
-        spentIndex = max(spentIndex, appliedIndex - min(appliedIndex, Self.entriesMax))
-        guard appliedIndex >= spentIndex + Self.entriesPerLookup else { return false }
-        spentIndex += Self.entriesPerLookup
-        return true
+        let credit = min(appliedIndex - min(appliedIndex, spentIndex), Self.entriesMax)
+        spentIndex = appliedIndex - credit + min(credit, Self.entriesPerLookup)
+        isOn = credit >= (isOn ? Self.entriesPerLookup : Self.entriesMin)
+        return isOn
+    }
+
+    /// Rare writes earn nothing.
+    mutating func tick(appliedIndex: UInt64) {
+        if appliedIndex < tickIndex + Self.entriesMin { (spentIndex, isOn) = (appliedIndex, false) }
+        tickIndex = appliedIndex
     }
 }

@@ -12,6 +12,7 @@ struct PublishedState: Sendable {
     var historyNumber: UInt64
     var appliedAt: AppliedAt
     var isReadable: Bool
+    var lacksKeys: Bool
     var standing: Standing
     /// The cluster's time minus the time since this machine's start, in nanoseconds.
     var clockOffset: Int64
@@ -29,6 +30,7 @@ struct PublishedState: Sendable {
         historyNumber = engine.state.historyNumber
         appliedAt = engine.appliedAt
         (isReadable, standing) = (engine.isReadable, engine.standing)
+        lacksKeys = engine.state.lacksKeys
         clockOffset = engine.clusterTime &- now
         wallOffset = engine.wallOffset
         leader = engine.leader

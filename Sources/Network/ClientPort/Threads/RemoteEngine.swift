@@ -12,18 +12,20 @@ final class RemoteEngine {
     private let eventLoop: any EventLoop
     private let requestsCount: ThreadCounter
     private var queued: [EngineRequest] = []
-    private var proposals = ProposalBuffer()
+    private var proposals: [Proposal] = []
     private var lookups = LookupQuota()
-    private let send: @Sendable ([EngineRequest], ProposalBuffer) -> Void
+    private let thread: Int
+    private let send: @Sendable (RequestBatch) -> Void
 
     /// - Parameter send: passes a batch to the engine's thread.
     init(
         _ state: PublishedState, _ publication: StatePublication, _ deliveries: DeliveryBox,
         _ eventLoop: any EventLoop, _ requestsCount: ThreadCounter,
-        send: @escaping @Sendable ([EngineRequest], ProposalBuffer) -> Void
+        thread: Int, send: @escaping @Sendable (RequestBatch) -> Void
     ) {
         (copy, self.publication, self.deliveries) = (.init(state), publication, deliveries)
         (self.eventLoop, self.requestsCount, self.send) = (eventLoop, requestsCount, send)
+        self.thread = thread
     }
 
     var state: PublishedState { _read { yield copy.state } }
@@ -38,10 +40,13 @@ final class RemoteEngine {
 
     func recordClientRequest() { requestsCount.increment() }
 
+    func tick() { lookups.tick(appliedIndex: copy.state.appliedAt.raftIndex) }
+
     func takeLookup() -> Bool { lookups.take(appliedIndex: copy.state.appliedAt.raftIndex) }
 
-    func propose(_ proposal: Proposal, _ ticket: Ticket) {
-        enqueue(.write(proposals.add(proposal)), ticket)
+    func propose(_ proposal: consuming Proposal, _ ticket: Ticket) {
+        proposals.append(proposal)
+        enqueue(.write, ticket)
     }
 
     func enqueue(_ kind: EngineRequest.Kind, _ ticket: Ticket) {
@@ -52,6 +57,11 @@ final class RemoteEngine {
 
     func sendRequests() {
         guard !queued.isEmpty else { return }
-        send(exchange(&queued, with: []), proposals.take())
+        let counts = (queued.count, proposals.count)
+        send(
+            RequestBatch(
+                thread: thread, exchange(&queued, with: []), exchange(&proposals, with: [])))
+        queued.reserveCapacity(counts.0)
+        proposals.reserveCapacity(counts.1)
     }
 }

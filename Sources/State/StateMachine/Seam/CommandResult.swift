@@ -9,7 +9,7 @@ package enum CommandResult {
     /// Indirect, so that it does not make the results of v2 larger.
     indirect case v3(Result<V3Result, V3Error>)
     indirect case v3Deferred(DeferredResult)
-    case v3Put(PlainPutResult)
+    case v3Plain(PlainWriteResult)
 
     /// The result of a v3 command, with all its keys in memory; nil for v2.
     package var v3Result: Result<V3Result, V3Error>? {
@@ -17,19 +17,23 @@ package enum CommandResult {
         case .v2Event, .v2Error: nil
         case .v3(let result): result
         case .v3Deferred(let result): .success(result.resolved())
-        case .v3Put(let result): .success(result.resolved())
+        case .v3Plain(let result): .success(result.resolved())
         }
     }
 }
 
-/// The result of a `PlainPut`. It needs no memory until the member that responds resolves it.
-package struct PlainPutResult: Sendable {
+/// The result of a `PlainWrite`. It needs no memory until the member that responds resolves it.
+package struct PlainWriteResult: Sendable {
     let revision: Int64
     let isOfTxn: Bool
+    let isDeletion: Bool
 
     package func resolved() -> V3Result {
-        let put = PutResponse(header: ResponseHeader(revision: revision))
-        guard isOfTxn else { return .put(put) }
-        return .txn(TxnResponse(header: put.header, succeeded: true, responses: [.put(put)]))
+        let header = ResponseHeader(revision: revision)
+        let put = PutResponse(header: header)
+        let deletion = DeleteRangeResponse(header: header, deleted: 1)
+        guard isOfTxn else { return isDeletion ? .deleteRange(deletion) : .put(put) }
+        let response: ResponseOp = isDeletion ? .deleteRange(deletion) : .put(put)
+        return .txn(TxnResponse(header: header, succeeded: true, responses: [response]))
     }
 }

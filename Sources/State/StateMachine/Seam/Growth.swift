@@ -13,15 +13,22 @@ package enum Growth: Sendable {
     case addition
 }
 
+/// Whether a full member refuses a command of v3.
+enum SpaceNeed {
+    case never, always
+    /// See `CompactionMark`.
+    case asMark
+
+    init(_ command: V3Command) {
+        self = !command.takesSpace ? .never : CompactionMark.isMark(command) ? .asMark : .always
+    }
+}
+
 extension MemberState {
     /// Judges by the present state, which earlier commands can still change.
     package func growth(by proposal: Proposal) -> Growth {
-        switch proposal.command {
-        case .v2(let request): growth(by: request)
-        case .v3, .encodedV3:
-            !needsSpace(proposal) ? .none : needsRevision ? .replacement : .addition
-        case .v3Switch: .none
-        }
+        guard proposal.isV3 else { return proposal.withV2Request(growth) ?? Growth.none }
+        return !needsSpace(proposal) ? .none : needsRevision ? .replacement : .addition
     }
 
     /// The events of the last deletion go only with a compaction at a later revision. If no key is
@@ -33,9 +40,8 @@ extension MemberState {
 
     /// Whether it is a command of v3 that a full member refuses.
     func needsSpace(_ proposal: Proposal) -> Bool {
-        if proposal.fixedBytes != nil { return true }
-        guard case .v3(let entry) = proposal.command else { return false }
-        return entry.command.takesSpace && !CompactionMark.isAllowed(entry.command, in: v3.store)
+        proposal.spaceNeed == .asMark
+            ? !CompactionMark.hasRoom(in: v3.store) : proposal.spaceNeed == .always
     }
 
     private func growth(by request: RequestView) -> Growth {
@@ -65,12 +71,13 @@ extension V3Command {
     }
 
     private static func hasPut(_ txn: TxnRequest) -> Bool {
-        [txn.success, txn.failure].joined().contains { operation in
+        func puts(_ operation: RequestOp) -> Bool {
             switch operation {
             case .put: true
             case .txn(let nested): hasPut(nested)
             default: false
             }
         }
+        return txn.success.contains(where: puts) || txn.failure.contains(where: puts)
     }
 }

@@ -53,14 +53,12 @@ extension MemberState {
 
     package func demand(of proposal: Proposal) -> MemoryDemand {
         if let bytes = proposal.fixedBytes { return MemoryDemand(bytes: bytes) }
-        switch proposal.command {
-        case .v2(let request): return MemoryDemand(bytes: bytes(for: request))
-        case .v3Switch, .encodedV3: return MemoryDemand()
-        case .v3(let entry):
-            if case .auth(let command) = entry.command {
-                return MemoryDemand(bytes: command.isAddition ? 4 * proposal.v3BytesCount : 0)
-            }
-            let cost = CommandCost(entry.command, in: v3.store)
+        switch proposal.v3Command() {
+        case nil: return MemoryDemand(bytes: proposal.withV2Request(bytes) ?? 0)
+        case .auth(let command)?:
+            return MemoryDemand(bytes: command.isAddition ? 4 * proposal.v3BytesCount : 0)
+        case let command?:
+            let cost = CommandCost(command, in: v3.store)
             return MemoryDemand(
                 bytes: cost.addedBytes, marginBytes: cost.copiesValue ? Self.largeValueBytes : 0,
                 deletedCount: cost.deletedCount)

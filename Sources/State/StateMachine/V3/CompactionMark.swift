@@ -14,7 +14,10 @@ enum CompactionMark {
 
     /// Whether the only put of `command` is a mark, and the store has room for one more.
     static func isAllowed(_ command: V3Command, in store: RevisionStore) -> Bool {
-        guard isMark(command) else { return false }
+        isMark(command) && hasRoom(in: store)
+    }
+
+    static func hasRoom(in store: RevisionStore) -> Bool {
         let keys = store.view
         let compacted = keys.find(key, at: max(1, keys.compactRevision))?.version ?? 0
         return (keys.find(key)?.version ?? 0) &- compacted < versionsMax

@@ -22,8 +22,8 @@ package struct V3Counts: Sendable {
         }
     }
 
-    mutating func count(_ result: PlainPutResult) {
-        puts += 1
+    mutating func count(_ result: PlainWriteResult) {
+        if result.isDeletion { deletions += 1 } else { puts += 1 }
         if result.isOfTxn { transactions += 1 }
     }
 

@@ -74,9 +74,7 @@ package final class V3State {
         newest = nil
         do throws(V3Error) {
             if !isWithinCommand {
-                try users.authorize(entry.command, by: entry.header.caller) {
-                    store.view.firstKey(ofLease: $0, from: $1)
-                }
+                try users.authorize(entry.command, by: entry.header.caller, leases: firstKey)
             }
             switch try apply(entry.command, index: index, budget: &budget) {
             case .ready(let result):
@@ -93,20 +91,27 @@ package final class V3State {
     }
 
     /// Returns nil, and changes nothing, if the entry's general form has to be applied.
-    func apply(_ entry: PlainPutEntry, budget: inout Int) -> CommandResult? {
-        let put = entry.put
+    func apply(_ entry: PlainWriteEntry, budget: inout Int) -> CommandResult? {
+        let write = entry.write
         guard budget > 0 else { return nil }
         if users.isEnabled {
             // In a shared log, etcd's release decides on the rights.
-            guard mode.isOwn, let caller = entry.caller, users.permits(put, by: caller) else {
+            guard mode.isOwn, let caller = entry.caller,
+                users.permits(write, by: caller, leases: firstKey)
+            else {
                 return nil
             }
         }
         newest = nil
-        guard let revision = store.apply(put, budget: &budget) else { return nil }
-        let result = PlainPutResult(revision: revision, isOfTxn: put.modRevision != nil)
+        guard let revision = store.apply(write, budget: &budget) else { return nil }
+        let result = PlainWriteResult(
+            revision: revision, isOfTxn: write.modRevision != nil, isDeletion: write.value == nil)
         counts.count(result)
-        return .v3Put(result)
+        return .v3Plain(result)
+    }
+
+    private func firstKey(ofLease id: Int64, from start: [UInt8]) -> [UInt8]? {
+        store.view.firstKey(ofLease: id, from: start)
     }
 
     var hasGarbage: Bool { garbage != nil || store.hasGarbage }

@@ -21,6 +21,15 @@ package struct AuthDirectory {
         roles.removeAll(keepingCapacity: true)
     }
 
+    /// Returns a tree with all that this type reads, and without the clients' keys.
+    package static func excerpt(of tree: Tree) -> Tree {
+        var excerpt = Tree()
+        if let entries = node(Array("/2".utf8), tree) {
+            TreeNode.insert(entries.item, into: Tree.children(of: &excerpt.root))
+        }
+        return excerpt
+    }
+
     // MARK: - Entries
 
     /// Whether auth is enabled. Throws if the entry is malformed: then all requests are denied.

@@ -36,14 +36,17 @@ extension UserTable {
         }
     }
 
-    /// Whether `authorize` passes the put's general form. False also if that has to decide.
-    package func permits(_ put: PlainPut, by caller: Caller) -> Bool {
+    /// Whether `authorize` passes the write's general form.
+    package func permits(_ write: PlainWrite, by caller: Caller, leases: LeaseKeys) -> Bool {
         guard caller.authRevision >= revision, let account = account(caller.username) else {
             return false
         }
-        return account.isRoot
-            || (put.lease == 0 && account.writable.span(containing: put.key) != nil
-                && (put.modRevision == nil || account.readable.span(containing: put.key) != nil))
+        guard !account.isRoot else { return true }
+        guard account.writable.span(containing: write.key) != nil,
+            write.modRevision == nil || account.readable.span(containing: write.key) != nil
+        else { return false }
+        guard write.lease != 0 else { return true }
+        return (try? KeyCheck(caller, self).require(keysOf: write.lease, \.writable, leases)) != nil
     }
 
     /// The checks that are made only before a client's command is proposed.

@@ -90,7 +90,8 @@ struct Step {
         }
     }
 
-    private mutating func delete(_ key: UnsafeRawBufferPointer, in view: inout RevisionView) {
+    /// The key must exist.
+    mutating func delete(_ key: UnsafeRawBufferPointer, in view: inout RevisionView) {
         let sub = nextSub(in: &view)
         let old = view.space.delete(key, main: main, sub: sub)
         assert(old != nil, "only a key that exists is deleted")

@@ -118,7 +118,7 @@ final class V3Calls: Workload {
         case .applied(.v3Deferred(let deferred), let at):
             let resolved = Outcome.applied(.v3(.success(deferred.resolved())), at)
             return try result(of: name, resolved, from: host)
-        case .applied(.v3Put(let put), let at):
+        case .applied(.v3Plain(let put), let at):
             return try result(of: name, .applied(.v3(.success(put.resolved())), at), from: host)
         case .applied(.v3(let result), let at):
             try simulator.checker.acknowledges(

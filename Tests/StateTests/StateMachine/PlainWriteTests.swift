@@ -6,9 +6,9 @@ import V3Store
 
 @testable import StateMachine
 
-/// A plain put must do what its general form does, as members of earlier versions apply that.
-@Suite struct PlainPutTests {
-    /// A second, empty header changes no `V3Entry`, but is no `PlainPutEntry`.
+/// A plain write must do what its general form does, as members of earlier versions apply that.
+@Suite struct PlainWriteTests {
+    /// A second, empty header changes no `V3Entry`, but is no `PlainWriteEntry`.
     private static let emptyHeader: [UInt8] = [0xa2, 0x06, 0]
 
     private func apply(_ data: [UInt8], to state: MemberState) -> Applied.Outcome? {
@@ -44,8 +44,12 @@ import V3Store
         let alarm = AlarmRequest(
             action: random.chance(perMille: 150) ? .activate : .deactivate, memberID: 1,
             alarm: .noSpace)
-        return switch random.between(0, 15) {
-        case 0: .deleteRange(DeleteRangeRequest(key: key))
+        let deletion = DeleteRangeRequest(key: key, prevKv: put.prevKv)
+        return switch random.between(0, 18) {
+        case 0: .deleteRange(deletion)
+        case 16...:
+            .txn(
+                TxnRequest(compare: [compare], success: [.deleteRange(deletion)], failure: failure))
         case 1: .leaseGrant(LeaseGrantRequest(ttl: 60, id: random.pick([1, -2])))
         case 2: .leaseRevoke(LeaseRevokeRequest(id: 1))
         case 3: .alarm(alarm)
@@ -79,7 +83,7 @@ import V3Store
     func bothFormsHaveOneEffect(seed: UInt64, hasAuth: Bool) {
         var random = SplitMix64(seed: seed)
         let (plain, general) = (switchedOn(), switchedOn())
-        var plainForms: Set<Bool> = []
+        var plainForms: Set<[Bool]> = []
         if hasAuth { for state in [plain, general] { enableAuth(in: state) } }
         let revision = plain.v3.users.revision
         for _ in 0..<(hasAuth ? 3000 : 600) {
@@ -90,20 +94,23 @@ import V3Store
             let data = Proposal(.v3(entry)).entryData(id: random.next() | 1)
             // The guesses are right for this entry, or are left for later ones and other trees.
             data.withUnsafeBytes { bytes in
-                guard let key = PlainPutEntry.likelyKey(in: bytes), random.chance(perMille: 500)
+                guard let key = PlainWriteEntry.likelyKey(in: bytes), random.chance(perMille: 500)
                 else { return }
                 plain.v3.store.prefetch([key, key, key])
             }
             let first = apply(data, to: plain)
             let second = apply(data + Self.emptyHeader, to: general)
-            if case .v3Put(let result)? = first?.result { plainForms.insert(result.isOfTxn) }
-            if case .v3Put? = second?.result { Issue.record("the general form was not applied") }
+            if case .v3Plain(let result)? = first?.result {
+                plainForms.insert([result.isOfTxn, result.isDeletion])
+            }
+            if case .v3Plain? = second?.result { Issue.record("the general form was not applied") }
             #expect(first?.id == second?.id && first?.result?.v3Result == second?.result?.v3Result)
             #expect(plain.contentHash == general.contentHash)
             #expect(plain.removalBudget == general.removalBudget)
         }
-        #expect(plainForms == [false, true] && plain.v3.view.keys.brokenInvariant == nil)
+        #expect(plainForms.count == 4 && plain.v3.view.keys.brokenInvariant == nil)
         #expect(plain.v3.counts.puts == general.v3.counts.puts)
+        #expect(plain.v3.counts.deletions == general.v3.counts.deletions)
         #expect(plain.v3.counts.transactions == general.v3.counts.transactions)
     }
 
@@ -120,23 +127,28 @@ import V3Store
                 data[position] = UInt8(truncatingIfNeeded: random.next())
             }
             try data.withUnsafeBytes { bytes in
-                guard let plain = PlainPutEntry(bytes) else { return }
+                guard let plain = PlainWriteEntry(bytes) else { return }
                 readCount += 1
                 let entry = try V3Entry.decode(bytes)
-                #expect(entry.header.id == plain.id && isSame(plain.put, entry.command))
+                #expect(entry.header.id == plain.id && isSame(plain.write, entry.command))
             }
         }
         #expect(readCount > 300)
     }
 
-    private func isSame(_ plain: PlainPut, _ command: V3Command) -> Bool {
-        let put = PutRequest(key: Array(plain.key), value: Array(plain.value), lease: plain.lease)
-        guard let revision = plain.modRevision else { return command == .put(put) }
+    private func isSame(_ plain: PlainWrite, _ command: V3Command) -> Bool {
+        let deletion = DeleteRangeRequest(key: Array(plain.key))
+        let put = plain.value.map {
+            PutRequest(key: deletion.key, value: Array($0), lease: plain.lease)
+        }
+        guard let revision = plain.modRevision else {
+            return command == put.map(V3Command.put) ?? .deleteRange(deletion)
+        }
         guard case .txn(let txn) = command else { return false }
         let operands: [Compare.Operand] = [.modRevision(revision)] + (revision == 0 ? [.empty] : [])
-        return txn.success == [.put(put)]
+        return txn.success == [put.map(RequestOp.put) ?? .deleteRange(deletion)]
             && operands.contains {
-                txn.compare == [Compare(target: .mod, key: put.key, operand: $0)]
+                txn.compare == [Compare(target: .mod, key: deletion.key, operand: $0)]
             }
     }
 

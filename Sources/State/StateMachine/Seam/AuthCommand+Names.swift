@@ -1,18 +1,11 @@
 import V3Model
 
-extension Proposal {
-    /// Whether it names a user or a role of v3 by bytes that are not UTF-8.
-    package var hasByteNames: Bool {
-        guard isV3, fixedBytes == nil, case .v3(let entry) = command,
-            case .auth(let auth) = entry.command
-        else { return false }
-        return auth.names.contains { !$0.utf8.elementsEqual($0.exactBytes) }
-    }
-}
-
 extension AuthCommand {
+    /// Whether it names a user or a role by bytes that are not UTF-8.
+    var hasByteNames: Bool { names.contains { !$0.utf8.elementsEqual($0.exactBytes) } }
+
     /// The users and roles that it changes or refers to.
-    fileprivate var names: [String] {
+    private var names: [String] {
         switch self {
         case .enable, .disable, .authenticate: []
         case .userAdd(let request): [request.name]

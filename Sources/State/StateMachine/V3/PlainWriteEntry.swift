@@ -2,27 +2,28 @@ internal import ProtoWire
 internal import V3Model
 internal import V3Store
 
-/// A `V3Entry` with a `PlainPut`, read in place. It is valid only while its bytes are.
+/// A `V3Entry` with a `PlainWrite`, read in place. It is valid only while its bytes are.
 ///
-///     entry   = (4 put | 6 txn)  100 header
+///     entry   = (4 put | 5 delete | 6 txn)  100 header
 ///     put     = 1 key  [2 value]  [3 lease]
-///     txn     = 1 compare  2 { 2 put }  [3 { 1 { 1 the put's key } }]
-///     compare = 2 MOD  3 the put's key  [6 mod_revision]
+///     delete  = 1 key
+///     txn     = 1 compare  2 { 2 put | 3 delete }  [3 { 1 { 1 the same key } }]
+///     compare = 2 MOD  3 the same key  [6 mod_revision]
 ///     header  = [1 id]  [2 username]  [3 auth_revision]
 ///
 /// Any other field, and any other order, is left to `V3Entry`.
-struct PlainPutEntry {
-    let put: PlainPut
+struct PlainWriteEntry {
+    let write: PlainWrite
     let id: UInt64
     private let username: UnsafeRawBufferPointer?
     private let authRevision: UInt64
 
     init?(_ bytes: UnsafeRawBufferPointer) {
         var entry = OrderedFields(bytes)
-        guard let put = entry.bytes(4).map(Self.put) ?? entry.bytes(6).flatMap(Self.txn),
+        guard let write = Self.operation(&entry, putField: 4) ?? entry.bytes(6).flatMap(Self.txn),
             var header = entry.fields(V3Entry.headerField), entry.isAtEnd
         else { return nil }
-        (self.put, id) = (put, header.varint(1) ?? 0)
+        (self.write, id) = (write, header.varint(1) ?? 0)
         (username, authRevision) = (header.bytes(2), header.varint(3) ?? 0)
         guard header.isAtEnd else { return nil }
     }
@@ -34,39 +35,54 @@ struct PlainPutEntry {
             username: String(decoding: username, as: UTF8.self), authRevision: authRevision)
     }
 
-    /// Returns the first key that an entry puts or compares, and reads no more than that.
+    /// Returns the first key that an entry writes or compares, and reads no more than that.
     static func likelyKey(in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         var entry = OrderedFields(bytes)
-        if var put = entry.fields(4) { return put.bytes(1) }
+        if var write = entry.fields(4) ?? entry.fields(5) { return write.bytes(1) }
         guard var txn = entry.fields(6), var compare = txn.fields(1) else { return nil }
         _ = compare.varint(2)
         return compare.bytes(3)
     }
 
     @inline(__always)
-    private static func put(_ bytes: UnsafeRawBufferPointer) -> PlainPut? {
+    private static func put(_ bytes: UnsafeRawBufferPointer) -> PlainWrite? {
         var fields = OrderedFields(bytes)
         guard let key = fields.bytes(1) else { return nil }
         let value = fields.bytes(2) ?? UnsafeRawBufferPointer(start: nil, count: 0)
         let lease = Int64(bitPattern: fields.varint(3) ?? 0)
-        return fields.isAtEnd ? PlainPut(key: key, value: value, lease: lease) : nil
+        return fields.isAtEnd ? PlainWrite(key: key, value: value, lease: lease) : nil
     }
 
-    private static func txn(_ bytes: UnsafeRawBufferPointer) -> PlainPut? {
+    /// Reads a put, or a deletion from the field after it. Any other one stays unread.
+    @inline(__always)
+    private static func operation(_ fields: inout OrderedFields, putField: Int) -> PlainWrite? {
+        var rest = fields
+        let write = rest.bytes(putField).map(put) ?? rest.bytes(putField + 1).flatMap(deletion)
+        if write != nil { fields = rest }
+        return write
+    }
+
+    private static func deletion(_ bytes: UnsafeRawBufferPointer) -> PlainWrite? {
+        var fields = OrderedFields(bytes)
+        guard let key = fields.bytes(1), fields.isAtEnd else { return nil }
+        return PlainWrite(key: key, value: nil, lease: 0)
+    }
+
+    private static func txn(_ bytes: UnsafeRawBufferPointer) -> PlainWrite? {
         var txn = OrderedFields(bytes)
         guard var compare = txn.fields(1), var success = txn.fields(2),
-            var put = success.bytes(2).flatMap(Self.put), success.isAtEnd,
+            var write = operation(&success, putField: 2), success.isAtEnd,
             compare.varint(2) == UInt64(Compare.Target.mod.rawValue),
-            compare.bytes(3)?.isEqual(to: put.key) == true
+            compare.bytes(3)?.isEqual(to: write.key) == true
         else { return nil }
-        put.modRevision = Int64(bitPattern: compare.varint(6) ?? 0)
+        write.modRevision = Int64(bitPattern: compare.varint(6) ?? 0)
         if var failure = txn.fields(3) {
-            guard var range = failure.fields(1), range.bytes(1)?.isEqual(to: put.key) == true,
+            guard var range = failure.fields(1), range.bytes(1)?.isEqual(to: write.key) == true,
                 range.isAtEnd,
                 failure.isAtEnd
             else { return nil }
         }
-        return compare.isAtEnd && txn.isAtEnd ? put : nil
+        return compare.isAtEnd && txn.isAtEnd ? write : nil
     }
 }
 
