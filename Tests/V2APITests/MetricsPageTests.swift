@@ -104,9 +104,4 @@ import Testing
         #expect(waits() == 2000)
     }
 }
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
+import Glibc

@@ -14,12 +14,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import RaftModel
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
+import Glibc
 
 /// A cluster of one member: the real engine and store behind the real client port on loopback. It
 /// has no disk, and everything counts as durable at once.

@@ -5,12 +5,7 @@ import TextFormats
 
 @testable import Monitoring
 @testable import V2API
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
+import Glibc
 
 /// Dates against libc's calendar.
 @Suite struct TimeTextTests {

@@ -1,9 +1,5 @@
 internal import CGzip
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// When a log file is replaced by a new one, and what becomes of the old ones.
 package struct LogRotation: Equatable, Sendable {

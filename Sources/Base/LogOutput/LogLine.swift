@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 internal import Logging
 
 /// Builds one line's bytes: `2026-11-23 09:54:22.498023 I | package: message key=value` + newline.

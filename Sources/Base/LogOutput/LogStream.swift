@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 internal import Logging
 
 /// A file descriptor for log lines, which the stream neither opens nor closes.
@@ -43,11 +39,7 @@ package struct LogStream: Sendable {
         line.withUnsafeBytes { bytes in
             var rest = UnsafeRawBufferPointer(rebasing: bytes[...])
             while let start = rest.baseAddress, rest.count > 0 {
-                #if canImport(Glibc)
-                    let written = Glibc.write(descriptor, start, rest.count)
-                #elseif canImport(Musl)
-                    let written = Musl.write(descriptor, start, rest.count)
-                #endif
+                let written = Glibc.write(descriptor, start, rest.count)
                 if written < 0 {
                     guard errno == EINTR else { return }
                     continue

@@ -1,10 +1,5 @@
 package import NIOCore
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The bytes in flight on a connection. Use these on the channel's event loop.
 extension Channel {

@@ -1,10 +1,5 @@
 package import NIOCore
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The socket below a connection's channel, for sending bytes past the channel's queue.
 ///

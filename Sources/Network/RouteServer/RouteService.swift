@@ -6,12 +6,7 @@ package import MemberEngine
 package import NIOCore
 internal import RaftModel
 package import StateMachine
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// Serves the routes on one event loop. Everything is called on that loop.
 package final class RouteService: LoopService {

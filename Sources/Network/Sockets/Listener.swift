@@ -2,12 +2,7 @@ package import Addresses
 package import NIOCore
 internal import NIOPosix
 internal import NameLookup
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// A TCP port or unix socket that accepts connections, for peers or for clients.
 ///

@@ -1,11 +1,6 @@
 package import Addresses
 internal import NIOCore
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// Why a port cannot be listened on. Tools search for the first words, which are those of Go's net
 /// package: `listen tcp ADDRESS: bind: address already in use`.

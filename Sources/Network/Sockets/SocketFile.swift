@@ -1,11 +1,6 @@
 internal import Addresses
 internal import NIOCore
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The file of a unix socket. It stays behind when its server is killed.
 enum SocketFile {

@@ -1,10 +1,5 @@
 package import NIOCore
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The TCP options of ports and connections.
 package enum SocketOptions {

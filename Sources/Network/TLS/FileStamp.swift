@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// Detects that a file has changed, without reading it. Follows symbolic links, because container
 /// systems update files by changing a link's target.

@@ -4,12 +4,7 @@ package import NIOCore
 internal import NIOSSL
 internal import Synchronization
 internal import TextFormats
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// TLS of one port: the certificates in use, the handlers for its connections, and reloading
 /// without a restart.

@@ -1,11 +1,6 @@
 import CCrypto
 import StorageIO
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The certificate of `--auto-tls` and `--peer-auto-tls`: self-signed, and kept in the data dir at
 /// etcd 3's path.

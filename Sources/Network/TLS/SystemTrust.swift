@@ -1,10 +1,5 @@
 internal import NIOSSL
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// The certificate authorities that this machine trusts. As in Go and curl, the variable
 /// `SSL_CERT_FILE` overrides the system's bundle.

@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 extension HostEnvironment {
     /// Returns this machine's environment. The caller decides whether a data dir holds a member,

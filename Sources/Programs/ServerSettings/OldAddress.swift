@@ -1,9 +1,5 @@
 internal import TextFormats
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// etcd 0.4's `IP:PORT`. Source: `reference/cli.md` §2, "Old 0.4 flags".
 struct OldAddress: Equatable, CustomStringConvertible {

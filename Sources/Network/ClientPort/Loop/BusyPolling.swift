@@ -1,10 +1,5 @@
 internal import Platform
-
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// Polls the socket of a lone client for its next request.
 ///

@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    public import Glibc
-#elseif canImport(Musl)
-    public import Musl
-#endif
+public import Glibc
 
 /// Searches bytes with libc's vectorized functions.
 @usableFromInline package enum ByteSearch {

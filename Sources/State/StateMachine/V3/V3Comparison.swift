@@ -1,8 +1,4 @@
-#if canImport(Glibc)
-    internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
-#endif
+internal import Glibc
 
 /// Compares the v3 parts of a stream with those of a state, and keeps nothing.
 final class V3Comparison {
