@@ -28,6 +28,13 @@ import Testing
         #expect(try fillings(entriesInBatch: 20) == [false, false, false, false, false])
     }
 
+    @Test func loneLargeWritesGetNone() {
+        var sizes = BatchSizes()
+        sizes.add(entryCount: 1)
+        sizes.addBatch(bytes: 16 << 10)
+        #expect(!sizes.areSmall)
+    }
+
     /// A restart may find its segment more than half full.
     @Test func aLogWithoutBatchesGetsZeros() {
         #expect(BatchSizes().areSmall)

@@ -4,7 +4,7 @@
 /// a sync serves a few small writes, but not if many writes or bytes share it.
 struct BatchSizes {
     private static let sharedEntryCount = 8
-    private static let sharedBytes = 64 << 10
+    private static let sharedBytes = 8 << 10
 
     private var batchCount = 0
     private var entryCount = 0
