@@ -77,16 +77,17 @@ private func ticket(_ n: UInt32) -> Ticket { Ticket(connection: 1, request: n) }
 
 @Suite struct LeaderClockTests {
     @Test func syncsAreFrequentOnlyWhileTheyAreNeeded() {
-        var (leader, clock) = (LeaderClock(timeouts, now: 0), ClusterClock())
-        #expect(leader.isSyncDue(term: 2, isNeeded: false, isIdle: true, now: 0))
+        var (leader, clock) = (LeaderClock(configuration, now: 0), ClusterClock())
+        #expect(leader.isSyncUrgent(term: 2, applied: 0))
         _ = leader.sync(
             &clock, term: 2, voters: [MemberID(1)], areVotersChanging: false, now: 0, wall: 1)
-        #expect(!leader.isSyncDue(term: 2, isNeeded: false, isIdle: true, now: Timeouts.sync))
-        #expect(leader.isSyncDue(term: 2, isNeeded: true, isIdle: true, now: Timeouts.sync))
-        #expect(!leader.isSyncDue(term: 2, isNeeded: false, isIdle: false, now: Timeouts.sync))
-        #expect(leader.isSyncDue(term: 2, isNeeded: false, isIdle: false, now: Timeouts.idleSync))
-        #expect(!leader.isSyncDue(term: 2, isNeeded: false, isIdle: true, now: Timeouts.idleSync))
+        #expect(!leader.isSyncUrgent(term: 2, applied: 0))
+        #expect(!leader.isSyncDue(isNeeded: false, isIdle: true, now: Timeouts.sync))
+        #expect(leader.isSyncDue(isNeeded: true, isIdle: true, now: Timeouts.sync))
+        #expect(!leader.isSyncDue(isNeeded: false, isIdle: false, now: Timeouts.sync))
+        #expect(leader.isSyncDue(isNeeded: false, isIdle: false, now: Timeouts.idleSync))
+        #expect(!leader.isSyncDue(isNeeded: false, isIdle: true, now: Timeouts.idleSync))
         leader.sawClient(now: 0)
-        #expect(leader.isSyncDue(term: 2, isNeeded: false, isIdle: true, now: Timeouts.sync))
+        #expect(leader.isSyncDue(isNeeded: false, isIdle: true, now: Timeouts.sync))
     }
 }

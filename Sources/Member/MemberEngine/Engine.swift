@@ -45,7 +45,6 @@ package final class Engine {
     /// Whether the log gets SYNCs even while the cluster is idle. An archive needs their times.
     package var wantsIdleSyncs = false
     private(set) var followerClock: FollowerClock
-    private var expirySteps: ExpirySteps
     /// Committed entries that wait for the next turn, because the first has used up this one's.
     private var unapplied: ArraySlice<Entry> = []
     private var lookAhead = LookAhead()
@@ -56,7 +55,7 @@ package final class Engine {
     private var isFirstPump = true
     /// Whether the state was sound when `dropKeys` gave it up.
     private(set) var hasDroppedSoundKeys = false
-    private var hashes = ContentHashes()
+    private var hashes: HashDuties
     private var confChanges: ConfChanges
     private var learners = Learners()
     private(set) var publication = Publication()
@@ -94,14 +93,14 @@ package final class Engine {
             $0.index > known && $0.isPromised(by: configuration.member)
         }
         catchingUp = CatchingUp(startedAt: monotonic, promisedIndex: promised?.index ?? 0)
-        leaderClock = LeaderClock(timeouts, now: monotonic)
+        leaderClock = LeaderClock(configuration, now: monotonic)
         followerClock = FollowerClock(timeouts, now: monotonic)
-        expirySteps = ExpirySteps(configuration)
         snapshots = Snapshots(
             configuration, index: replayed?.snapshotIndex ?? restored.snapshot.index,
             stateBytes: snapshotStateBytes, replayed: replayed)
         snapshotWaits = SnapshotWaits(configuration)
         trimmer = LogTrimmer(configuration)
+        hashes = HashDuties(configuration)
         confChanges = ConfChanges(configuration)
         versions = VersionMonitor(configuration)
         leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
@@ -161,7 +160,7 @@ extension Engine {
         askForTime()
         performDuties()
         promoteLearner()
-        yieldToLeadersHash()
+        if !needsStateTransfer { proposeHash(hashes.yield(to: leader, now: now)) }
         let standing = standing
         let commands = v3.tick(
             &raft, state, standing: standing, isMemoryFull: memory.stopsGrowth, now: now,
@@ -237,8 +236,9 @@ extension Engine {
             apply(ready.committed[...])
             guard stopReason == nil, !needsStateTransfer else { return }
             assert(raft.appliedIndex <= appliedIndex, "Raft never runs ahead of the state")
-            let isStepDue = expirySteps.isNextDue(applied: appliedIndex)
-            if isEstablishedLeader, isStepDue || leaderClock.lastSyncTerm != term { syncIfDue() }
+            if isEstablishedLeader, leaderClock.isSyncUrgent(term: term, applied: appliedIndex) {
+                syncIfDue()
+            }
             askForTime()
             // There may be a new leader for the queued commands.
             proposeQueued()
@@ -298,38 +298,17 @@ extension Engine {
     private var needsSyncWhileIdle: Bool {
         guard state.logMode.release == nil else { return false }
         guard isLeader else { return wantsIdleSyncs && followerClock.isLeaderIdle(now: now) }
-        return leaderClock.isSyncOld(now: now)
-            && leaderClock.isOffsetStale(
-                state.clock, voters: membership.ids, now: now, wall: wallNow)
+        return leaderClock.isOffsetStale(state, now: now, wall: wallNow)
     }
 
     private func syncIfDue() {
-        guard sharing.takesV2Entries(state), state.logMode.release == nil || state.hasExpirations
+        guard sharing.takesV2Entries(state),
+            let sync = leaderClock.nextSync(
+                state, &raft, name: mayNameHistory ? configuration.historyName : nil,
+                hasWork: queuedCount > 0 || wantsIdleSyncs, now: now, wall: wallNow)
         else { return }
-        let isNaming = mayNameHistory && state.history.name == nil && state.logMode == .own
-        let isNeeded =
-            state.hasExpirations || raft.features != .kvd || state.clock.term != term || isNaming
-        let isIdle =
-            lastLogIndex == leaderClock.lastSyncIndex && queuedCount == 0 && !wantsIdleSyncs
-            && !state.hasLeases
-        guard
-            expirySteps.isNextDue(applied: appliedIndex)
-                || leaderClock.isSyncDue(term: term, isNeeded: isNeeded, isIdle: isIdle, now: now)
-        else { return }
-        var sync = leaderClock.sync(
-            &state.clock, term: term, voters: membership.ids,
-            areVotersChanging: appliedIndex < raft.pendingConfIndex, now: now, wall: wallNow)
-        guard state.logMode.release == nil else {
-            state.clock.heardLeader(wallNow, since: now)
-            return proposeAtOnce(.sync(time: wallNow, WallStamp(offset: 0, bound: nil)))
-        }
-        if isNaming, case .sync(let time, let stamp, _, _) = sync {
-            var history = state.history
-            history.name = configuration.historyName
-            sync = .sync(time: time, stamp, naming: history)
-        }
-        proposeAtOnce(expirySteps.divide(sync, state, index: lastLogIndex + 1, term: term))
-        leaderClock.lastSyncIndex = lastLogIndex
+        proposeAtOnce(sync)
+        if state.logMode.release == nil { leaderClock.lastSyncIndex = lastLogIndex }
     }
 
     private func stampMessages() {
@@ -653,7 +632,7 @@ extension Engine {
 
     /// Records whether a member keeps the right time while a leader lets keys expire in steps.
     package func setToleratesExpirySteps(_ member: MemberID, _ isTolerant: Bool) {
-        expirySteps.setIsTolerated(by: member, isTolerant)
+        leaderClock.expirySteps.setIsTolerated(by: member, isTolerant)
     }
 
     /// Records whether a member can apply v3 entries, and those with names that are not UTF-8.
@@ -896,7 +875,7 @@ extension Engine {
         state.moveChanges(into: &effects.changes)
         if let old = state.collectGarbage() { effects.garbage.append(old) }
         (unapplied, hasDroppedSoundKeys) = ([], false)
-        hashes.removeAll()
+        hashes.stateReplaced()
         memory.snapshotLoaded(fits: true)
         proposals.snapshotInstalled()
         updateMembership()
@@ -945,7 +924,7 @@ extension Engine {
             let entryBytes = entry.data.count + SnapshotPolicy.entryOverheadBytes
             snapshots.applied(entryBytes: entryBytes)
             trimmer.applied(entryBytes: entryBytes)
-            reportHashIfDue(at: entry.index)
+            if let report = hashes.applied(index: entry.index, state) { proposeHash(report) }
             if isFirstPump { state.tidyAll() }
             guard stopReason == nil, !needsStateTransfer else { break }
         }
@@ -991,7 +970,8 @@ extension Engine {
             if !isLeader { followerClock.synced(time, &state.clock, term: term, now: now) }
         case .hashReported(let report) where report.isInquiry:
             compareAtStart(isFirst: report.isInquiryOfFirstStart)
-        case .hashReported(let report): compareHash(report)
+        case .hashReported(let report):
+            if hashes.isOutvoted(after: report, state) { requestStateTransfer() }
         // The members have read different files, so they compare their states at once.
         case .etcdDataAdopted:
             // An announcement after the adoption has no effect.
@@ -1061,50 +1041,14 @@ extension Engine {
         raft.setLearners(membership.learners.map(\.id))
     }
 
-    private func reportHashIfDue(at index: UInt64) {
-        let every = configuration.verifyEntryCount
-        // An imported v3 state can be ahead of the applied index.
-        if every > 0, index % every == 0, state.logMode == .own { reportHash(at: index) }
-    }
-
     private func compareAtStart(isFirst: Bool) {
-        guard state.logMode == .own else { return }
-        // A member that replays the starts of earlier terms has nothing to add to them.
-        reportHash(
-            at: appliedIndex, yieldingAt: isFirst ? now + 2 * timeouts.election : nil,
-            isOpen: state.appliedTerm == term)
+        proposeHash(hashes.memberStarted(isFirst: isFirst, state, term: term, now: now))
     }
 
-    private func reportHash(at index: UInt64, yieldingAt: Int64? = nil, isOpen: Bool = true) {
-        guard configuration.verifyEntryCount > 0, membership.members.count > 1 else { return }
-        let report = HashReport(member: memberID, index: index, hash: state.contentHash)
-        hashes.record(own: report.hash, at: index, yieldingAt: yieldingAt)
-        if isOpen { proposeHash(report) }
-    }
-
-    /// etcd 2.3 takes a report for a SYNC, and has no hash. So only a majority of kvds compares.
-    private func proposeHash(_ report: HashReport) {
-        let voters = membership.ids
-        guard configuration.verifyEntryCount > 0, voters.count > 1, !state.logMode.admitsEtcds,
-            voters.count(where: { $0 == memberID || raft.isKvd($0) }) > voters.count / 2
-        else { return }
-        proposals.add(.reportHash(report), now: now)
-    }
-
-    private func yieldToLeadersHash() {
-        let next = now + 2 * timeouts.election
-        guard !needsStateTransfer,
-            let (index, hash) = hashes.yield(to: leader, now: now, next: next)
-        else { return }
-        log.error("no majority agrees on the store after entry \(index): the leader's counts")
-        proposeHash(HashReport(member: memberID, index: index, hash: hash))
-    }
-
-    private func compareHash(_ report: HashReport) {
-        let verdict = hashes.report(
-            report.hash, at: report.index, by: report.member, voters: membership.ids)
-        clusterLog.write(verdict)
-        if case .differs = verdict { requestStateTransfer() }
+    private func proposeHash(_ report: HashReport?) {
+        if let report, hashes.mayPropose(state, raft) {
+            proposals.add(.reportHash(report), now: now)
+        }
     }
 
     private func requestStateTransfer() {
