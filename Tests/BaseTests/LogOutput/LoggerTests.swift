@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 import Synchronization
 import Testing
@@ -88,9 +89,25 @@ import Testing
         #expect(Set(texts) == expected)
     }
 
-    @Test func ignoresWriteErrors() throws {
-        let log = LogOutput.logger("raft", levels: levels, sink: LogSink(descriptor: 1_000_000))
+    @Test func dropsOnlyTheLineThatCannotBeWritten() throws {
+        let ends = try #require(Self.fullPipe())
+        defer { for end in ends { close(end) } }
+        let log = LogOutput.logger("raft", levels: levels, sink: LogSink(descriptor: ends[1]))
+        var bytes = [UInt8](repeating: 0, count: 4096)
         log.info("lost")
+        while read(ends[0], &bytes, bytes.count) > 0 {}
+        log.info("kept")
+        let count = max(0, read(ends[0], &bytes, bytes.count))
+        let text = String(decoding: bytes[..<count], as: UTF8.self)
+        #expect(text.hasSuffix("raft: kept\n") && !text.contains("lost"))
+    }
+
+    private static func fullPipe() -> [Int32]? {
+        var ends: [Int32] = [-1, -1]
+        guard Glibc.pipe(&ends) == 0 else { return nil }
+        for end in ends { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
+        while write(ends[1], [UInt8](repeating: 0, count: 4096), 4096) > 0 {}
+        return ends
     }
 }
 
