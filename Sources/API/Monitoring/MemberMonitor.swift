@@ -26,14 +26,16 @@ package enum MonitoringReply: Sendable {
 
 /// Watches the member, and makes the reports on it. Used on the engine's event loop.
 package final class MemberMonitor {
+    package typealias MetricsWriter = (inout MetricsPage) -> Void
+
     /// Without one, a request for a backup is answered with 501.
     package weak var backupProvider: (any BackupProvider)?
     /// Without one, the reports describe the requests, the store and the engine only.
     package weak var reporter: (any MemberReporter)?
     /// Each adds the metrics of a protocol.
-    package var metricsWriters: [(inout MetricsPage) -> Void] = []
+    private let metricsWriters: [MetricsWriter]
 
-    package var times = WriteTimes()
+    package var times: WriteTimes
 
     package var mode: EtcdMode { engine.configuration.mode }
 
@@ -54,9 +56,14 @@ package final class MemberMonitor {
     private let log = Logger(label: "etcdserver")
 
     /// - Parameter version: kvd's own, for `/v2/status`.
-    package init(_ port: ClientPort, version: String) {
+    package init(
+        _ port: ClientPort, version: String, backupProvider: (any BackupProvider)? = nil,
+        reporter: (any MemberReporter)? = nil, metricsWriters: [MetricsWriter] = [],
+        times: WriteTimes = WriteTimes()
+    ) {
         (engine, connections, self.port) = (port.engine, port.connections, port)
-        self.version = version
+        (self.version, self.metricsWriters, self.times) = (version, metricsWriters, times)
+        (self.backupProvider, self.reporter) = (backupProvider, reporter)
         probes = ProbeResponder(port.engine.configuration.mode.healthForm(usesV3: false))
     }
 

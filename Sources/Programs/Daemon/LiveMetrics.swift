@@ -1,5 +1,6 @@
 import Monitoring
 import Cluster
+import MemberDriver
 import MemberEngine
 import Metrics
 import NIOCore
@@ -19,23 +20,22 @@ final class LiveMetrics: MemberReporter {
     private let peers: PeerTransport
     /// Set when the integrity checks begin.
     var scrubber: IntegrityChecker?
-    var archive: LiveArchive?
-    var calls: LiveTraffic?
-    var lastCheck: () -> KeyCheck? = { nil }
-    var historyConflicts: () -> [HistoryConflict] = { [] }
+    let archive: LiveArchive?
+    let calls: LiveTraffic
+    private weak var driver: MemberDriver<ServerIO>?
     private var live: LiveProblems
     /// The directories of log and snapshots.
     private let storagePaths: [String]
 
     init(
-        _ engine: Engine, _ writer: LogWriter<PosixStorage>,
-        _ snapshots: SnapshotStatistics, _ turns: TurnTimes, _ peers: PeerTransport,
-        _ problems: LiveProblems, storagePaths: [String]
+        _ node: RunningMember, _ writer: LogWriter<PosixStorage>, _ peers: PeerTransport,
+        _ problems: LiveProblems, calls: LiveTraffic, archive: LiveArchive?
     ) {
-        live = problems
-        self.storagePaths = storagePaths
-        (self.engine, self.writer, self.peers) = (engine, writer, peers)
-        (self.snapshots, self.turns) = (snapshots, turns)
+        (live, self.calls, self.archive) = (problems, calls, archive)
+        storagePaths = [node.files.directory.walPath, node.files.directory.snapPath]
+        (engine, self.writer, self.peers) = (node.engine, writer, peers)
+        (snapshots, turns) = (node.io.statistics, node.io.turnTimes)
+        driver = node.driver
     }
 
     var localID: MemberID { engine.configuration.member }
@@ -72,11 +72,11 @@ final class LiveMetrics: MemberReporter {
             )
         }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
-            + live.peers(named, historyConflicts()) + (archive?.problems ?? [])
-            + [calls?.board.audit?.problem].compactMap(\.self) + keyCheck.problems
+            + live.peers(named, driver?.historyConflicts ?? []) + (archive?.problems ?? [])
+            + [calls.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
 
-    var keyCheck: KeyCheck { lastCheck() ?? KeyCheck() }
+    var keyCheck: KeyCheck { driver?.keyCheck ?? KeyCheck() }
 
     var syncMilliseconds: Double? {
         guard let syncs = live.recentSyncs, syncs.count > 0 else { return nil }
@@ -87,7 +87,7 @@ final class LiveMetrics: MemberReporter {
         peers.statistics(of: member)?.status.map { PeerReport(json: $0.json, age: $0.age) }
     }
 
-    func traffic() -> EventLoopFuture<[UInt8]>? { calls?.ofAllMembers() }
+    func traffic() -> EventLoopFuture<[UInt8]>? { calls.ofAllMembers() }
 
     func write(into page: inout MetricsPage) {
         turns.write(into: &page)
@@ -96,7 +96,7 @@ final class LiveMetrics: MemberReporter {
         writeSnapshots(&page)
         if let scrubber { write(scrubber.statistics, &page) }
         writePeers(&page)
-        guard let audit = calls?.board.audit else { return }
+        guard let audit = calls.board.audit else { return }
         page.counter(
             "kvd_audit_dropped_total", "Lines that the audit log lost.", audit.droppedCount)
     }

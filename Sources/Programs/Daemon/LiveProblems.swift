@@ -33,9 +33,10 @@ struct LiveProblems {
     private var unresolved: Set<MemberID> = []
 
     /// Whether the member was started with `--force-new-cluster`.
-    var hasForceFlag = false
+    private let hasForceFlag: Bool
 
-    init(dataDirectory: String, walPath: String, heartbeat: Duration) {
+    init(dataDirectory: String, walPath: String, heartbeat: Duration, hasForceFlag: Bool) {
+        self.hasForceFlag = hasForceFlag
         (self.dataDirectory, self.walPath, self.heartbeat) = (dataDirectory, walPath, heartbeat)
     }
 

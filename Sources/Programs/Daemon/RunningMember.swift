@@ -182,7 +182,7 @@ extension RunningMember: PeerTransportDelegate {
     var members: [Member] { engine.membership.listed }
     var clusterVersion: SemanticVersion? { engine.clusterVersion }
     var status: [UInt8] { io.parts?.monitor.status() ?? [] }
-    var traffic: [UInt8] { io.parts?.metrics.calls?.board.report(largestIn: nil).json() ?? [] }
+    var traffic: [UInt8] { io.parts?.metrics.calls.board.report(largestIn: nil).json() ?? [] }
 
     // MARK: Snapshots
 

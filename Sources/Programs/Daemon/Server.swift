@@ -166,77 +166,73 @@ final class Server: Sendable {
         let peers = PeerTransport(
             transportConfiguration(configuration, start.identity, seed.security),
             eventLoop: loop, delegate: node)
-        let (clients, monitor, metricsPort) = makeClientPort(seed, engine, loop) {
-            node.driver.needsTurn()
-        }
-        let backups = LiveBackups(engine)
-        monitor.backupProvider = backups
-        var problems = LiveProblems(
-            dataDirectory: configuration.dataDirectory, walPath: start.directory.walPath,
-            heartbeat: configuration.heartbeatInterval)
-        problems.hasForceFlag = configuration.forcesNewCluster
-        let metrics = LiveMetrics(
-            engine, writer, node.io.statistics, node.io.turnTimes, peers, problems,
-            storagePaths: [start.directory.walPath, start.directory.snapPath])
-        monitor.reporter = metrics
-        metrics.historyConflicts = { [weak driver = node.driver] in driver?.historyConflicts ?? [] }
-        metrics.calls = LiveTraffic(seed.traffic, engine, peers)
-        metrics.archive = configuration.archive.map {
-            LiveArchive($0, engine, writer, walPath: start.directory.walPath)
-        }
+        let (backups, metrics) = (LiveBackups(engine), makeMetrics(seed, node, writer, peers))
+        let times = TimesFile(memberPath: start.directory.memberPath)
+        let (clients, monitor, metricsPort) = makeClientPort(
+            seed, node, backups, metrics, times: times.load())
         let etcds = EtcdPeers(node.driver, peers, seed.security)
-        metrics.lastCheck = { [weak driver = node.driver] in driver?.keyCheck }
         let parts = ServerIO.Parts(
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
             metrics: metrics, archive: metrics.archive, etcds: etcds)
-        let times = keepTimes(of: monitor, in: start.directory.memberPath, loop)
+        let bound = NIOLoopBound(monitor, eventLoop: loop)
+        loop.scheduleRepeatedTask(initialDelay: .seconds(10), delay: .seconds(10)) { _ in
+            times.save(&bound.value.times)
+        }
         node.begin(parts, hosts: seed.hosts)
         return NIOLoopBound(Running(node, parts, metricsPort, times), eventLoop: loop)
     }
 
-    private static func keepTimes(
-        of monitor: MemberMonitor, in memberPath: String, _ loop: any EventLoop
-    ) -> TimesFile {
-        let (file, bound) = (
-            TimesFile(memberPath: memberPath), NIOLoopBound(monitor, eventLoop: loop)
+    private static func makeMetrics(
+        _ seed: Seed, _ node: RunningMember, _ writer: LogWriter<PosixStorage>,
+        _ peers: PeerTransport
+    ) -> LiveMetrics {
+        let (configuration, walPath) = (seed.configuration, seed.start.directory.walPath)
+        let problems = LiveProblems(
+            dataDirectory: configuration.dataDirectory, walPath: walPath,
+            heartbeat: configuration.heartbeatInterval, hasForceFlag: configuration.forcesNewCluster
         )
-        monitor.times = file.load()
-        loop.scheduleRepeatedTask(initialDelay: .seconds(10), delay: .seconds(10)) { _ in
-            file.save(&bound.value.times)
+        let archive = configuration.archive.map {
+            LiveArchive($0, node.engine, writer, walPath: walPath)
         }
-        return file
+        return LiveMetrics(
+            node, writer, peers, problems, calls: LiveTraffic(seed.traffic, node.engine, peers),
+            archive: archive)
     }
 
     private static func makeClientPort(
-        _ seed: Seed, _ engine: Engine, _ loop: any EventLoop, wake: @escaping () -> Void
+        _ seed: Seed, _ node: RunningMember, _ backups: LiveBackups, _ metrics: LiveMetrics,
+        times: WriteTimes
     ) -> (ClientPort, MemberMonitor, MetricsPort) {
+        let (engine, loop) = (node.engine, node.eventLoop)
         var settings = seed.configuration.clientPort()
         settings.traffic = seed.traffic
         settings.v3Passwords = seed.security.authenticator.passwords
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
-            limits: settings.connections, wake: wake)
-        let monitor = MemberMonitor(port, version: ProductVersion.own)
+            limits: settings.connections, wake: { node.driver.needsTurn() })
+        let (v3, writers) = makeV3(seed, engine)
+        let monitor = MemberMonitor(
+            port, version: ProductVersion.own, backupProvider: backups, reporter: metrics,
+            metricsWriters: writers, times: times)
         let router = seed.configuration.makeRouter()
         let v2 = V2Routes(for: port, monitor: monitor, configuration: settings, router: router)
         // A router has all paths.
         let gateway = router == nil ? seed.configuration.gateway : nil
         port.add(HTTPProtocol(for: port, settings.http, root: v2, mounted: gateway))
-        port.add(makeV3(seed, engine, monitor))
+        port.add(v3)
         return (port, monitor, MetricsPort(monitor, on: loop, requestCounts: v2.requestCounts))
     }
 
     private static func makeV3(
-        _ seed: Seed, _ engine: Engine, _ monitor: MemberMonitor
-    ) -> V3Protocol {
+        _ seed: Seed, _ engine: Engine
+    ) -> (V3Protocol, metricsWriters: [MemberMonitor.MetricsWriter]) {
         var settings = seed.configuration.v3Settings
         settings.traffic = seed.traffic
         settings.authenticator = seed.security.authenticator
         let (member, meter) = (V3Member(engine.configuration, settings: settings), CallMeter())
         var transport = seed.configuration.grpcSettings
         transport.meter = meter
-        monitor.metricsWriters = [meter.write, member.write]
-        return V3Protocol(member, transport: transport)
+        return (V3Protocol(member, transport: transport), [meter.write, member.write])
     }
 
     private static func makeWriter(
@@ -386,7 +382,7 @@ final class Server: Sendable {
             parts.archive?.flush()
             return (
                 archiver: parts.archive?.archiver, file: times, times: parts.monitor.times,
-                audit: parts.metrics.calls?.board.audit
+                audit: parts.metrics.calls.board.audit
             )
         }.wait()
         let directory = try? running.eventLoop.submit { running.value.node.files.directory }.wait()
