@@ -110,14 +110,22 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
 }
 
 extension SnapshotDirectory {
+    /// - Parameter report: gets the bytes of state that are loaded, every few seconds.
     package func load(
-        _ name: SnapshotName, within memory: MemoryCeiling = .unlimited
+        _ name: SnapshotName, within memory: MemoryCeiling = .unlimited,
+        report: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
         if name.format == .etcd {
             // That file is read whole.
             do { try memory.require(fileBytes(of: name)) } catch { throw .memoryShortage }
         }
-        return try LoadedSnapshot.read(path(of: name), storage: storage, progress: memory.advance)
+        var (pace, loadedBytes) = (ProgressPace(), 0)
+        return try LoadedSnapshot.read(path(of: name), storage: storage) {
+            bytes throws(MemoryShortage) in
+            try memory.advance(bytes)
+            loadedBytes += bytes
+            if pace.isDue() { report(loadedBytes) }
+        }
     }
 
     /// Returns nil if the snapshot is damaged or unreadable. Throws if it is too large, because an

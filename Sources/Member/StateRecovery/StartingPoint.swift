@@ -43,7 +43,9 @@ struct StartingPoint<IO: FileStorage> {
             if name.index > mark?.values.commit ?? 0, passesOver(name, verification) { continue }
             let loaded: LoadedSnapshot
             do throws(SnapshotLoadError) {
-                loaded = try snapshots.load(name, within: options.memory)
+                loaded = try snapshots.load(name, within: options.memory) {
+                    options.logger.info("loading snapshot \(name): \($0 >> 20) MB of keys so far")
+                }
             } catch {
                 if case .memoryShortage = error {
                     if passesOver(name, verification) { continue }

@@ -48,8 +48,10 @@ final class StreamedReplay {
         let (commit, lastIndex) = (log.hardState.commit, log.lastIndex)
         // Both ways of working ahead take a few megabytes.
         let inputBytes = hasRoom ? stored.sizeBytes : 0
+        // One processor reads, and one applies.
+        let threadCount = min(max(1, Processors.usableCount - 2), 4)
         let prefaulter = HeapPrefaulter(
-            inputBytes: inputBytes, on: WorkerPool(named: "kvd-load", threadCount: 1))
+            inputBytes: inputBytes, on: WorkerPool(named: "kvd-load", threadCount: threadCount))
         try ReadAhead.run(inputBytes: inputBytes, blank: EntryPiece()) {
             deliver throws(RecoveryError) in
             var (piece, isWanted) = (EntryPiece(), true)

@@ -48,8 +48,7 @@ package struct LookAhead {
 
     private mutating func add(_ data: UnsafeRawBufferPointer) {
         guard data.first == 0x08 else {
-            if let key = PlainWriteEntry.likelyKey(in: data) { v3Keys.append(key) }
-            return
+            return PlainWriteEntry.visitLikelyKeys(in: data) { v3Keys.append($0) }
         }
         // A request of v2 begins with its id, method and path: see `LogCommand`.
         var fields = OrderedFields(data)

@@ -94,9 +94,9 @@ import V3Store
             let data = Proposal(.v3(entry)).entryData(id: random.next() | 1)
             // The guesses are right for this entry, or are left for later ones and other trees.
             data.withUnsafeBytes { bytes in
-                guard let key = PlainWriteEntry.likelyKey(in: bytes), random.chance(perMille: 500)
-                else { return }
-                plain.v3.store.prefetch([key, key, key])
+                PlainWriteEntry.visitLikelyKeys(in: bytes) { key in
+                    if random.chance(perMille: 500) { plain.v3.store.prefetch([key, key, key]) }
+                }
             }
             let first = apply(data, to: plain)
             let second = apply(data + Self.emptyHeader, to: general)

@@ -35,13 +35,24 @@ struct PlainWriteEntry {
             username: String(decoding: username, as: UTF8.self), authRevision: authRevision)
     }
 
-    /// Returns the first key that an entry writes or compares, and reads no more than that.
-    static func likelyKey(in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+    /// Visits the first key that an entry writes or compares. Of a transaction without compares,
+    /// it visits the keys of the first few puts.
+    static func visitLikelyKeys(
+        in bytes: UnsafeRawBufferPointer, _ visit: (UnsafeRawBufferPointer) -> Void
+    ) {
         var entry = OrderedFields(bytes)
-        if var write = entry.fields(4) ?? entry.fields(5) { return write.bytes(1) }
-        guard var txn = entry.fields(6), var compare = txn.fields(1) else { return nil }
-        _ = compare.varint(2)
-        return compare.bytes(3)
+        if var write = entry.fields(4) ?? entry.fields(5), let key = write.bytes(1) {
+            return visit(key)
+        }
+        guard var txn = entry.fields(6) else { return }
+        if var compare = txn.fields(1) {
+            _ = compare.varint(2)
+            if let key = compare.bytes(3) { return visit(key) }
+        }
+        for _ in 0..<8 {
+            guard var operation = txn.fields(2), var put = operation.fields(2) else { return }
+            if let key = put.bytes(1) { visit(key) }
+        }
     }
 
     @inline(__always)

@@ -1,5 +1,3 @@
-import CKvd
-
 /// A B+tree in byte order with value semantics. A copy costs O(1), and a change copies the nodes on
 /// its path that another version shares.
 ///
@@ -55,35 +53,17 @@ struct Tree<Element: TreeElement>: @unchecked Sendable {
         }
     }
 
-    /// Starts to load the memory that updates of `keys` will touch. One search after the other
-    /// would wait for each node, so all searches go down together, level by level.
+    /// Starts to load the memory that updates of `keys` will touch.
     ///
     /// - Parameter visit: gets the elements that may have the keys, before their objects load.
     /// - Returns: a guess of each key's path.
     func prefetch(
         _ keys: [some ContiguousKey], visit: (UnsafePointer<Element>) -> Void
     ) -> [TreePath] {
-        var paths = [TreePath](repeating: TreePath(), count: keys.count)
-        var addresses = [UnsafeRawPointer?](
-            repeating: Unmanaged.passUnretained(root).toOpaque(), count: keys.count)
-        var (isAtLeaves, isAtRoot) = (keys.isEmpty, true)
-        while !isAtLeaves {
-            for index in keys.indices {
-                guard let address = addresses[index] else { continue }
-                Unmanaged<Node>.fromOpaque(address)._withUnsafeGuaranteedRef { node in
-                    isAtLeaves = node.isLeaf
-                    let next = keys[index].withKey { node.step(towards: $0) }
-                    paths[index].append(next.index)
-                    addresses[index] = next.address
-                    if isAtLeaves, next.address != nil { visit(node.elements + next.index) }
-                }
-            }
-            // The root's few children are in the cache.
-            if exchange(&isAtRoot, with: false) { continue }
-            kvd_prefetch_objects(addresses, addresses.count, isAtLeaves ? 384 : Node.searchedBytes)
+        withExtendedLifetime(root) {
+            var search = GroupSearch(keys, below: root)
+            return search.run(visit: visit)
         }
-        withExtendedLifetime(root) {}
-        return paths
     }
 
     /// Stores what `make` returns for the present element of `key`. The result must have that key.

@@ -123,11 +123,10 @@ extension TreeNode {
     /// A search from the root must lead `key` to this node.
     @inline(__always)
     func search(_ key: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
-        let prefixCount = prefixCount
         var (low, high) = tied(with: key)
         while low < high {
             let middle = (low + high) / 2
-            let order = withKey(at: middle) { ByteOrder.compare($0, key, from: prefixCount) }
+            let order = compareKey(at: middle, with: key)
             if order == 0 { return (middle, true) }
             if order < 0 { low = middle + 1 } else { high = middle }
         }
@@ -136,7 +135,7 @@ extension TreeNode {
 
     /// Returns the elements or separators that have the same head as `key`.
     @inline(__always)
-    private func tied(with key: UnsafeRawBufferPointer) -> (low: Int, high: Int) {
+    func tied(with key: UnsafeRawBufferPointer) -> (low: Int, high: Int) {
         let heads = heads
         let head = ByteOrder.word(key, at: prefixCount)
         let headCount = headCount
@@ -157,17 +156,22 @@ extension TreeNode {
     /// The size of a whole leaf, which also covers an inner node up to its censuses.
     static var searchedBytes: Int { 64 + width(isLeaf: true) * (8 + MemoryLayout<Element>.stride) }
 
-    /// Returns the child for `key`, or an element that may have `key`, with the address of its
-    /// object. Does not touch that memory.
+    /// Returns the address of the object that has the key of an element or a separator. Does not
+    /// touch that memory.
     @inline(__always)
-    func step(towards key: UnsafeRawBufferPointer) -> (index: Int, address: UnsafeRawPointer?) {
-        guard isLeaf else {
-            let index = childIndex(for: key)
-            return (index, UnsafeRawPointer(child(at: index).toOpaque()))
+    func keyAddress(at index: Int) -> UnsafeRawPointer {
+        guard !isLeaf else {
+            return UnsafeRawPointer(elements + index).load(as: UnsafeRawPointer.self)
         }
-        let (low, high) = tied(with: key)
-        guard low < high else { return (0, nil) }
-        return (low, UnsafeRawPointer(elements + low).load(as: UnsafeRawPointer.self))
+        return fields.pointee.separators.withUnsafeBytes {
+            $0.load(fromByteOffset: index * MemoryLayout<[UInt8]>.stride, as: UnsafeRawPointer.self)
+        }
+    }
+
+    /// See `ByteOrder.compare`.
+    @inline(__always)
+    func compareKey(at index: Int, with key: UnsafeRawBufferPointer) -> Int {
+        withKey(at: index) { ByteOrder.compare($0, key, from: prefixCount) }
     }
 
     @inline(__always)
