@@ -43,6 +43,7 @@ struct BoltWriter {
 
     /// Returns the next piece, or nil at the end. All but the last have at least `bytesMin`.
     mutating func next(bytesMin: Int) -> [UInt8]? {
+        layout.pages.expect(bytes: min(bytesMin, sizeBytes) + BoltTree.leafBytes)
         while layout.pages.outputBytes < bytesMin, layout.step() {}
         return layout.pages.takeOutput()
     }
@@ -85,7 +86,7 @@ private struct BoltLayout {
 /// Builds one tree from the bottom up.
 private struct BoltTree {
     /// A leaf of several pages wastes little at its end, whatever the records' sizes.
-    private static let leafBytes = 8 * BoltPages.pageBytes
+    static let leafBytes = 8 * BoltPages.pageBytes
     /// So many revisions fill a page.
     private static let childrenMax = 120
     /// bbolt panics when it rebalances below a branch with fewer children.
@@ -148,16 +149,16 @@ private struct BoltPages {
 
     var outputBytes: Int { output.count }
 
+    mutating func expect(bytes: Int) { output.reserveCapacity(bytes) }
+
     mutating func takeOutput() -> [UInt8]? { output.isEmpty ? nil : exchange(&output, with: []) }
 
     mutating func addLeaf(_ records: [BoltBucket.Record], flags: UInt32, bytes: Int) -> Child {
         let id = add(flags: BoltFormat.leafFlag, count: records.count, bytes: bytes) { page in
             var distance = records.count * BoltFormat.elementBytes
             for (key, value) in records {
-                page.append(little: flags)
-                page.append(little: UInt32(distance))
-                page.append(little: UInt32(key.count))
-                page.append(little: UInt32(value.count))
+                page.append(little: UInt64(flags) | UInt64(distance) << 32)
+                page.append(little: UInt64(key.count) | UInt64(value.count) << 32)
                 distance += key.count + value.count - BoltFormat.elementBytes
             }
             for (key, value) in records {
@@ -193,7 +194,7 @@ private struct BoltPages {
         guard !isCountingOnly else { return id }
         output.appendPageHeader(id: id, flags: flags, count: count, overflow: pageCount - 1)
         fill(&output)
-        output.append(contentsOf: [UInt8](repeating: 0, count: pageCount * Self.pageBytes - bytes))
+        output.append(contentsOf: repeatElement(0, count: pageCount * Self.pageBytes - bytes))
         return id
     }
 }

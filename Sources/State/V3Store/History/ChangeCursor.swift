@@ -28,22 +28,31 @@ package struct ChangeCursor: IteratorProtocol, Sequence, Sendable {
             prevKv: prevKv(of: change))
     }
 
-    mutating func nextChange() -> Change? {
+    mutating func nextChange() -> Change? { next(versionCount: 2) { $0.pointee } }
+
+    /// Unlike a whole change, a record does not touch the version that it replaced.
+    mutating func nextRecord() -> Record? { next(versionCount: 1) { Record($0.pointee) } }
+
+    @inline(__always)
+    private mutating func next<Value>(
+        versionCount: Int, _ read: (UnsafePointer<Change>) -> Value
+    ) -> Value? {
         guard position < history.end else { return nil }
-        let change = changes[position % ChunkedLog.chunkSize]
+        let offset = position % ChunkedLog.chunkSize
+        let value = changes.withUnsafeBufferPointer { $0.baseAddress.map { read($0 + offset) } }
         position += 1
         if position % ChunkedLog.chunkSize == 0 {
             changes = history.log.chunk(at: position).changes
-            prefetchVersions()
+            prefetchVersions(count: versionCount)
         }
-        return change
+        return value
     }
 
-    /// Each event retains its two versions, which are the first words of a change.
-    private func prefetchVersions() {
+    /// A change begins with its version and the replaced one.
+    private func prefetchVersions(count: Int) {
         changes.withUnsafeBytes { bytes in
             for offset in stride(from: 0, to: bytes.count, by: MemoryLayout<Change>.stride) {
-                kvd_prefetch_each(bytes.baseAddress?.advanced(by: offset), 2)
+                kvd_prefetch_each(bytes.baseAddress?.advanced(by: offset), count)
             }
         }
     }

@@ -22,12 +22,15 @@ extension RevisionView {
         func add(_ bytes: UnsafeRawBufferPointer) {
             crc = kvd_crc32c(crc, bytes.baseAddress, bytes.count)
         }
+        var revisionKey: (Int64, Int64, Int64) = (0, 0, 0)
         for record in records {
             guard record.main <= revision else { break }
-            withUnsafeBytes(of: record.main.bigEndian, add)
-            withUnsafeBytes(of: UInt8(ascii: "_"), add)
-            withUnsafeBytes(of: record.sub.bigEndian, add)
-            if record.isDeletion { withUnsafeBytes(of: UInt8(ascii: "t"), add) }
+            withUnsafeMutableBytes(of: &revisionKey) { key in
+                key.storeBytes(of: record.main.bigEndian, as: Int64.self)
+                key.storeBytes(of: record.sub.bigEndian, toByteOffset: 9, as: Int64.self)
+                (key[8], key[17]) = (UInt8(ascii: "_"), UInt8(ascii: "t"))
+                add(UnsafeRawBufferPointer(rebasing: key[..<(record.isDeletion ? 18 : 17)]))
+            }
             record.kv.bytes.withUnsafeBytes(add)
         }
         return crc

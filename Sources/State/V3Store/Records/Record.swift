@@ -13,6 +13,7 @@ package struct Record: Equatable, Sendable {
         (self.main, self.sub, self.kv, self.isDeletion) = (main, sub, kv, isDeletion)
     }
 
+    @inline(__always)
     init(_ change: Change) {
         let kv =
             change.isDeletion ? change.kv.withKey { KeyValue(deletionOf: $0, at: 0) } : change.kv
@@ -64,7 +65,7 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
 
     private mutating func nextOfKeys() -> Record? {
         if let keys = keys.take() { sortOldVersions(of: keys) }
-        guard let old = oldVersions.popLast() else { return changes.nextChange().map(Record.init) }
+        guard let old = oldVersions.popLast() else { return changes.nextRecord() }
         if oldVersions.isEmpty { oldVersions = [] }
         return Record(main: old.main, sub: Int64(old.sub), kv: old.kv)
     }
