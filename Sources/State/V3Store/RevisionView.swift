@@ -112,24 +112,27 @@ package struct RevisionView: Sendable {
 
     package func changes(from revision: Int64) -> ChangeCursor { history.changes(from: revision) }
 
-    /// Returns a revision from `first` on before which no key of `range` changes. It is the last
-    /// such revision, unless a compaction has reached `first`. Returns nil if the budget ends.
+    /// Visits the revisions from `first` on in which a key of `range` changes, in no order. The
+    /// older ones of a very busy key come as one span. It leaves out the compacted revision.
     ///
-    /// - Parameter budget: counts keys, and more for each that has changed.
-    package func nextChange(in range: KeyRange, from first: Int64, budget: inout Int) -> Int64? {
+    /// - Parameter budget: counts keys, and more for each change.
+    /// - Returns: the key to go on from, if the budget ends.
+    package func visitChanges(
+        in range: KeyRange, from first: Int64, budget: inout Int,
+        _ visit: (ClosedRange<Int64>) -> Void
+    ) -> [UInt8]? {
         // The tree may have dropped the deletions of the compacted revision.
-        guard first > compactRevision, first <= revision else { return first }
-        let (history, horizon) = (space.history, space.history.position(after: first - 1))
-        var next = revision + 1
-        let isComplete = space.tree.allSatisfy(within: Bounds(range)) { slot in
-            budget -= slot.position < horizon ? 1 : 8
-            if slot.position >= horizon {
-                let change = history.firstChange(from: horizon, ofKeyChangedAt: slot.position)
-                next = min(next, change.main)
+        let horizon = space.history.position(after: max(first - 1, compactRevision))
+        var rest: [UInt8]?
+        _ = space.tree.allSatisfy(within: Bounds(range)) { slot in
+            guard budget > 0 else {
+                rest = slot.withKey { Array($0) }
+                return false
             }
-            return budget > 0
+            budget -= 1 + 4 * space.history.visitChanges(from: horizon, to: slot.position, visit)
+            return true
         }
-        return isComplete ? next : nil
+        return rest
     }
 
     var header: ResponseHeader { ResponseHeader(revision: revision) }

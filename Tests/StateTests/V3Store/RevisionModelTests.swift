@@ -89,15 +89,17 @@ import V3Store
         let expected = outcome { try reference.range(range) }
         try #require(outcome { try view.range(range) } == expected, "\(range)")
         guard requests.oneIn(4) else { return }
-        var budget = Int.max
-        let first = min(
-            max(requests.someRevision(), view.compactRevision + 1, 1), view.revision + 1)
-        let change = reference.keptChanges.first {
-            $0.main >= first && range.range.contains($0.key)
+        let first = max(requests.someRevision(), 1)
+        let changes = reference.keptChanges.filter {
+            $0.main >= first && $0.main > view.compactRevision && range.range.contains($0.key)
         }
-        try #require(
-            view.nextChange(in: range.range, from: first, budget: &budget)
-                == change?.main ?? view.revision + 1, "\(range) from \(first)")
+        var (visited, next) = ([Int64](), Optional(range.range.key))
+        while let key = next {
+            var budget = 3
+            let rest = KeyRange(key: key, end: range.range.end)
+            next = view.visitChanges(in: rest, from: first, budget: &budget) { visited += $0 }
+        }
+        try #require(visited.sorted() == changes.map(\.main), "\(range) from \(first)")
         var copy = reference
         let txn = requests.txn(isReadOnly: true)
         try #require(

@@ -32,8 +32,11 @@ final class ChangeFeed {
     private(set) var position: Int64
     /// Every watcher was handed all its events up to this revision.
     private(set) var completed: Int64
-    /// nil unless a client has resumed a watcher in this feed, and searching still pays.
+    /// Whether a client has resumed a watcher in this feed, and no search has begun.
+    var wantsSearch = false
     var search: ChangeSearch?
+    /// The result of the search.
+    var marks: RevisionMarks?
     private let index = RangeIndex<Watcher>()
     private var scan: Scan?
     /// The watchers that have a batch. Some may have left.
@@ -53,6 +56,7 @@ final class ChangeFeed {
     // MARK: - Watchers
 
     func add(_ watcher: Watcher) {
+        assert(search == nil && marks == nil, "a search covers all watchers")
         watcher.feed = self
         index.insert(watcher, for: watcher.filter.span, serial: watcher.serial)
     }
@@ -100,6 +104,10 @@ final class ChangeFeed {
         guard var scan = scan.take() else { return }
         while let revision = scan.cursor.nextRevision, let event = scan.cursor.next() {
             if revision != scan.revision, scan.isLongEnough { return endScan(before: revision) }
+            if revision != scan.revision, let next = marks?.next(from: revision), next > revision {
+                scan.cursor = scan.view.changes(from: next)
+                continue
+            }
             scan.revision = revision
             turn.count(steps: 1 + match(event, &scan))
             guard !turn.isOver else {

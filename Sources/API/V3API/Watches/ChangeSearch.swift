@@ -1,49 +1,50 @@
 internal import V3Model
 internal import V3Store
 
-/// Lets resumed watchers skip the history up to their next event. Each key knows its own changes,
-/// so a watcher of a few keys need not read those of all others.
+/// Finds the revisions in which the keys of resumed watchers have changed. Each key knows its own
+/// changes, so a watcher need not read those of all others.
 ///
 /// Costs are the steps of a `Turn`.
 struct ChangeSearch {
+    enum Progress {
+        case unfinished
+        /// nil if reading all events is cheaper.
+        case finished(RevisionMarks?)
+    }
+
     /// A shorter history is read without a search.
     private static let eventsMin = 1024
-    /// The most that one watcher costs. A turn cannot end within it.
-    private static let stepsMax = 1 << 14
+    /// A turn can end only after so many.
+    private static let sliceSteps = 4096
 
-    /// The watchers that the search has yet to visit before the next round.
-    private var open: [Watcher] = []
-    /// The earliest revision that a visited watcher needs.
-    private var earliest = Int64.max
-    private var spentSteps = 0
+    private var open: [KeyRange]
+    private var marks: RevisionMarks
+    /// A search costs at most about as much as one reading of the history.
+    private var stepsLeft: Int
 
-    /// All searches of a feed together cost about as much as one reading of its history, at most.
-    func paysOff(eventCount: Int) -> Bool { eventCount >= max(Self.eventsMin, spentSteps) }
+    /// Returns nil if the history is short.
+    init?(for feed: ChangeFeed, in history: HistoryView) {
+        stepsLeft = history.changes(from: feed.position).remainingCount
+        guard stepsLeft >= Self.eventsMin else { return nil }
+        marks = RevisionMarks(feed.position...history.revision)
+        open = feed.watchers.map(\.filter.span).map { KeyRange(key: $0.start, end: $0.end ?? [0]) }
+    }
 
-    /// Moves the feed to the first revision that it needs. Returns false if the turn ends before.
-    mutating func advance(_ feed: ChangeFeed, in keys: RevisionView, during turn: inout Turn)
-        -> Bool
-    {
-        if open.isEmpty { (open, earliest) = (feed.watchers, keys.revision + 1) }
-        while !turn.isOver, let watcher = open.popLast() {
-            guard watcher.feed === feed else { continue }
-            var budget = Self.stepsMax - 1
-            if watcher.next <= feed.position {
-                let span = watcher.filter.span
-                let range = KeyRange(key: span.start, end: span.end ?? [0])
-                guard let next = keys.nextChange(in: range, from: feed.position, budget: &budget)
-                else {
-                    (open, spentSteps) = ([], .max)
-                    return true
-                }
-                watcher.next = next
+    /// - Parameter keys: a version that is not older than the history.
+    mutating func advance(in keys: RevisionView, during turn: inout Turn) -> Progress {
+        marks.mark(Int64.min...keys.compactRevision)
+        while let range = open.last {
+            guard stepsLeft > 0 else { return .finished(nil) }
+            guard !turn.isOver else { return .unfinished }
+            var budget = Self.sliceSteps - 1
+            let rest = keys.visitChanges(in: range, from: marks.span.lowerBound, budget: &budget) {
+                marks.mark($0)
             }
-            earliest = min(earliest, watcher.next)
-            spentSteps += Self.stepsMax - budget
-            turn.count(steps: Self.stepsMax - budget)
+            open.removeLast()
+            if let rest { open.append(KeyRange(key: rest, end: range.end)) }
+            stepsLeft -= Self.sliceSteps - budget
+            turn.count(steps: Self.sliceSteps - budget)
         }
-        guard open.isEmpty else { return false }
-        feed.move(to: max(earliest, feed.position))
-        return true
+        return .finished(marks)
     }
 }

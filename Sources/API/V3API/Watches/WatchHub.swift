@@ -72,7 +72,7 @@ final class WatchHub {
         watcher.serial = serial
         guard watcher.next < firstLiveRevision() else { return addLive(watcher) }
         putBehind(watcher)
-        watcher.feed?.search = ChangeSearch()
+        watcher.feed?.wantsSearch = true
     }
 
     /// Does nothing if the watcher has lost its history or was removed.
@@ -264,19 +264,23 @@ final class WatchHub {
         if backlog.forming === feed { backlog.forming = nil }
         let lost = feed.skipCompacted(below: view.compactRevision)
         lose(lost, of: catchUp.receiver, compactRevision: view.compactRevision)
-        if !feed.isEmpty, skipOtherKeys(in: feed, &turn) { feed.beginRound(in: view) }
+        if !feed.isEmpty, search(for: feed, &turn) { feed.beginRound(in: view) }
     }
 
     /// Returns false if the feed's search needs another turn.
-    private func skipOtherKeys(in feed: ChangeFeed, _ turn: inout Turn) -> Bool {
-        guard var search = feed.search.take(),
-            search.paysOff(eventCount: newest.changes(from: feed.position).remainingCount)
-        else { return true }
-        // The keys can be of a later version, and so of a repaired history.
-        let keys = loop.engine.view.v3.keys
-        guard feed.historyNumber == loop.engine.historyNumber else { return true }
-        defer { feed.search = search }
-        return search.advance(feed, in: keys, during: &turn)
+    private func search(for feed: ChangeFeed, _ turn: inout Turn) -> Bool {
+        if exchange(&feed.wantsSearch, with: false) {
+            feed.search = ChangeSearch(for: feed, in: newest)
+        }
+        guard var search = feed.search.take() else { return true }
+        // The keys can be of a later version, and so be dropped or of a repaired history.
+        let view = loop.engine.view
+        guard feed.historyNumber == loop.engine.historyNumber, !view.lacksKeys else { return true }
+        switch search.advance(in: view.v3.keys, during: &turn) {
+        case .unfinished: feed.search = search
+        case .finished(let marks): feed.marks = marks
+        }
+        return feed.search == nil
     }
 
     private func lose(_ lost: [Watcher], of receiver: any WatchReceiver, compactRevision: Int64) {

@@ -8,6 +8,8 @@ internal import V3Model
 /// Reads see the changes from `start` on. `swept` moves up to `afterCompacted`, and `freed` follows
 /// it up to `start`.
 struct History {
+    private static let visitsMax = 4096
+
     private(set) var log = ChunkedLog()
     private(set) var compactRevision: Int64 = -1
     private(set) var start = 0
@@ -69,6 +71,20 @@ struct History {
             change = log[change.skip >= horizon ? change.skip : change.previous]
         }
         return change
+    }
+
+    /// Visits the revisions of a key's changes from `horizon` on, given its last one. Returns the
+    /// number of visits, which has a limit.
+    func visitChanges(from horizon: Int, to last: Int, _ visit: (ClosedRange<Int64>) -> Void) -> Int
+    {
+        var (position, count) = (last, 0)
+        while position >= horizon, count < Self.visitsMax {
+            let change = log[position]
+            visit(change.main...change.main)
+            (position, count) = (change.previous, count + 1)
+        }
+        if position >= horizon { visit(log.main(at: horizon)...log.main(at: position)) }
+        return count
     }
 
     /// Costs O(log n).
