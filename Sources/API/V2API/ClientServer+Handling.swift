@@ -55,9 +55,8 @@ extension ClientServer {
         let method = request.head.method
         if method == .OPTIONS, ByteSearch.equal(line, "*") { return .answer(Answer(.ok, nil)) }
         let route = RouteTable.resolve(line, MethodSet(method), scratch: &pathScratch)
-        if case .endpoint(let endpoint, _) = route {
-            if endpoint.expectsSyncs { engine.recordClientRequest() }
-            if !request.isWrite, endpoint != .keys { engine.loadKeys() }
+        if case .endpoint(let endpoint, _) = route, endpoint.expectsSyncs {
+            engine.recordClientRequest()
         }
         switch route {
         case .endpoint(let endpoint, _) where !servesV2 && endpoint.isOfV2:

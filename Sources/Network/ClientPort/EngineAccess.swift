@@ -207,7 +207,7 @@ package final class EngineAccess {
         }
     }
 
-    /// Returns whether the next read of one key should go by `lookUp`.
+    /// Returns whether the next short read should go by `lookUp`.
     package func takeLookup() -> Bool {
         if case .remote(let remote) = location { remote.takeLookup() } else { false }
     }

@@ -35,7 +35,7 @@ extension ClientServer {
     /// Patroni's client of the v3 API refuses an etcd 2, so it could never make the first v3 write.
     /// Unlike the clients of the v2 API, it sends this request with a body.
     func version(_ request: ClientRequest) -> Answer {
-        let isForV3 = engine.view.v3.isOn || request.body != nil
+        let isForV3 = engine.v3Outline.isOn || request.body != nil
         let form = shared.mode.versionForm(usesV3: isForV3)
         let versions = form.versions(cluster: engine.clusterVersion)
         body.append(MemberVersions.json(server: versions.server, cluster: versions.cluster))

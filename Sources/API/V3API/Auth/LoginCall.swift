@@ -19,9 +19,9 @@ struct LoginCall {
     func start() {
         let credentials = BasicCredentials(
             name: request.name.exactBytes, password: request.password.exactBytes)
-        v3.read(isSerializable: false, for: call) { view throws(V3Error) in
-            guard view.users.isEnabled else { return logInAsRootOfV2(credentials) }
-            let user = view.users.user(request.name)
+        v3.readOutline(isSerializable: false, for: call) { outline throws(V3Error) in
+            guard outline.users.isEnabled else { return logInAsRootOfV2(credentials) }
+            let user = outline.users.user(request.name)
             if user?.options?.noPassword == true { throw .userHasNoPassword }
             v3.callers.passwords.check(credentials, against: user?.password) { verdict in
                 guard verdict == .right, let hash = user?.password else {

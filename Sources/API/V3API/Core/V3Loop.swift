@@ -210,6 +210,31 @@ package final class V3Loop {
         engine.whenReadable(ticket: ticket)
     }
 
+    /// As `read`, for a call that needs no key or lease.
+    func readOutline(
+        isSerializable: Bool, for call: any Call,
+        then: @escaping (V3Outline) throws(V3Error) -> Void
+    ) {
+        if isSerializable, engine.servesReads {
+            return call.attempt { () throws(V3Error) in try then(outline) }
+        }
+        let ticket = readTicket(for: call) { [self] () throws(V3Error) in
+            if engine.lacksKeys { throw V3Error(.loadingSnapshot) }
+            try then(outline)
+        }
+        guard isSerializable else { return engine.readLinearizably(ticket: ticket) }
+        engine.whenReadable(ticket: ticket)
+    }
+
+    /// Returns a ticket that calls `then` when the state can be read. Any error ends the call.
+    func readTicket(for call: any Call, then: @escaping () throws(V3Error) -> Void) -> Ticket {
+        ticket { outcome in
+            guard call.isOpen else { return }
+            if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
+            call.attempt(then)
+        }
+    }
+
     // MARK: - Other threads and times
 
     /// Runs `work` on a thread that may block, and then `then` on this loop. The caller limits how

@@ -11,6 +11,7 @@ import V3Store
 /// applied, and those of a read against the version that it reads.
 final class KVService: V3Service {
     private static let smallPartsMax = 16
+    private static let lookupKeysMax = 16
     /// The memory of a decoded compare or operation on one key.
     private static let partBytes = 384
     /// The nodes that a waiting response keeps from the version that it reads.
@@ -38,42 +39,50 @@ final class KVService: V3Service {
         if !request.serializable, v3.isLearner { throw .notForLearner }
         try RequestCheck.check(request)
         v3.traffic?.count(call, caller, key: request.key, value: nil)
-        if request.rangeEnd.isEmpty, v3.engine.takeLookup() {
+        if request.rangeEnd.isEmpty || request.revision == 0, v3.engine.takeLookup() {
             return lookUp(request, by: caller, for: call)
         }
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
-            try view.users.authorize(reading: request.range, by: caller)
-            let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
-            let cost = keys.cost(of: request)
-            // Keys without their values are copies, so they are made as the client takes them.
-            guard cost <= V3Loop.quickKeysMax, !request.keysOnly || request.rangeEnd.isEmpty else {
-                let memory = v3.makeMemoryShare()
-                return reply(to: call, keysCount: cost) { () throws(V3Error) in
-                    try keys.measure(request, header: header, memory)
-                }
-            }
-            var response = try keys.range(request)
-            response.header = header
-            reply(response, to: call, LargeResponse.init)
+            try answer(call, request, by: caller, from: view)
         }
     }
 
+    private func answer(
+        _ call: any Call, _ request: RangeRequest, by caller: Caller, from view: V3View
+    ) throws(V3Error) {
+        try view.users.authorize(reading: request.range, by: caller)
+        let (keys, header) = (view.keys, v3.header(revision: view.keys.revision))
+        let cost = keys.cost(of: request)
+        // Keys without their values are copies, so they are made as the client takes them.
+        guard cost <= V3Loop.quickKeysMax, !request.keysOnly || request.rangeEnd.isEmpty else {
+            let memory = v3.makeMemoryShare()
+            return reply(to: call, keysCount: cost) { () throws(V3Error) in
+                try keys.measure(request, header: header, memory)
+            }
+        }
+        var response = try keys.range(request)
+        response.header = header
+        reply(response, to: call, LargeResponse.init)
+    }
+
+    /// The engine leaves a longer range to this thread.
     private func lookUp(_ request: RangeRequest, by caller: Caller, for call: any Call) {
+        let countMax = request.keysOnly ? 1 : Self.lookupKeysMax
         let lookup = KeyLookup { view in
-            Result { () throws(V3Error) in
+            Result { () throws(V3Error) -> RangeResponse? in
                 try view.v3.users.authorize(reading: request.range, by: caller)
+                guard view.v3.keys.cost(of: request) <= countMax else { return nil }
                 return try view.v3.keys.range(request)
             }
         }
-        let ticket = v3.ticket { [self] outcome in
-            guard call.isOpen else { return }
-            if case .refused(let refusal) = outcome { return call.finish(V3Error(refusal)) }
-            switch lookup.result ?? .failure(V3Error(.loadingSnapshot)) {
-            case .failure(let error): call.finish(error)
-            case .success(var response):
-                response.header = v3.header(revision: response.header.revision)
-                reply(response, to: call, LargeResponse.init)
+        let ticket = v3.readTicket(for: call) { [self] () throws(V3Error) in
+            guard var response = try lookup.result?.get() else {
+                let view = v3.engine.view
+                if view.lacksKeys { throw V3Error(.loadingSnapshot) }
+                return try answer(call, request, by: caller, from: view.v3)
             }
+            response.header = v3.header(revision: response.header.revision)
+            reply(response, to: call, LargeResponse.init)
         }
         v3.engine.lookUp(lookup, isLinearizable: !request.serializable, ticket: ticket)
     }
@@ -154,8 +163,8 @@ final class KVService: V3Service {
         _ call: any Call, _ request: CompactionRequest, _ caller: Caller
     ) throws(V3Error) {
         // No permission is checked when it is applied, so this check needs the present users.
-        v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
-            try view.users.authorize(proposing: .compaction(request), by: caller)
+        v3.readOutline(isSerializable: false, for: call) { [self] outline throws(V3Error) in
+            try outline.users.authorize(proposing: .compaction(request), by: caller)
             write(.compaction(request), by: caller, for: call)
         }
     }

@@ -44,11 +44,8 @@ final class KeepAliveStream: CallHandler {
             }
         }
         // A renewal needs the same rights as a revocation.
-        if v3.outline.users.isEnabled {
-            let view = v3.view
-            try view.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
-                view.keys.firstKey(ofLease: $0, from: $1)
-            }
+        try v3.outline.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
+            v3.view.keys.firstKey(ofLease: $0, from: $1)
         }
         v3.ask(.renewLease(id), for: call) { [self] ttl in answer(number, ttl: max(ttl, 0)) }
     }

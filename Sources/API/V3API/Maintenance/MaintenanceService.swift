@@ -31,7 +31,7 @@ final class MaintenanceService: V3Service {
     /// Clients take the revision for the member's newest, so a member that catches up waits. It
     /// answers after an election timeout in any case, because operators ask what is wrong with it.
     private func status(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) {
-        guard !v3.engine.isReadable() else { return sendStatus(call, caller) }
+        guard !v3.engine.servesReads else { return sendStatus(call, caller) }
         var isWaiting = true
         let answer = { [self] in
             if exchange(&isWaiting, with: false), call.isOpen { sendStatus(call, caller) }

@@ -39,9 +39,10 @@ final class ClusterService: V3Service {
     private func list(
         _ call: any Call, _ request: MemberListRequest, _ caller: Caller
     ) throws(V3Error) {
-        v3.read(isSerializable: !request.linearizable, for: call) { [self] view throws(V3Error) in
+        v3.readOutline(isSerializable: !request.linearizable, for: call) {
+            [self] outline throws(V3Error) in
             // A member that has just started may learn only now that auth is on.
-            try view.users.authorizeUser(caller)
+            try outline.users.authorizeUser(caller)
             call.reply(listing)
         }
     }

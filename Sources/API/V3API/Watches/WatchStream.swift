@@ -78,8 +78,8 @@ final class WatchStream: CallHandler, WatchReceiver {
     private func identify(for request: WatchCreateRequest) {
         isCreating = true
         v3.identify(call) { [self] caller in
-            v3.read(isSerializable: true, for: call) { [self] view in
-                if call.isOpen { create(request, by: caller, in: view) }
+            v3.readOutline(isSerializable: true, for: call) { [self] outline in
+                if call.isOpen { create(request, by: caller, in: outline) }
                 isCreating = false
                 handleRequests()
             }
@@ -87,12 +87,12 @@ final class WatchStream: CallHandler, WatchReceiver {
     }
 
     private func create(
-        _ request: WatchCreateRequest, by caller: Result<Caller, V3Error>, in view: V3View
+        _ request: WatchCreateRequest, by caller: Result<Caller, V3Error>, in outline: V3Outline
     ) {
-        let revision = view.keys.revision
+        let revision = outline.revision
         var response = WatchResponse(header: v3.header(revision: revision), created: true)
         do {
-            let span = try admit(request, by: caller, of: view.users)
+            let span = try admit(request, by: caller, of: outline.users)
             response.watchID = request.watchID == 0 ? takeID() : request.watchID
             add(request, as: response.watchID, span: span, storeRevision: revision)
             if watchers.count == 1 {

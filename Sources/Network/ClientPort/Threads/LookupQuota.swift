@@ -10,6 +10,8 @@ struct LookupQuota {
     private var spentIndex: UInt64 = 0
     private var tickIndex: UInt64 = 0
     private var isOn = false
+    /// As of the last tick.
+    private(set) var areWritesFrequent = false
 
     mutating func take(appliedIndex: UInt64) -> Bool {
         let credit = min(appliedIndex - min(appliedIndex, spentIndex), Self.entriesMax)
@@ -20,7 +22,8 @@ struct LookupQuota {
 
     /// Rare writes earn nothing.
     mutating func tick(appliedIndex: UInt64) {
-        if appliedIndex < tickIndex + Self.entriesMin { (spentIndex, isOn) = (appliedIndex, false) }
+        areWritesFrequent = appliedIndex >= tickIndex + Self.entriesMin
+        if !areWritesFrequent { (spentIndex, isOn) = (appliedIndex, false) }
         tickIndex = appliedIndex
     }
 }

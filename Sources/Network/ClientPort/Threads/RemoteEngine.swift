@@ -14,6 +14,7 @@ final class RemoteEngine {
     private var queued: [EngineRequest] = []
     private var proposals: [Proposal] = []
     private var lookups = LookupQuota()
+    private var isDropScheduled = false
     private let thread: Int
     private let send: @Sendable (RequestBatch) -> Void
 
@@ -31,7 +32,19 @@ final class RemoteEngine {
     var state: PublishedState { _read { yield copy.state } }
 
     /// It can make `state` a later one: see `StatePublication.loadKeys`.
-    var view: ReadView { publication.loadKeys(&copy) }
+    var view: ReadView {
+        if lookups.areWritesFrequent, !isDropScheduled { dropKeysAfterTurn() }
+        return publication.loadKeys(&copy)
+    }
+
+    /// The engine copies nodes for as long as this thread keeps the keys.
+    private func dropKeysAfterTurn() {
+        isDropScheduled = true
+        eventLoop.assumeIsolated().execute { [self] in
+            isDropScheduled = false
+            copy.dropKeys()
+        }
+    }
 
     func loadKeys() { if case .none = copy.keys { _ = view } }
 

@@ -21,6 +21,8 @@ final class StatePublication: Sendable {
         fileprivate var number: UInt64 = 0
 
         init(_ state: PublishedState) { self.state = state }
+
+        mutating func dropKeys() { keys = nil }
     }
 
     private struct Content {
@@ -31,11 +33,11 @@ final class StatePublication: Sendable {
         /// In monotonic nanoseconds.
         var keysStayUntil = Int64.min
         /// At most one for each reader.
-        var waiting: [SleepingLock<Bool>] = []
+        var waiting: [SleepingLock<Copy?>] = []
     }
 
     /// The keys stay for so many nanoseconds after a read.
-    static let readersPause: Int64 = 20_000_000
+    static let readersPause: Int64 = 2_000_000
 
     private let number = Atomic<UInt64>(0)
     private let content: Mutex<Content>
@@ -67,7 +69,15 @@ final class StatePublication: Sendable {
             number.wrappingAdd(1, ordering: .releasing)
             return old
         }
-        for reader in old.waiting { reader.withLockAndWake { $0 = true } }
+        // A reader may wake only when the keys are withdrawn again.
+        for reader in old.waiting { reader.withLockAndWake { $0 = newestCopy(state, keys) } }
+    }
+
+    /// For the engine's thread, or under the lock.
+    private func newestCopy(_ state: PublishedState, _ keys: ReadView) -> Copy {
+        var copy = Copy(state)
+        (copy.keys, copy.number) = (keys, number.load(ordering: .relaxed))
+        return copy
     }
 
     // MARK: - Readers
@@ -83,18 +93,16 @@ final class StatePublication: Sendable {
     func loadKeys(_ copy: inout Copy) -> ReadView {
         while true {
             if let keys = copy.keys { return keys }
-            let (newest, signal) = content.withLock { content -> (Copy?, SleepingLock<Bool>?) in
+            let (newest, signal) = content.withLock { content -> (Copy?, SleepingLock<Copy?>?) in
                 content.wereKeysRead = true
                 guard let keys = content.keys else {
-                    content.waiting.append(SleepingLock(false))
+                    content.waiting.append(SleepingLock(nil))
                     return (nil, content.waiting.last)
                 }
-                var newest = Copy(content.state)
-                (newest.keys, newest.number) = (keys, number.load(ordering: .relaxed))
-                return (newest, nil)
+                return (newestCopy(content.state, keys), nil)
             }
             if let newest { copy = newest }
-            signal?.wait(upTo: nil, orElse: ()) { $0 ? () : nil }
+            if let signal { copy = signal.wait(upTo: nil, orElse: copy) { $0.take() } }
         }
     }
 }

@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// A read of one key that the engine's thread runs for a client thread. That thread then keeps no
+/// A short read that the engine's thread runs for a client thread. That thread then keeps no
 /// `ReadView`, for which the engine would copy each node that it changes.
 package final class KeyLookup<Value: Sendable>: Sendable {
     private let read: @Sendable (ReadView) -> Value
