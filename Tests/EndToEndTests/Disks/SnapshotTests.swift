@@ -83,14 +83,22 @@ import Testing
         // newer.
         let client = try cluster.client(0)
         let value = "value=" + String(repeating: "v", count: 500_000)
-        for _ in 0..<350 {
-            let answer = try client.request("PUT", "/v2/keys/large", form: value)
-            try #require(answer.status == 200 || answer.status == 201, "\(answer.text)")
+        func writeLarge(count: Int) throws {
+            for _ in 0..<count {
+                let answer = try client.request("PUT", "/v2/keys/large", form: value)
+                try #require(answer.status == 200 || answer.status == 201, "\(answer.text)")
+            }
         }
-        try waitUntil("a segment is released", within: .seconds(30)) {
-            // On a busy machine one snapshot may cover all large values. Further ones must follow.
-            try put(cluster, on: 0, 0..<50)
-            return try metric("kvd_wal_segments_recycled_total", cluster)
+        try writeLarge(count: 300)
+        // An early snapshot may still be under way. Each round makes a further one due.
+        for _ in 0..<3 {
+            let newest = snapshots(cluster, of: 0).last
+            try writeLarge(count: 16)
+            try put(cluster, on: 0, 0..<200)
+            try waitUntil("a further snapshot") { snapshots(cluster, of: 0).last != newest }
+        }
+        try waitUntil("a segment is released") {
+            try metric("kvd_wal_segments_recycled_total", cluster)
                 + metric("kvd_wal_segments_removed_total", cluster) > 0
         }
         #expect(try metric("kvd_snapshot_failures_total", cluster) == 0)
