@@ -97,7 +97,10 @@ import V2Store
     /// The engine looks up the first reads after many writes, and the client thread the later ones.
     @Test func bothWaysToReadGiveOneResponse() throws {
         try withAuth(clientThreads: 2) { _, client in
-            let targets = ["b/k", "b/k?quorum=true", "b/none", "b/k/x", "b/?recursive=true", "c"]
+            let targets = [
+                "b/k", "b/k?quorum=true", "b/none?quorum=true", "b/k/x?quorum=true",
+                "b/?recursive=true&quorum=true", "c?quorum=true",
+            ]
             func readAll() throws -> [String] {
                 try targets.map {
                     try client.send(Self.text("GET", "/v2/keys/\($0)", Self.bob))

@@ -74,6 +74,19 @@ import Testing
         #expect(!isTaken, "the writes have ended")
     }
 
+    @Test(arguments: [100_000, 3_000_000] as [Int64])
+    func aSeriesOfReadsIsRecognizedHoweverSlowTheEngineIs(gap: Int64) {
+        var (pace, now) = (ReadPace(), Int64(0))
+        let count = (0..<20).count { _ in
+            now += gap
+            guard !pace.isInSeries(now: now) else { return false }
+            now += 50_000_000
+            pace.answered(now: now)
+            return true
+        }
+        #expect(count == (gap < 1_000_000 ? 3 : 20))
+    }
+
     @Test func theV3HistoryWakesOnlyAThreadThatFollowsIt() {
         let (box, bounds) = (DeliveryBox(), node.engine.state.historyBounds)
         func wakes() -> Bool {

@@ -159,7 +159,7 @@ final class V2Connection: ConnectionRoutes {
         self.paused = nil
         http.release()
         server.loop.resumeRequest()
-        (server.caller, server.found) = (self, paused.lookup?.result)
+        (server.caller, server.found) = (self, paused.lookup.flatMap(server.engine.takeResult))
         let handling = server.handle(
             paused.request, ticket: http.ticket(paused.number), isReadable: paused.mayReadAfter)
         server.found = nil

@@ -208,8 +208,15 @@ package final class EngineAccess {
     }
 
     /// Returns whether the next short read should go by `lookUp`.
-    package func takeLookup() -> Bool {
-        if case .remote(let remote) = location { remote.takeLookup() } else { false }
+    package func takeLookup(isLinearizable: Bool) -> Bool {
+        guard case .remote(let remote) = location else { return false }
+        return remote.takeLookup(isLinearizable: isLinearizable)
+    }
+
+    /// Returns nil if the state had no keys.
+    package func takeResult<Value>(of lookup: KeyLookup<Value>) -> Value? {
+        if case .remote(let remote) = location { remote.lookupEnded() }
+        return lookup.result
     }
 
     /// As `readLinearizably` or `whenReadable`. The lookup has its result when the outcome arrives.

@@ -31,7 +31,11 @@ extension ClientServer {
             return false
         }
         let needsVersion = keys.page.version != 0 || keys.page.limit != .max || keys.minIndex != 0
-        if !isReadable, !needsVersion, engine.takeLookup() { return true }
+        if !isReadable, !needsVersion,
+            engine.takeLookup(isLinearizable: keys.operation == .quorumRead)
+        {
+            return true
+        }
         engine.loadKeys()
         return false
     }

@@ -39,7 +39,9 @@ final class KVService: V3Service {
         if !request.serializable, v3.isLearner { throw .notForLearner }
         try RequestCheck.check(request)
         v3.traffic?.count(call, caller, key: request.key, value: nil)
-        if request.rangeEnd.isEmpty || request.revision == 0, v3.engine.takeLookup() {
+        if request.rangeEnd.isEmpty || request.revision == 0,
+            v3.engine.takeLookup(isLinearizable: !request.serializable)
+        {
             return lookUp(request, by: caller, for: call)
         }
         v3.read(isSerializable: request.serializable, for: call) { [self] view throws(V3Error) in
@@ -76,7 +78,7 @@ final class KVService: V3Service {
             }
         }
         let ticket = v3.readTicket(for: call) { [self] () throws(V3Error) in
-            guard var response = try lookup.result?.get() else {
+            guard var response = try v3.engine.takeResult(of: lookup)?.get() else {
                 let view = v3.engine.view
                 if view.lacksKeys { throw V3Error(.loadingSnapshot) }
                 return try answer(call, request, by: caller, from: view.v3)

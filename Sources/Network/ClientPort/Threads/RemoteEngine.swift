@@ -1,5 +1,6 @@
 internal import MemberEngine
 internal import NIOCore
+internal import Platform
 internal import StateMachine
 
 /// The engine as a client thread sees it: the state of its last turn, and a queue of requests.
@@ -14,6 +15,7 @@ final class RemoteEngine {
     private var queued: [EngineRequest] = []
     private var proposals: [Proposal] = []
     private var lookups = LookupQuota()
+    private var pace = ReadPace()
     private var isDropScheduled = false
     private let thread: Int
     private let send: @Sendable (RequestBatch) -> Void
@@ -55,7 +57,12 @@ final class RemoteEngine {
 
     func tick() { lookups.tick(appliedIndex: copy.state.appliedAt.raftIndex) }
 
-    func takeLookup() -> Bool { lookups.take(appliedIndex: copy.state.appliedAt.raftIndex) }
+    func takeLookup(isLinearizable: Bool) -> Bool {
+        lookups.take(appliedIndex: copy.state.appliedAt.raftIndex)
+            && (isLinearizable || !pace.isInSeries(now: MachineClock.monotonicNanoseconds))
+    }
+
+    func lookupEnded() { pace.answered(now: MachineClock.monotonicNanoseconds) }
 
     func propose(_ proposal: consuming Proposal, _ ticket: Ticket) {
         proposals.append(proposal)

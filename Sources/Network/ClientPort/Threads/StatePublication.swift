@@ -36,8 +36,9 @@ final class StatePublication: Sendable {
         var waiting: [SleepingLock<Copy?>] = []
     }
 
-    /// The keys stay for so many nanoseconds after a read.
+    /// The keys stay for so many more nanoseconds after each turn with a read, up to `stayMax`.
     static let readersPause: Int64 = 2_000_000
+    private static let stayMax: Int64 = 20_000_000
 
     private let number = Atomic<UInt64>(0)
     private let content: Mutex<Content>
@@ -53,7 +54,8 @@ final class StatePublication: Sendable {
         // They are freed outside the lock.
         _ = content.withLock { content -> ReadView? in
             if exchange(&content.wereKeysRead, with: false) {
-                content.keysStayUntil = now + Self.readersPause
+                let end = max(content.keysStayUntil, now) + Self.readersPause
+                content.keysStayUntil = min(end, now + Self.stayMax)
             }
             return now < content.keysStayUntil ? nil : content.keys.take()
         }
