@@ -182,7 +182,7 @@ run_rest() {
 # require_test_count GROUP COUNT: notes a failure unless the last run had so many tests.
 require_test_count() {
     grep -aqE "Test run with $2 tests? " "$log" ||
-        echo "the group $1 has $2 tests to run, and has not run as many" >>"$failures"
+        echo "the group $1 has $2 tests to run, but ran a different number" >>"$failures"
 }
 
 # run_tests WHAT ARGUMENTS...: runs the tests that the arguments of `swift test` choose. If some fail, shows
@@ -206,7 +206,7 @@ run_tests() {
 failed_tests() {
     sed -nE 's/.* Test ([^ ]+|".*") recorded an issue.* at ([A-Za-z0-9+]+\.swift:[0-9]+):[0-9]+: .*/    \2  \1/p' \
         "$log" | sort -u
-    grep -aq 'Test run with .* failed after' "$log" || echo "    the test program ended early, with status $1"
+    grep -aq 'Test run with .* failed after' "$log" || echo "    the test program exited early, with status $1"
 }
 
 # Ends the script with the list of what failed, if anything did.
@@ -242,7 +242,7 @@ require_one_group_each() {
     local all group odd
     all=$("${runner[@]}" --list-tests | sort)
     odd=$(for group in "${all_groups[@]}"; do tests_of "$group" <<<"$all"; done | sort | comm -3 - <(echo "$all"))
-    [ -z "$odd" ] || fail "these tests are in no group or in two; mend the groups in Scripts/testing.sh:
+    [ -z "$odd" ] || fail "these tests are in no group or in two; fix the groups in Scripts/testing.sh:
 $odd"
     say "$(wc -l <<<"$all") tests are in ${#all_groups[@]} groups"
 }

@@ -8,16 +8,16 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Only {{ $value }} members of {{ $labels.job }} answer: there are no writes"
+          summary: "Only {{ $value }} members of {{ $labels.job }} are up: writes fail"
           description: >-
-            Start the other members. If they are lost for good, run kvctl recover as docs/incidents.md shows.
+            Start the other members. If they are permanently lost, run kvctl recover as docs/incidents.md shows.
       - alert: KvdNoLeader
         expr: etcd_server_has_leader{job=~"kvd.*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader: its writes and quorum reads wait"
-          description: See that a majority of the members runs, and that they reach each other's peer URLs.
+          summary: "{{ $labels.instance }} has no leader: its writes and quorum reads wait"
+          description: Check that a majority of the members is running, and that they can reach each other's peer URLs.
       - alert: KvdDiskFull
         expr: kvd_problem{job=~"kvd.*", name="disk-full"} == 1
         labels: {severity: critical}
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "Files in the data dir of {{ $labels.instance }} are damaged"
           description: >-
-            `kvd-dump verify DATA_DIR` names them. A snapshot is replaced by itself. For a log, restart the
+            `kvd-dump verify DATA_DIR` names them. A snapshot is replaced automatically. For a log, restart the
             member with --rejoin. Check the disk.
       - alert: KvdQuotaExceeded
         expr: kvd_problem{job=~"kvd.*", name="alarm-nospace"} == 1
@@ -52,7 +52,7 @@ groups:
           summary: "{{ $labels.instance }} has the alarm NOSPACE: the v3 API refuses puts"
           description: >-
             Compact the history or delete keys, or raise --quota-backend-bytes. An alarm that the quota
-            raised ends by itself.
+            raised is cleared automatically.
       - alert: KvdCorruptAlarm
         expr: kvd_problem{job=~"kvd.*", name="alarm-corrupt"} == 1
         labels: {severity: critical}
@@ -72,7 +72,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports a problem: {{ $labels.name }}"
-          description: GET /v2/status of this member says what it is, since when, and what helps.
+          description: GET /v2/status of this member shows the problem, its duration, and how to fix it.
       - alert: KvdManyElections
         expr: increase(etcd_server_leader_changes_seen_total{job=~"kvd.*"}[15m]) > 4
         labels: {severity: warning}
@@ -126,5 +126,5 @@ groups:
         expr: increase(kvd_watch_cleared_total{job=~"kvd.*"}[1h]) > 10
         labels: {severity: info}
         annotations:
-          summary: "Watchers of {{ $labels.instance }} come back after their events are gone"
+          summary: "Watchers of {{ $labels.instance }} reconnect after their events were cleared"
           description: Raise --history-events or --history-bytes. The clients have to read their keys again.

@@ -42,7 +42,7 @@ import V3Model
         try waitUntil("a read as a voter") {
             let failure = try client.failure("KV/Range", RangeRequest(key: [1]))
             #expect(failure != .notForLearner)
-            return failure == nil && cluster.members[0]?.log.contains("is to vote") == true
+            return failure == nil && cluster.members[0]?.log.contains("promoting it") == true
         }
     }
 

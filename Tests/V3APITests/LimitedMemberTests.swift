@@ -189,7 +189,7 @@ import V3Model
             return status?.text.contains("memory-too-small") == true || peakBytes > limitBytes
         }
         #expect(peakBytes <= limitBytes)
-        let cause = hasSnapshot ? "snapshot does not fit into" : "takes no more entries"
+        let cause = hasSnapshot ? "snapshot does not fit into" : "accepts no more entries"
         try member.waitForLog(cause)
         if hasSnapshot { #expect(member.log.contains("MB after a compaction")) }
         try waitUntil("a new key") {

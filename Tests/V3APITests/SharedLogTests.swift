@@ -162,7 +162,7 @@ struct SharedLogTests {
             try cluster.call("kv/put", request, on: 0)
             try requireWithinLimit()
         }
-        try cluster.processes[1]?.waitForLog("this member takes no more entries")
+        try cluster.processes[1]?.waitForLog("this member accepts no more entries")
         try writeUntilLogged("the leader's snapshot does not fit into the memory limit")
         #expect("\(cluster.get("/v2/status", on: 1) ?? [:])".contains("memory-too-small"))
 

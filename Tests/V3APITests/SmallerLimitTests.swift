@@ -149,7 +149,7 @@ extension LimitedMemberTests {
         try waitUntil("a leader") { (try? keys.put("first")) != nil }
         try keys.fill("k", count: 5000, valueBytes: 10 << 10)
         try cluster.start(2, adding: flags(limitMiB: Self.smallMiB))
-        try wait(for: "takes no more entries", in: try #require(cluster.members[2]))
+        try wait(for: "accepts no more entries", in: try #require(cluster.members[2]))
         try waitUntil("the problem") {
             try cluster.client(2).request("GET", "/v2/status").text.contains("memory-too-small")
         }

@@ -51,13 +51,13 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
 
         package var description: String {
             switch self {
-            case .busy(let name): "\(name) is coming in already"
+            case .busy(let name): "\(name) is already being received"
             case .recovering:
                 "a snapshot that arrived in part before a restart is being verified: send it "
                     + "again later"
             case .paused: "the last snapshot did not fit into this member's memory limit"
             case .gone(let offset):
-                "the first \(offset) bytes of that snapshot are not here any more: send all of it"
+                "the first \(offset) bytes of that snapshot are no longer available: send all of it"
             case .file(let error): "\(error)"
             }
         }

@@ -29,8 +29,8 @@ extension MemberDriver {
         if !abilities.isKvd, knownKvds.remove(member) != nil {
             log.warning(
                 """
-                member \(member) was a kvd and is none any more, or an older one: features that \
-                etcd 2.3 does not have are off
+                member \(member) no longer runs kvd, or runs an older one: features that etcd 2.3 \
+                does not have are off
                 """)
         }
         updateFeatures()
@@ -51,7 +51,7 @@ extension MemberDriver {
             ? "no etcd \(EtcdRelease.supportedText), or an older kvd, and cannot share this log"
             : "an older kvd or an etcd 2, and cannot hold this cluster's v3 data"
         for member in membersWithoutV3.subtracting(known).subtracting(engine.membership.removed) {
-            log.error("member \(member) is \(reason): it takes no part until it runs this kvd")
+            log.error("member \(member) is \(reason): it is excluded until it runs this kvd")
         }
     }
 
@@ -66,7 +66,7 @@ extension MemberDriver {
         guard !knownKvds.isEmpty else { return }
         for member in knownKvds { engine.setIsKvd(member, true) }
         let ids = knownKvds.sorted().map { "\($0)" }.joined(separator: ", ")
-        log.info("were kvds when last heard of: \(ids)")
+        log.info("members last known to run kvd: \(ids)")
     }
 
     func peersChanged() {

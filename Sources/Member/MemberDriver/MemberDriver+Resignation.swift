@@ -20,7 +20,9 @@ extension MemberDriver {
         writeNote { directory throws(StorageError) in
             try note.write(to: directory)
         } then: { [log] error in
-            if let error { log.warning("the end of this leadership could not be noted: \(error)") }
+            if let error {
+                log.warning("the end of this leadership could not be recorded: \(error)")
+            }
         }
     }
 }

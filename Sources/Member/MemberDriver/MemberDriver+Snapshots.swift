@@ -54,7 +54,7 @@ extension MemberDriver {
             volume.hasSnapshotFailed = false
             send(waiting)
         case .failure where files.isStopping:
-            log.info("the snapshot at index \(index) is broken off, because this member stops")
+            log.info("the snapshot at index \(index) is cancelled: this member is stopping")
         case .failure(let error):
             log.error("the snapshot at index \(index) was not saved: \(error)")
             io.note(.snapshotFailed(error))
@@ -262,7 +262,7 @@ extension MemberDriver {
             message.snapshot?.metadata = taken.metadata
             passToRaft(taken, message)
         case .failure(let error):
-            log.error("the snapshot of leader \(message.from) is not taken: \(error)")
+            log.error("the snapshot of leader \(message.from) was rejected: \(error)")
             needsTurn()
         }
     }
@@ -289,8 +289,8 @@ extension MemberDriver {
             guard let found else { return }
             log.info(
                 """
-                \(found.receivedBytes) bytes of the snapshot \(found.name) had come in before the \
-                restart: its sender may go on behind them
+                \(found.receivedBytes) bytes of the snapshot \(found.name) were received before \
+                the restart: the sender can resume from there
                 """)
         }
     }

@@ -110,10 +110,10 @@ package struct MemberStart<Disk: FileStorage> {
         throw RecoveryError(
             "etcdmain",
             """
-            \(walPath) holds no log, but \(sign) says that a member lived here: its log was \
-            deleted or moved. Name its place with --wal-dir, or put it back, or restore the member \
-            from a backup, or remove it from the cluster and add it again with an empty data dir; \
-            to begin a new member here, remove \(path)/member
+            \(walPath) holds no log, but \(sign) shows that a member used this data dir: its log \
+            was deleted or moved. Specify its location with --wal-dir, or put it back, or restore \
+            the member from a backup, or remove it from the cluster and add it again with an empty \
+            data dir; to create a new member here, remove \(path)/member
             """)
     }
 
@@ -184,14 +184,14 @@ extension DataDirectory {
         case .note(let note):
             logger.warning(
                 """
-                \(knownKvdPeersPath) is passed over: it is of member \(note.owner.memberID) \
-                of cluster \(note.owner.clusterID)
+                \(knownKvdPeersPath) is ignored: it belongs to member \(note.owner.memberID) of \
+                cluster \(note.owner.clusterID)
                 """)
         case .damaged:
             logger.warning(
                 """
-                \(knownKvdPeersPath) is passed over, because it is damaged. It is written again \
-                when the other members have connected
+                \(knownKvdPeersPath) is ignored, because it is damaged. It is written again when \
+                the other members have connected
                 """)
         }
         return []

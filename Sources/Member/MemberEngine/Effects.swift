@@ -86,9 +86,9 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
         case .removedFromCluster:
             "the member has been permanently removed from the cluster"
         case .clusterVersionTooHigh(let version):
-            "the cluster runs version \(version), which this kvd does not speak. Start a newer kvd"
+            "the cluster runs version \(version), which this kvd does not support. Upgrade kvd"
         case .majorityRunsEtcd3:
-            "a majority of the members runs etcd 3, and goes on without this member. "
+            "a majority of the members runs etcd 3, and continues without this member. "
                 + ClusterVersion.etcd3Refusal
         case .forcedOut(let member, let index):
             """
@@ -115,15 +115,16 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
             """
         case .etcdDataAbandoned(let index):
             """
-            this member has the v3 data of an etcd 3, but at entry \(index) its cluster went on \
-            without them, as a kvd without the v3 API does. Remove this member, and add it again \
+            this member has the v3 data of an etcd 3, but at entry \(index) its cluster continued \
+            without it, as a kvd without the v3 API does. Remove this member, and add it again \
             with an empty data dir. `kvd-dump restore --at-index \(index - 1)` makes a new cluster \
-            with those data from this dir
+            with that data from this dir
             """
         case .unknownCommand(let index, let problem):
             """
-            entry \(index) of the log is no command of this kvd (\(problem)). It was written by \
-            another version; look at it with kvd-dump wal, and start the server that wrote it
+            entry \(index) of the log is not a command that this kvd supports (\(problem)). It was \
+            written by another version; look at it with kvd-dump wal, and start the server that \
+            wrote it
             """
         }
     }

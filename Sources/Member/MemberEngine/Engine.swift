@@ -480,7 +480,7 @@ extension Engine {
     private func proposeAtOnce(_ command: ClusterCommand, owner: Proposals.Owner? = nil) {
         let entry = Entry(data: command.entryData(id: proposals.nextID(for: owner, now: now)))
         do throws(ProposalError) { try raft.propose([entry]) } catch {
-            configuration.raftLog.debug("a command of the clock's was not taken: \(error)")
+            configuration.raftLog.debug("a clock command was dropped: \(error)")
         }
     }
 
@@ -614,7 +614,7 @@ extension Engine {
         configuration.raftLog.info(
             areKvd
                 ? "all members are kvds or etcds 3: pre-votes, quorum checks and read rounds are on"
-                : "not all members are known to be kvds: saying only what etcd 2.3 knows")
+                : "not all members are known to be kvds: using only the etcd 2.3 protocol")
     }
 
     /// A member that its cluster has left behind must not serve keys that clients would take for
@@ -670,7 +670,7 @@ extension Engine {
             let change = learners.beginPromotion(raft, membership)
         else { return }
         confChanges.add(change, id: proposals.nextID(for: .promotion(change.member), now: now))
-        log.info("member \(change.member) has the log: it is to vote from now on")
+        log.info("member \(change.member) has caught up: promoting it to voter")
     }
 }
 
@@ -1005,7 +1005,7 @@ extension Engine {
         switch result {
         case .success(let effect): votersChanged(effect)
         case .failure(let error):
-            log.warning("conf change at index \(entry.index) was not carried out: \(error)")
+            log.warning("conf change at index \(entry.index) was not applied: \(error)")
         }
     }
 

@@ -76,11 +76,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             "etcdserver: this member's disk is stalled, so its keys may be old; ask another member"
         case .stopped: "etcdserver: server stopped"
         case .tooManyRequests(let limit):
-            "etcdserver: too many requests (\(limit) are waiting already); retry with a pause"
+            "etcdserver: too many requests (\(limit) are waiting already); retry with backoff"
         case .tooManyBytes(let limit):
             """
             etcdserver: too many requests (\(limit) bytes of writes are waiting already); retry \
-            with a pause
+            with backoff
             """
         case .removed: "etcdserver: member was removed from the cluster"
         case .diskFull:
@@ -107,8 +107,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
         case .otherHistory:
             """
-            etcdserver: this member's data dir is of another history than the other members', as \
-            after a restore; ask another member, and see kvctl status
+            etcdserver: this member's data dir belongs to another history than the other \
+            members', as after a restore; ask another member, and see kvctl status
             """
         case .mayLackWrites:
             """
@@ -136,11 +136,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             --enable-v2; or replace all etcds, and run kvctl cluster adopt
             """
         case .memberIsNoKvd(let member):
-            "etcdserver: member \(member) is an etcd or was never heard; replace or remove it first"
+            "etcdserver: member \(member) is an etcd or never connected; replace or remove it first"
         case .memberLacksByteNames(let member):
             """
-            a name is not UTF-8, and member \(member) has not announced that it takes such names. \
-            Start or upgrade that member
+            a name is not UTF-8, and member \(member) has not announced that it accepts such \
+            names. Start or upgrade that member
             """
         }
     }

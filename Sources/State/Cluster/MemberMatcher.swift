@@ -16,7 +16,7 @@ package enum MemberMatcher {
             throw fault("member count is unequal", cluster, running)
         }
         guard Set(running.map(\.id)).count == running.count else {
-            throw fault("two of the running members have one id", cluster, running)
+            throw fault("two of the running members have the same id", cluster, running)
         }
         var unmatched = running
         var result: [Member] = []

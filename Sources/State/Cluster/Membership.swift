@@ -288,7 +288,7 @@ package struct MembershipError: Error, Equatable, CustomStringConvertible {
 
     package var advice: String {
         switch code {
-        case .idRemoved: "Add the member anew: it gets another id, and needs an empty data dir."
+        case .idRemoved: "Add the member again: it gets a new id, and needs an empty data dir."
         case .idExists: "Give the member other peer URLs, or wait a second and add it again."
         case .idNotFound: "List the members and use an id from there."
         case .peerURLExists: "Give the member peer URLs that no other member has."

@@ -130,7 +130,7 @@ import Testing
         let members = try HTTPConnection(port: etcds.peerPort).request("GET", "/members")
         #expect(members["x-etcd-cluster-id"] == ReplayedMembers.cluster)
         #expect(members.text.hasPrefix(#"[{"id":3324899703916657104,"peerURLs":["http://"#))
-        #expect(kvd.log.components(separatedBy: "took a snapshot at index 5564").count == 2)
+        #expect(kvd.log.components(separatedBy: "received a snapshot at index 5564").count == 2)
         try checkWords(etcds)
     }
 
@@ -167,7 +167,7 @@ import Testing
             Message(
                 .append, to: ReplayedMembers.m2, from: ReplayedMembers.m3, term: 2, logTerm: 2,
                 index: 5643, commit: 5643))
-        #expect(!kvd.log.contains("took a snapshot"), "the test came too late")
+        #expect(!kvd.log.contains("received a snapshot"), "the test came too late")
         try waitUntil("its acknowledgement", within: .seconds(60)) {
             _ = try etcds.post(heartbeat())
             return last(.appendResponse, etcds) { !$0.reject && $0.index == 5564 } != nil
@@ -257,10 +257,10 @@ import Testing
         try waitUntil("pre-votes; its log:\n\(kvd.log)") {
             kvd.log.components(separatedBy: "became pre-candidate").count > 2
         }
-        try kvd.waitForLog("were kvds when last heard of")
+        try kvd.waitForLog("members last known to run kvd")
         etcds.areDown(false)
         try waitUntil("a vote as etcd's; its log:\n\(kvd.log)") { last(.vote, etcds) != nil }
-        try kvd.waitForLog("was a kvd and is none any more")
+        try kvd.waitForLog("no longer runs kvd")
         try waitUntil("a note that names nobody") {
             let bytes = try Data(contentsOf: URL(fileURLWithPath: path))
             return KnownKvdPeers([UInt8](bytes))?.members == []

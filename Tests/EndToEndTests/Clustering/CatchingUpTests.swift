@@ -78,7 +78,7 @@ import Testing
         try withLaggingMember([], isLogRotten: false) { members in
             let third = try start(2)
             try waitForAll(on: 2)
-            #expect(!third.log.contains("took a snapshot"))
+            #expect(!third.log.contains("received a snapshot"))
             let leader = try #require(
                 (0..<2).first { members[$0].log.contains("catches up from the log on disk") })
             let page = try HTTPConnection(port: setups[leader].clientPort).request(
@@ -107,7 +107,7 @@ import Testing
         try withLaggingMember(faults) { members in
             let third = try start(2)
             try waitForAll(on: 2)
-            try third.waitForLog("took a snapshot at index")
+            try third.waitForLog("received a snapshot at index")
             let passed = proxy.transferredBytes
             #expect(passed.count >= 4, "\(passed)")
             guard passed.count >= 4 else { return }
@@ -152,7 +152,7 @@ import Testing
             let log = members[0].log + members[1].log
             #expect(log.contains(", from byte "), "\(log)")
             #expect(try partial() == nil)
-            #expect(again.log.components(separatedBy: "took a snapshot at index").count == 2)
+            #expect(again.log.components(separatedBy: "received a snapshot at index").count == 2)
         }
     }
 
@@ -180,7 +180,7 @@ import Testing
             }
             // The transfer was not repeated.
             #expect(proxy.transferredBytes.count == 1, "\(proxy.transferredBytes)")
-            #expect(third.log.components(separatedBy: "took a snapshot at index").count == 2)
+            #expect(third.log.components(separatedBy: "received a snapshot at index").count == 2)
         }
     }
 }

@@ -40,7 +40,7 @@ import Testing
         try cluster.start(fourth)
         try fourth.waitReady()
         let log = try #require(fourth.process).log
-        #expect(log.contains("took a snapshot at index") == bySnapshot, "\(log)")
+        #expect(log.contains("received a snapshot at index") == bySnapshot, "\(log)")
         for n in [0, 250, 499] {
             let get = try fourth.client().request("GET", "/v2/keys/\(n)")
             #expect(get.node["value"] as? String == "\(n)")

@@ -62,7 +62,7 @@ import Testing
         try cluster.start(0)
         try cluster.members[0]?.waitReady()
         let log = try #require(cluster.members[0]?.log)
-        #expect(log.contains("member/kvds is passed over"), "\(log)")
+        #expect(log.contains("member/kvds is ignored"), "\(log)")
         #expect(try !allAreKvd(0, cluster))
         try cluster.start(2)
         try waitUntil("it knows both again") {

@@ -227,7 +227,7 @@ import Testing
         try cluster.start(0)
         #expect(cluster.members[0]?.wait() == 1)
         let log = cluster.members[0]?.log ?? ""
-        #expect(log.contains("holds no log") && log.contains("a member lived here"), "\(log)")
+        #expect(log.contains("holds no log") && log.contains("used this data dir"), "\(log)")
     }
 
     /// One of three members continues alone, with all committed writes.

@@ -39,7 +39,7 @@ import Testing
         // The log is right, and the snapshots and the vote are missed.
         try bench.expectRefusal(
             ["--data-dir", "\(data)/member", "--wal-dir", fast], "Set --data-dir \(data).")
-        try bench.expectRefusal(["--data-dir", data], "a member lived here", "--wal-dir")
+        try bench.expectRefusal(["--data-dir", data], "used this data dir", "--wal-dir")
     }
 
     @Test func theDatabaseOfEtcd3ShowsThatALogIsMissing() throws {

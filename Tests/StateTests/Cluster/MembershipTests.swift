@@ -130,7 +130,7 @@ import Testing
         let same = #expect(throws: BootstrapError.self) {
             try MemberMatcher.members(cluster, running: twins, resolve: resolve)
         }
-        #expect(same?.description.contains("two of the running members have one id") == true)
+        #expect(same?.description.contains("two of the running members have the same id") == true)
     }
 
     // MARK: --strict-reconfig-check

@@ -18,7 +18,7 @@ const titles = new Map(Object.entries({
   connections: 'few client connections are left',
   damage: 'files are damaged',
   dns: 'DNS gives no address for a member',
-  history: 'a member of another history is kept out',
+  history: 'a member with a different history is rejected',
   'little-memory': 'little memory is left',
   'little-space': 'little disk space is left',
   'memory-too-small': 'the keys do not fit into the memory limit',
@@ -78,7 +78,7 @@ function problemsOf(members) {
   }
   const unreported = down.filter(({ member }) => !problems.has(`unreachable ${member}`));
   const silent = unreported.map((member) => ({
-    ...finding(`nothing is heard of ${nameOf(member)}`, 'wait; if it lasts, see the log there'),
+    ...finding(`no report from ${nameOf(member)}`, 'wait; if it persists, check its log'),
     kind: 'unreachable', seconds: member.seconds,
   }));
   return [...problems.values(), ...silent]

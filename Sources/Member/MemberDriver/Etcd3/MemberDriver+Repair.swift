@@ -64,7 +64,7 @@ extension MemberDriver {
     }
 
     private func beginRepair(after difference: EtcdComparison.Difference) {
-        log.critical("\(difference.text). It stops serving, and takes the cluster's state")
+        log.critical("\(difference.text). It stops serving, and fetches the cluster's state")
         (repair.difference, repair.isHandingOver) = (difference, true)
         comparison = EtcdComparison(engine)
         guard engine.isLeader else { return }

@@ -47,7 +47,7 @@ extension MemberDriver {
         writeNote { directory throws(StorageError) in
             try SharedLogFile(in: directory.memberPath, storage: directory.storage).save(release)
         } then: { [log] error in
-            if let error { log.warning("etcd's release could not be noted: \(error)") }
+            if let error { log.warning("etcd's release could not be recorded: \(error)") }
         }
     }
 
@@ -105,7 +105,7 @@ extension MemberDriver {
             // Writes wait during each attempt.
             guard io.clocks.monotonic >= nextHandOverAt else { return }
             nextHandOverAt = io.clocks.monotonic + 10_000_000_000
-            log.notice("member \(member) needs a snapshot, so the etcd \(heir.id) is to lead")
+            log.notice("member \(member) needs a snapshot, so the etcd \(heir.id) takes over")
             try? engine.handOverLeadership(to: heir.id)
         }
     }

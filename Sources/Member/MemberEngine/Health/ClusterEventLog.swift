@@ -35,11 +35,11 @@ struct ClusterEventLog {
         switch note {
         case .learner(let id, .success(let effect)):
             write(effect)
-            if case .added = effect { log.notice("member \(id) votes when it has the log") }
+            if case .added = effect { log.notice("member \(id) votes once it has caught up") }
         case .attributesUnreadable(let id):
-            log.warning("member \(id) published what is no JSON of a member")
+            log.warning("member \(id) published invalid member JSON")
         case .versionUnreadable(let text):
-            log.warning("the cluster version is set to \(text), which is no version")
+            log.warning("the cluster version is set to \(text), which is not a valid version")
         case .versionTooHigh(_, let fault): log.critical("\(fault)")
         case .versionSet(let version, let old): write(version, after: old)
         case .etcdDataAdopted: log.notice("the cluster continues the v3 data of etcd")
@@ -74,10 +74,10 @@ struct ClusterEventLog {
             let (own, theirs) = (String(own, radix: 16), String(theirs, radix: 16))
             log.critical(
                 """
-                the store of this member hashes to \(own) after entry \(index), but that \
-                of a majority to \(theirs): it was restored from another backup, or \
-                faulty memory or a faulty disk has changed it. This member answers nothing \
-                until it has the leader's
+                the store of this member hashes to \(own) after entry \(index), but that of a \
+                majority to \(theirs): it was restored from another backup, or faulty memory or a \
+                faulty disk has changed it. This member serves no requests until it has fetched \
+                the leader's store
                 """)
         }
     }

@@ -28,11 +28,11 @@ struct DiskHealth {
     mutating func became(full isFull: Bool, _ raft: inout Raft) {
         guard isFull != self.isFull else { return }
         (self.isFull, raft.isDiskFull) = (isFull, isFull)
-        guard isFull else { return log.notice("the disk has space again: writes are taken") }
+        guard isFull else { return log.notice("the disk has space again: writes are accepted") }
         log.error(
             """
-            no space left on the disk: writes are refused until there is; reads and watches \
-            go on
+            no space left on the disk: writes are refused until space is freed; reads and watches \
+            continue
             """)
         _ = raft.handOver(log: log)
     }
@@ -57,14 +57,14 @@ struct DiskHealth {
         guard syncs.isStalled != raft.isDiskStalled else { return nil }
         raft.isDiskStalled = syncs.isStalled
         guard syncs.isStalled else {
-            log.notice("the disk answers again: this member catches up and serves")
+            log.notice("the disk has recovered: this member catches up and serves")
             return .recovered
         }
         log.error(
             """
-            the disk is stalled: a sync of the log outlasts the election timeout. This member \
-            answers no reads and takes no entries until the sync ends; check the disk, and what \
-            else uses it
+            the disk is stalled: a sync of the log exceeds the election timeout. This member \
+            serves no reads and accepts no entries until the sync completes; check the disk, and \
+            what else uses it
             """)
         return .stalled
     }

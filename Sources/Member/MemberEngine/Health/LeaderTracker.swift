@@ -89,7 +89,7 @@ extension Raft {
             try transferLeadership(to: successor)
             return true
         } catch {
-            log.warning("leadership stays here: \(error)")
+            log.warning("leadership transfer failed: \(error)")
             return false
         }
     }

@@ -162,12 +162,12 @@ package struct MemoryHealth {
     mutating func limitEntries(declinesAll: Bool) {
         let declined = exchange(&declinesEntries, with: declinesAll || isHeldBack)
         guard declinesEntries != declined else { return }
-        guard declinesEntries else { return log.notice("this member takes entries again") }
+        guard declinesEntries else { return log.notice("this member accepts entries again") }
         log.error(
             """
             the cluster's keys do not fit into the memory limit (\(use?.summary ?? "")): this \
-            member takes no more entries, and falls behind. If that lasts, raise its limit to that \
-            of the other members
+            member accepts no more entries, and falls behind. If this persists, raise its limit to \
+            that of the other members
             """)
     }
 
@@ -180,23 +180,23 @@ package struct MemoryHealth {
         let figures = use.map { " (\($0.summary)\(reserve))" } ?? ""
         switch new {
         case .exhausted:
-            log.error("memory is almost used up\(figures): only deletions and refreshes are taken")
+            log.error("memory is almost used up\(figures): only deletions and refreshes succeed")
         case .full:
             log.error(
                 """
                 the memory limit is reached\(figures): writes that would grow the store are \
                 refused until keys are deleted (in v3: and compacted) or the limit is raised; \
-                reads and watches go on
+                reads and watches continue
                 """)
         case .ample where isFull, .scarce where isFull:
-            log.notice("there is memory again\(figures): writes are taken")
+            log.notice("memory is available again\(figures): writes are accepted")
         case .scarce:
             log.warning(
                 """
-                memory is getting short\(figures): the history for watches is cut, and the store \
+                memory is running low\(figures): the event history is truncated, and the store \
                 stops growing at \(MemoryLevel.fullPercent) % of the limit
                 """)
-        case .ample: log.info("memory is not short any more\(figures)")
+        case .ample: log.info("memory is no longer low\(figures)")
         }
     }
 

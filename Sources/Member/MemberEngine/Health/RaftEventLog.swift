@@ -69,7 +69,7 @@ struct RaftEventLog {
             return (.warning, "refused a conf change: the one at index \(index) is not applied yet")
         case .removalPutOff(let rejoining):
             let line =
-                "put off the removal of a member: too few could vote without it, until member "
+                "postponed the removal of a member: too few could vote without it, until member "
                 + "\(rejoining) has restored its damaged log"
             return (.warning, line)
         case .transferStarted(let to, let term):
@@ -86,7 +86,7 @@ struct RaftEventLog {
                 + "longer count"
             return (.warning, line)
         case .snapshotInstalled(let index, let term, let from):
-            return (.info, "took a snapshot at index \(index), term \(term), from \(from)")
+            return (.info, "received a snapshot at index \(index), term \(term), from \(from)")
         // Uses reflection, so only when debug logging is on.
         default: return log.logLevel <= .debug ? (.debug, "\(event)") : nil
         }

@@ -45,7 +45,7 @@ struct HashDuties {
             return nil
         }
         configuration.serverLog.error(
-            "no majority agrees on the store after entry \(index): the leader's counts")
+            "no majority agrees on the store after entry \(index): using the leader's")
         return HashReport(member: configuration.member, index: index, hash: hash)
     }
 

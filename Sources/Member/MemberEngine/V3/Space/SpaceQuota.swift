@@ -86,7 +86,7 @@ struct SpaceQuota {
             state.v3BytesCount <= quota / 100 * Self.endPercent
         else { return [] }
         endingUntil = now + timeouts.election
-        log.notice("alarm NOSPACE ends: keys and history take \(state.v3BytesCount) bytes")
+        log.notice("alarm NOSPACE cleared: keys and history take \(state.v3BytesCount) bytes")
         return ended.map { Self.command(.deactivate, $0) }
     }
 
