@@ -14,7 +14,7 @@ sanitize() {
     export KVD_PATIENCE=${KVD_PATIENCE:-5}
     case $1 in
         tsan)
-            build_flags=(--scratch-path "$root/.build/tsan" --sanitize thread)
+            build_flags+=(--scratch-path "$root/.build/tsan" --sanitize thread)
             mkdir -p "$root/.build/tsan"
             clang -O2 -shared -fPIC "$root/Scripts/tsan-mutex.c" -o "$root/.build/tsan/mutex.so" -ldl ||
                 fail "Scripts/tsan-mutex.c does not compile: is the clang that comes with Swift on PATH?"
@@ -22,7 +22,7 @@ sanitize() {
             export TSAN_OPTIONS="suppressions=$root/Scripts/tsan-suppressions.txt:history_size=4:log_path=$reports/report${TSAN_OPTIONS:+:$TSAN_OPTIONS}"
             ;;
         asan)
-            build_flags=(--scratch-path "$root/.build/asan" --sanitize address)
+            build_flags+=(--scratch-path "$root/.build/asan" --sanitize address)
             # Swift's runtime keeps some memory until the process ends, which is no leak.
             export ASAN_OPTIONS="detect_leaks=0:log_path=$reports/report${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
             ;;
