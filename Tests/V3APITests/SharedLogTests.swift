@@ -99,6 +99,37 @@ struct SharedLogTests {
         }
     }
 
+    /// The cluster's version stays 3.0 until the last member has started.
+    @Test(.long, .enabled(if: ExternalPrograms.etcdctl != nil, "no etcdctl"))
+    func aKvdStartsAsTheLastMemberOfRestoredEtcds() throws {
+        func snapshot(_ arguments: String...) throws {
+            let etcdctl = try #require(ExternalPrograms.etcdctl).path
+            var invocation = Invocation([etcdctl, "snapshot"] + arguments)
+            invocation.environment["ETCDCTL_API"] = "3"
+            try invocation.output()
+        }
+        let (file, setups) = (cluster.folder.path("snapshot.db"), Array(cluster.setups[..<3]))
+        try cluster.found(count: 1)
+        try cluster.put("old", on: 0)
+        try snapshot("save", file, "--endpoints", "127.0.0.1:\(setups[0].clientPort)")
+        cluster.stop(0)
+        try FileManager.default.removeItem(atPath: setups[0].dataDirectory)
+        for setup in setups {
+            try snapshot(
+                "restore", file, "--data-dir", setup.dataDirectory, "--name", setup.name,
+                "--initial-cluster", MemberSetup.list(setups), "--initial-advertise-peer-urls",
+                setup.peerURL)
+        }
+        for n in 0..<2 { try cluster.start(n, asKvd: false) }
+        try cluster.put("new", on: 0)
+        try cluster.wait("a version") {
+            cluster.get("/version", on: 0)?["etcdcluster"] as? String == "3.0.0"
+        }
+        try cluster.start(2, asKvd: true)
+        #expect(try cluster.keys(on: 2) == ["new", "old"])
+        try cluster.requireEqualHashes()
+    }
+
     /// The long heartbeat makes the member serve well before its next tick.
     @Test func aMemberThatHasJustStartedTakesNewTokens() throws {
         cluster.flags += ["--heartbeat-interval=400", "--election-timeout=2000"]

@@ -159,9 +159,11 @@ struct ClusterProbe {
     {
         let known = versions.compactMap(\.self).filter { ClusterVersion.isOfEtcd3($0.server) }
         let releases = known.compactMap { EtcdRelease($0.server) }.sorted()
-        guard releases.count == known.count,
-            known.allSatisfy({ $0.cluster.map(EtcdRelease.canShare) ?? true })
-        else { return nil }
+        // A new or restored cluster of etcds has version 3.0 until all its members have started.
+        let decided = known.compactMap(\.cluster).filter { $0 != SemanticVersion(3, 0) }
+        guard releases.count == known.count, decided.allSatisfy(EtcdRelease.canShare) else {
+            return nil
+        }
         guard Set(releases.map(\.rules)).count < 2 else {
             let names = Set(releases).sorted().map(\.description).joined(separator: " and ")
             throw StartError(
