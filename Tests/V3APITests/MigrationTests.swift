@@ -72,6 +72,15 @@ struct MigrationTests {
         try invocation.output()
     }
 
+    private func restoreByEtcd(_ file: String, as n: Int, of range: Range<Int>) throws {
+        try etcdctl(
+            "snapshot", "restore", file, "--data-dir", folder.path("m\(n)"), "--name", "m\(n)",
+            "--initial-cluster", MemberSetup.list(Array(setups[range])),
+            "--initial-advertise-peer-urls",
+            setups[n].peerURL
+        )
+    }
+
     @Test func aKilledClusterGoesOnWithOneDatabaseLostAndGrows() throws {
         let etcds = try startAll(0..<3, asEtcd: true)
         for number in 0..<20 { try put("k\(number % 7)", on: number % 3) }
@@ -128,16 +137,33 @@ struct MigrationTests {
         try etcdctl("--endpoints", "127.0.0.1:\(setups[0].clientPort)", "snapshot", "save", file)
         try etcdctl("snapshot", "status", file)
         for n in 1...2 {
-            try etcdctl(
-                "snapshot", "restore", file, "--data-dir", folder.path("m\(n)"), "--name", "m\(n)",
-                "--initial-cluster", MemberSetup.list([setups[n]]), "--initial-advertise-peer-urls",
-                setups[n].peerURL
-            )
+            try restoreByEtcd(file, as: n, of: n..<n + 1)
             running += try startAll(n..<n + 1, asEtcd: n == 1)
             #expect(try keys(on: n) == expected)
             try put("new", on: n)
         }
         killNine(running)
+    }
+
+    @Test func membersRestoredByEtcdsToolFollowOneRestoredByKvds() throws {
+        let (source, file) = (try startAll(3..<4, asEtcd: true), folder.path("snapshot.db"))
+        for key in ["a", "b"] { try put(key, on: 3) }
+        let expected = try keys(on: 3)
+        try etcdctl("--endpoints", "127.0.0.1:\(setups[3].clientPort)", "snapshot", "save", file)
+        killNine(source)
+        try Invocation([
+            ProcessSupport.executable("kvd-dump").path, "restore", file, "--to", folder.path("m0"),
+            "--name", "m0", "--initial-cluster", MemberSetup.list(Array(setups[0..<3])),
+        ]).output()
+        for n in 1..<3 { try restoreByEtcd(file, as: n, of: 0..<3) }
+
+        let first = try (0..<2).map { try start($0, of: 0..<3, asEtcd: false) }
+        #expect(try keys(on: 1) == expected)
+        try put("new", on: 1)
+        killNine(first)
+        let second = try (1..<3).map { try start($0, of: 0..<3, asEtcd: false) }
+        #expect(try keys(on: 2)[0].map(\.name) == ["a", "b", "new"])
+        killNine(second)
     }
 
     @Test func aDirIsNotTakenOverWhileAnotherMemberRunsEtcd() throws {

@@ -23,7 +23,9 @@ extension Recovery {
         state.learnHistory(from: log.entries.prefix { $0.index <= log.hardState.commit })
         let beginning = isFounding ? ClusterHistory(origin: .new) : history(of: restored)
         if let beginning { state.history = beginning }
-        if let noted, beginning?.beginsLike(noted.history) ?? true {
+        if let noted,
+            beginning.map({ $0.beginsLike(noted.history) || $0.yields(to: noted.history) }) ?? true
+        {
             state.history.learn(noted.history)
             state.termMarks.recall(noted.marks, through: log.hardState.commit)
             claim = noted
@@ -57,11 +59,13 @@ extension Recovery {
             return state.history.founders.isEmpty ? nil : state.history
         }
         var history = state.forkHistory(.restored)
-        // The v2 store of etcd's tool has only the members, with indices that can differ.
-        let isEtcds = restored.snapshot.format == .etcd
-        history.startHash = isEtcds ? state.v3.view.contentHash : state.contentHash
-        // That tool begins a log of its own, and drops the source's index.
-        if isEtcds { history.fork.index = 0 }
+        let v3Hash = state.v3.view.contentHash
+        if restored.snapshot.format == .etcd {
+            // That tool drops the source's index, and the indices in its v2 store can differ.
+            (history.startHash, history.fork.index) = (v3Hash, 0)
+        } else {
+            (history.startHash, history.startV3Hash) = (state.contentHash, v3Hash)
+        }
         (history.founders, history.isByOtherTool) = (state.membership.ids, true)
         return history
     }

@@ -128,6 +128,7 @@ package struct Restoration {
         let ((members, own), state) = (try newMembers(), start.source)
         var image = start.image
         image.history.startHash = image.contentHash
+        image.history.startV3Hash = image.v3.contentHash
         let cluster = ClusterID(members: members.map(\.id))
         let header = SnapshotHeader(
             image, member: own.id, cluster: cluster, createdAt: state.clock.syncedAtWall ?? now)

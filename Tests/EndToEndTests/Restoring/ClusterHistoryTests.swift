@@ -202,6 +202,20 @@ import Testing
         try cluster.start(2)
         for n in 0..<2 { try cluster.members[n]?.waitForLog("history mismatch") }
         for n in 0..<2 { #expect(try keys(of: n).contains("/later")) }
+
+        // The majority has outlived the forced member, so it survives without a leader.
+        for n in 0..<2 {
+            let note = "\(cluster.setups[n].dataDirectory)/member/history"
+            try waitUntil("the note") {
+                try String(contentsOfFile: note, encoding: .utf8).contains("outlived")
+            }
+        }
+        for n in 0..<2 { cluster.killNine(n) }
+        for n in 0..<2 {
+            try cluster.start(n)
+            try cluster.members[n]?.waitForLog("history mismatch")
+        }
+        try put("last")
     }
 
     @Test(.long) func aDamagedNoteCostsNoMember() throws {

@@ -62,6 +62,16 @@ import Testing
         #expect(!agree(led, settled(3, first, tags: [2: 12, 3: 13])))
     }
 
+    @Test func aRestoreByEtcdsToolYieldsToKvdsUntilItHasRun() {
+        var (etcds, kvds) = (restored(hash: 5, isByOtherTool: true), restored())
+        (etcds.fork, kvds.startV3Hash) = (.init(), 5)
+        #expect(agree(fresh(1, etcds, tag: 11), settled(2, named(kvds, 2), tags: [2: 12])))
+        #expect(!agree(settled(1, etcds, tags: [1: 11]), fresh(2, kvds, tag: 12)))
+        #expect(!agree(fresh(1, etcds, tag: 21), settled(2, kvds, tags: [1: 11, 2: 12])))
+        kvds.startV3Hash = 6
+        #expect(!agree(fresh(1, etcds, tag: 11), fresh(2, kvds, tag: 12)))
+    }
+
     @Test func aDirOfAnEarlierReleaseStaysOutOfALaterHistory() {
         let old = settled(3, .inherited, tags: [1: 0, 2: 0])
         for later in [new, restored(), restored(isByOtherTool: true)] {
@@ -162,12 +172,14 @@ import Testing
         var random = SplitMix64(seed: 1)
         for _ in 0..<200 {
             let tags = (0..<random.next() % 5).map { _ in (random.next(), random.next()) }
-            let claim = settled(
+            var claim = settled(
                 random.next(), named(restored(hash: random.next()), random.next() % 3),
                 tags: Dictionary(uniqueKeysWithValues: tags))
-            #expect(HistoryClaim(text: claim.text) == claim)
             #expect(HistoryClaim(text: claim.text + " later") == claim)
             #expect(HistoryClaim(text: claim.text + ".1") == nil)
+            claim.outlived = Set(tags.map { MemberID($0.0) })
+            claim.history.startV3Hash = random.next() % 2
+            #expect(HistoryClaim(text: claim.text) == claim)
         }
     }
 }

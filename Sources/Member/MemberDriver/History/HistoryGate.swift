@@ -61,7 +61,7 @@ struct HistoryGate {
             return
         }
         for (member, tag) in other.tags { claim.record(member, tag: tag) }
-        if other.history.name != nil || claim.stage == .joining {
+        if other.history.name != nil || claim.stage == .joining || claim.yields(to: other) {
             claim.history.learn(other.history)
         }
     }
@@ -71,6 +71,8 @@ struct HistoryGate {
         if let contact = contacts[peer] { absorb(contact, of: peer) }
         claim.stage = .settled
     }
+
+    mutating func outlive(forced member: MemberID) { claim.outlived.insert(member) }
 
     mutating func follow(_ state: MemberState) {
         claim.follow(state)
@@ -82,10 +84,14 @@ struct HistoryGate {
 
     /// Judges the admitted peers again, after the claim has changed. Returns those that have to
     /// connect again, and tell their present claims.
-    mutating func review(_ membership: Membership, isReachable: (MemberID) -> Bool) -> [MemberID] {
+    mutating func review(
+        since before: HistoryClaim, _ membership: Membership, isReachable: (MemberID) -> Bool
+    ) -> [MemberID] {
+        // The peers have admitted this member for a history that it has left.
+        let hasYielded = before.yields(to: claim)
         var found: [MemberID] = []
         for (peer, contact) in contacts.sorted(by: { $0.key < $1.key }) {
-            if !admits(contact, of: peer, membership) {
+            if hasYielded || !admits(contact, of: peer, membership) {
                 found.append(peer)
                 contacts[peer] = nil
                 if dismissed.count < Self.peersMax { dismissed.insert(peer) }
@@ -122,6 +128,15 @@ struct HistoryGate {
             let theirs = contacts[peer]?.claim, theirs.history.name != nil
         else { return nil }
         return contacts.filter { $0.value.claim?.agrees(with: theirs) == false }.keys.sorted()
+    }
+
+    /// The index that a candidate's log must reach. A member that etcd's tool has restored is below
+    /// it until it has the state of those restored by kvd's, which could not follow it.
+    func startIndex(for candidate: MemberID, isReachable: (MemberID) -> Bool) -> UInt64 {
+        let others = contacts.filter { $0.key == candidate || isReachable($0.key) }
+        let preferred = others.values.compactMap(\.claim).filter(claim.yields).map(\.history)
+        return (preferred + [claim.history]).filter { $0.origin == .restored }.map(\.fork.index)
+            .max() ?? 0
     }
 
     /// Whether a majority of the voters has other histories.

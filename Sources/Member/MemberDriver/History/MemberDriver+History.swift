@@ -42,14 +42,26 @@ extension MemberDriver {
     }
 
     /// Whether a removal by a peer of another history counts. It does if that peer has forced a new
-    /// cluster from this one, unless this one has a leader.
+    /// cluster from this one, unless this one has had a leader and a quorum since.
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool {
-        guard engine.leader == .none, historyClaim.isSucceeded(by: claim) else { return false }
+        guard historyClaim.isSucceeded(by: claim) else { return false }
+        guard engine.leader == .none else {
+            if hasQuorum(without: claim.member) {
+                updateHistory { $0.outlive(forced: claim.member) }
+            }
+            return false
+        }
         // Start scripts delete the data dir of a removed member.
         let forkIndex = claim.history.fork.index
         guard engine.appliedIndex > forkIndex else { return true }
         giveUp(for: .forcedOut(by: claim.member, after: forkIndex))
         return false
+    }
+
+    private func hasQuorum(without peer: MemberID) -> Bool {
+        let voters = engine.membership.ids
+        return 2 * voters.count { $0 == ownID || ($0 != peer && engine.isReachable($0)) }
+            > voters.count
     }
 
     private func ask(newcomer peer: MemberID) {
@@ -117,7 +129,7 @@ extension MemberDriver {
         change(&gate)
         gate.follow(state)
         if reviewsPeers || gate.claim != before {
-            for peer in gate.review(membership, isReachable: engine.isReachable) {
+            for peer in gate.review(since: before, membership, isReachable: engine.isReachable) {
                 io.disconnect(peer)
             }
             state.history.learn(gate.claim.history)
@@ -141,7 +153,7 @@ extension MemberDriver {
 
     private func historySaved(_ claim: HistoryClaim, _ error: StorageError?) {
         if let error {
-            if !historyNote.hasFailed { log.warning("the history could not be noted: \(error)") }
+            if !historyNote.hasFailed { log.warning("the history could not be saved: \(error)") }
             return historyNote.failed(now: io.clocks.monotonic)
         }
         let held = historyNote.wasSaved(claim)

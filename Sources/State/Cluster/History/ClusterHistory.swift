@@ -62,6 +62,8 @@ package struct ClusterHistory: Equatable, Sendable {
     package var generation: UInt64 = 0
     /// The content hash of a restore's result. Members restored from one point have the same.
     package var startHash: UInt64 = 0
+    /// The hash of that result's v3 state alone; 0 after a restore by etcd's tool.
+    package var startV3Hash: UInt64 = 0
     /// The members that a restore has named.
     package var founders: [MemberID] = []
     /// Whether etcd's tool, or that of an earlier kvd, made the restore.
@@ -89,13 +91,20 @@ package struct ClusterHistory: Equatable, Sendable {
             && (fork.parent ?? other.fork.parent) == (other.fork.parent ?? fork.parent)
     }
 
+    /// Whether etcd's tool began this history and kvd's the other, from the same snapshot. The log
+    /// of etcd's tool has one entry for each founder, so Raft replaces it with the other's state.
+    package func yields(to other: ClusterHistory) -> Bool {
+        name == nil && isByOtherTool && fork.index == 0 && other.origin == .restored
+            && other.startV3Hash == startHash && other.fork.index > founders.count
+    }
+
     /// Takes what the log, a snapshot or a peer says about this member's history. The first name
     /// stays. Only a forced cluster continues the log of its parent, which names both.
     package mutating func learn(_ other: ClusterHistory) {
         let isChild = other.origin == .forced && other.generation > generation
         let isAncestor = origin == .forced && other.generation < generation
         let addsName = name == nil && other.name != nil && !isAncestor
-        if isChild || addsName || self == .inherited { self = other }
+        if isChild || addsName || self == .inherited || yields(to: other) { self = other }
     }
 }
 
@@ -108,13 +117,15 @@ extension ClusterHistory {
     /// numbers.
     ///
     ///     name origin parent index revision generation startHash isByOtherTool n founder…
-    ///     [dissolved]
+    ///     [dissolved [startV3Hash]]
     package var numbers: [UInt64] {
         let listed = founders.prefix(Self.foundersMax).map(\.rawValue)
+        var optional = [dissolved?.rawValue ?? 0, startV3Hash]
+        while optional.last == 0 { optional.removeLast() }
         return [
             name?.rawValue ?? 0, origin.rawValue, fork.parent?.rawValue ?? 0, fork.index,
             fork.revision, generation, startHash, isByOtherTool ? 1 : 0, UInt64(listed.count),
-        ] + listed + (dissolved.map { [$0.rawValue] } ?? [])
+        ] + listed + optional
     }
 
     package init?(numbers: [UInt64]) {
@@ -127,6 +138,7 @@ extension ClusterHistory {
         isByOtherTool = numbers[7] != 0
         founders = numbers[9...].prefix(Int(numbers[8])).map { MemberID($0) }
         dissolved = numbers.dropFirst(9 + founders.count).first.flatMap { Name($0) }
+        startV3Hash = numbers.dropFirst(10 + founders.count).first ?? 0
     }
 
     /// The `numbers` in hex, separated by dots.

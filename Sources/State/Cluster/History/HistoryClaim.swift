@@ -25,6 +25,8 @@ package struct HistoryClaim: Equatable, Sendable {
     /// The members that have taken part, and this one.
     package private(set) var tags: [MemberID: UInt64]
     package var marks = TermMarks()
+    /// The members that have forced a new cluster while this one kept its quorum.
+    package var outlived: Set<MemberID> = []
     /// Whether this member of an unnamed, inherited history has yet to publish itself.
     private var isUnpublished = false
 
@@ -55,6 +57,7 @@ package struct HistoryClaim: Equatable, Sendable {
         }
         for learner in membership.learners { record(learner.id) }
         for id in tags.keys where id != member && membership.removed.contains(id) { tags[id] = nil }
+        if !outlived.isEmpty { outlived.subtract(membership.removed) }
     }
 }
 
@@ -69,9 +72,15 @@ extension HistoryClaim {
         }
         if knowsAnotherDir(than: other) || other.knowsAnotherDir(than: self) { return false }
         guard history.beginsLike(other.history) else {
-            return continues(other) || other.continues(self)
+            return continues(other) || other.continues(self) || yields(to: other)
+                || other.yields(to: self)
         }
         return !hasNeverSeen(other) && !other.hasNeverSeen(self)
+    }
+
+    /// Whether this member would take the other's history. A fresh one has acknowledged nothing.
+    package func yields(to other: HistoryClaim) -> Bool {
+        stage == .fresh && history.yields(to: other.history)
     }
 
     /// All inherited histories begin alike, also one that an earlier kvd has restored from another.
@@ -140,7 +149,8 @@ extension HistoryClaim {
 
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
     package func isSucceeded(by other: HistoryClaim) -> Bool {
-        guard other.history.origin == .forced, stage == .settled else { return false }
+        guard other.history.origin == .forced, stage == .settled, !outlived.contains(other.member)
+        else { return false }
         guard history.name == nil else { return other.history.dissolved == history.name }
         return history == .inherited || (other.history.dissolved == nil && history.origin == .new)
     }
@@ -151,11 +161,13 @@ extension HistoryClaim {
 extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
-    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…]
+    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…] [outlived=MEMBER.…]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
+        let forced =
+            outlived.isEmpty ? "" : " outlived=\(outlived.sorted().map(\.rawValue).dottedHex)"
         return "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)"
-            + (isUnpublished ? " unpublished" : "") + (marks.word.map { " \($0)" } ?? "")
+            + (isUnpublished ? " unpublished" : "") + (marks.word.map { " \($0)" } ?? "") + forced
     }
 
     package init?(text: some StringProtocol) {
@@ -168,6 +180,10 @@ extension HistoryClaim {
         self.init(of: member, stage, in: history)
         isUnpublished = words.dropFirst(4).contains("unpublished")
         marks = words.dropFirst(4).compactMap { TermMarks(word: $0) }.first ?? marks
+        if let word = words.dropFirst(4).first(where: { $0.hasPrefix("outlived=") }) {
+            let ids = [UInt64](dottedHex: word.dropFirst("outlived=".count)) ?? []
+            outlived = Set(ids.prefix(Self.tagsMax).map { MemberID($0) })
+        }
         for place in stride(from: 0, to: pairs.count, by: 2) {
             tags[MemberID(pairs[place])] = pairs[place + 1]
         }
