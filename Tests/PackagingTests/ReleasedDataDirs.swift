@@ -24,6 +24,9 @@ final class ReleasedDataDirs {
         ]).output()
     }
 
+    /// Running members would write into the folder while it is removed.
+    deinit { members = [] }
+
     /// Replaces the dir of a single member by one that is restored from `NAME.ksnap`.
     func restoreBackup() throws {
         try FileManager.default.removeItem(atPath: folder.path("m1"))

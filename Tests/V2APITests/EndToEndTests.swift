@@ -77,7 +77,7 @@ import V2API
             #expect(last.status == 400)
             #expect(last["Connection"] == "close")
             #expect(last.text == "400 Bad Request")
-            client.endInput()
+            client.endOutput()
             #expect(client.endsWithin(milliseconds: 5000))
         }
     }
@@ -146,7 +146,7 @@ import V2API
         try withNode { node in
             let client = try HTTPConnection(port: node.port)
             try client.send(put("h", "1") + get("/v2/keys/h"))
-            client.endInput()
+            client.endOutput()
             #expect(try client.response().status == 201)
             #expect(try client.response().text.contains(#""value":"1""#))
             #expect(client.endsWithin(milliseconds: 5000))
@@ -210,7 +210,7 @@ import V2API
             #expect(response.status == 400)
             #expect(response["Connection"] == "close")
             #expect(response["X-Etcd-Cluster-Id"] == nil)
-            client.endInput()
+            client.endOutput()
             #expect(client.endsWithin(milliseconds: 5000))
         }
     }
@@ -302,7 +302,7 @@ import V2API
             let response = try client.response()
             #expect(response.status == 405)
             #expect(response["Allow"] == "HEAD,GET,PUT,POST,DELETE")
-            client.endInput()
+            client.endOutput()
             #expect(client.endsWithin(milliseconds: 5000))
         }
     }

@@ -257,7 +257,7 @@ import V2Store
         } _: { node in
             let client = try HTTPConnection(port: node.port)
             try client.send(bytes)
-            client.endInput()
+            client.endOutput()
             let response = try client.response()
             #expect(response.status == 400, "\(response.statusLine)")
             #expect(response["Connection"] == "close")

@@ -173,7 +173,7 @@ import V2Store
                 watchers.append(watcher)
             }
             try waitForWatchers(10, node)
-            watchers[0].endInput()
+            watchers[0].endOutput()
             watchers.removeLast(5)
             try waitForWatchers(4, node)
         }

@@ -36,7 +36,7 @@ import V3Model
         try v2.send("PUT", "/v2/keys/k", form: "value=old")
         try gateway.send("POST", "/v3/kv/put", form: #"{"key":"ay9q"}"#)
         for connection in [v2, gateway] {
-            connection.endInput()
+            connection.endOutput()
             #expect(try connection.response().text.contains("was dropped"))
         }
 
@@ -54,7 +54,7 @@ import V3Model
         for (method, target, body) in writes {
             let connection = try server.cluster.client(0)
             try connection.send(method, target, form: body)
-            connection.endInput()
+            connection.endOutput()
             #expect(try connection.response().status < 300)
         }
     }

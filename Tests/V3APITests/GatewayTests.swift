@@ -99,7 +99,7 @@ import V3Model
         #expect(try line(first).watchID == 1)
         try fixture.keys.put("b")
         #expect(try line(first).events.map(\.kv.key) == [[98]])
-        first.endInput()
+        first.endOutput()
         #expect(first.endsWithin(milliseconds: 5000))
         // The limit of watchers leaves room only if the first two are gone.
         let second = try watch(fixture, create)

@@ -49,7 +49,7 @@ extension LimitedMemberTests {
             let reader = try limited.cluster.client(0)
             try reader.send("GET", "/v2/keys/k")
             _ = try? reader.head()
-            reader.endInput()
+            reader.endOutput()
             return reader
         }
         try waitUntil("short queues") {

@@ -117,8 +117,9 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         _ metadata: SnapshotMetadata, identity: String, offset: Int
     ) throws(Refusal) -> IncomingSnapshot<Disk> {
         let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
-        guard !state.withLock({ $0.isRecovering }) else { throw .recovering }
-        guard !state.withLock({ $0.isPaused }) else { throw .paused }
+        let (isRecovering, isPaused) = state.withLock { ($0.isRecovering, $0.isPaused) }
+        guard !isRecovering else { throw .recovering }
+        guard !isPaused else { throw .paused }
         let (isFree, suspended) = state.withLock { state in
             guard state.active[name] == nil else {
                 return (false, nil as IncomingSnapshot<Disk>?)

@@ -130,7 +130,7 @@ extension MemberDriver {
             }
         }
         files.incoming.setIsPaused(false)
-        if number == importCount { engine.snapshotSender = .none }
+        endImport(number)
         needsTurn()
     }
 }

@@ -250,11 +250,15 @@ extension MemberDriver {
         }
     }
 
+    func endImport(_ number: Int) {
+        // A later leader may have sent another snapshot meanwhile.
+        if number == importCount { engine.snapshotSender = .none }
+    }
+
     private func imported(
         _ result: Result<ReceivedSnapshot, any Error>, _ message: Message, number: Int
     ) {
-        // A later leader may have sent another one meanwhile.
-        if number == importCount { engine.snapshotSender = .none }
+        endImport(number)
         switch result {
         case .success(let taken):
             // A repair from an etcd can bring other members.

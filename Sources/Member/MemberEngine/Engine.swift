@@ -597,7 +597,7 @@ extension Engine {
     private func heard(from member: MemberID) {
         guard !leaders.isReachable(member), member != .none, !membership.removed.contains(member)
         else { return }
-        leaders.heard(from: member)
+        leaders.regainedContact()
     }
 
     /// Called while messages to this member get lost.

@@ -14,7 +14,7 @@ struct Timeouts {
 
     init(_ configuration: EngineConfiguration) {
         heartbeat = configuration.heartbeatInterval.inNanoseconds
-        election = heartbeat * Int64(configuration.electionTicks)
+        election = configuration.electionTimeout.inNanoseconds
         request = configuration.requestTimeout.inNanoseconds
     }
 }

@@ -61,7 +61,7 @@ import Testing
         #expect(try client.request("HEAD", "/metrics").status == 200)
         #expect(silent[0].endsWithin(milliseconds: 20_000))
         try client.send("GET /readyz HTTP/1.1\r\nHost: h\r\n\r\nGET /health HTTP/1.0\r\n\r\n")
-        client.endInput()
+        client.endOutput()
         #expect(try client.response().text == "ok\n")
         #expect(try client.response().text == #"{"health": "true"}"#)
         #expect(client.endsWithin(milliseconds: 20_000))

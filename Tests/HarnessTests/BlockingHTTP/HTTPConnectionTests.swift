@@ -28,7 +28,7 @@ private final class Pair: Sendable {
     @Test func aRequestCarriesItsHeadersAndItsForm() throws {
         let pair = try Pair()
         try pair.client.send("PUT", "/a", form: "v=ü", headers: "X: y\r\n")
-        pair.client.endInput()
+        pair.client.endOutput()
         let bytes = try FileHandle(fileDescriptor: pair.server).readToEnd() ?? Data()
         let text = String(decoding: bytes, as: UTF8.self)
         #expect(

@@ -47,7 +47,7 @@ struct LeaderTracker {
 
     mutating func lostContact(with leader: MemberID) { silent = leader }
 
-    mutating func heard(from member: MemberID) { if member == silent { silent = .none } }
+    mutating func regainedContact() { silent = .none }
 
     /// Commands wait while this is false, because one that was sent cannot always be sent again.
     func isReachable(_ leader: MemberID) -> Bool { leader != .none && leader != silent }

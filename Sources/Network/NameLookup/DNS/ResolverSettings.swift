@@ -2,8 +2,6 @@ package import NIOCore
 
 #if canImport(Glibc)
     internal import Glibc
-#elseif canImport(Musl)
-    internal import Musl
 #endif
 
 /// The DNS servers to ask, the search list and timeouts, from `/etc/resolv.conf` or `--dns-server`.

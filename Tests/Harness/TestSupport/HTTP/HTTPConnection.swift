@@ -59,7 +59,7 @@ package final class HTTPConnection {
     }
 
     /// Closes the sending side, so that the server reads the end of its input.
-    package func endInput() { stream.endOutput() }
+    package func endOutput() { stream.endOutput() }
 
     private func start(_ method: String, _ target: String) -> String {
         "\(method) \(target) HTTP/1.1\r\nHost: \(host)\r\n"
