@@ -63,6 +63,16 @@ import Testing
         #expect(publication.loadKeys(&copy).authRevision == 1)
     }
 
+    @Test func borrowedKeysLastForOneRequestAndDoNotStay() {
+        let publication = StatePublication(first, keys: node.engine.state.readView)
+        var copy = StatePublication.Copy(first)
+        let before = publication.borrowKeys(&copy)
+        publication.withdrawUnreadKeys(now: 0)
+        publication.refresh(&copy)
+        let after = publication.borrowKeys(&copy)
+        #expect(before && !after)
+    }
+
     @Test func theEngineRunsLookupsOnlyWhileWritesOutnumberThem() {
         var quota = LookupQuota()
         let counts = [0, 40, 120, 120, 1_000_000].map { (index: UInt64) in
@@ -84,7 +94,13 @@ import Testing
             pace.answered(now: now)
             return true
         }
-        #expect(count == (gap < 1_000_000 ? 3 : 20))
+        #expect(count == (gap < 1_000_000 ? 8 : 20))
+    }
+
+    @Test func bunchesOfRareReadsAreNoSeries() {
+        var pace = ReadPace()
+        let count = (0..<100 as Range<Int64>).count { pace.isInSeries(now: $0 / 4 * 12_000_000) }
+        #expect(count == 0)
     }
 
     @Test func theV3HistoryWakesOnlyAThreadThatFollowsIt() {

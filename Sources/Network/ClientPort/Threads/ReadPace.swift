@@ -2,16 +2,18 @@
 /// engine for each would set their rate. Times are monotonic nanoseconds.
 struct ReadPace {
     private static let gapMax: Int64 = 1_000_000
-    private static let (scoreMin, scoreMax) = (3, 32)
+    private static let (scoreMin, scoreMax): (Int64, Int64) = (8, 64)
 
     private var answeredAt = Int64.min / 2
-    /// The reads that followed at once, minus those after a pause.
-    private var score = 0
+    /// The reads that followed at once, minus those that would have fitted into the pauses. So a
+    /// slow client whose reads arrive in bunches makes no series.
+    private var score: Int64 = 0
 
     /// Counts a read, and returns whether it is one of a series.
     mutating func isInSeries(now: Int64) -> Bool {
         let gap = now - exchange(&answeredAt, with: now)
-        score = gap < Self.gapMax ? min(score + 1, Self.scoreMax) : max(score - 1, 0)
+        score =
+            gap < Self.gapMax ? min(score + 1, Self.scoreMax) : max(score - gap / Self.gapMax, 0)
         return score >= Self.scoreMin
     }
 

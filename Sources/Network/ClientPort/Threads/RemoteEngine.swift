@@ -58,8 +58,12 @@ final class RemoteEngine {
     func tick() { lookups.tick(appliedIndex: copy.state.appliedAt.raftIndex) }
 
     func takeLookup(isLinearizable: Bool) -> Bool {
-        lookups.take(appliedIndex: copy.state.appliedAt.raftIndex)
-            && (isLinearizable || !pace.isInSeries(now: MachineClock.monotonicNanoseconds))
+        guard lookups.take(appliedIndex: copy.state.appliedAt.raftIndex) else { return false }
+        guard !isLinearizable else { return true }
+        guard !pace.isInSeries(now: MachineClock.monotonicNanoseconds) else { return false }
+        guard publication.borrowKeys(&copy) else { return true }
+        if !isDropScheduled { dropKeysAfterTurn() }
+        return false
     }
 
     func lookupEnded() { pace.answered(now: MachineClock.monotonicNanoseconds) }

@@ -19,6 +19,7 @@ final class StatePublication: Sendable {
         /// nil until `loadKeys`. They are of the same version as `state`.
         fileprivate(set) var keys: ReadView?
         fileprivate var number: UInt64 = 0
+        fileprivate var areKeysBorrowed = false
 
         init(_ state: PublishedState) { self.state = state }
 
@@ -86,9 +87,23 @@ final class StatePublication: Sendable {
 
     /// Brings a copy up to date. It loses its keys if they are not the newest.
     func refresh(_ copy: inout Copy) {
+        if copy.areKeysBorrowed { (copy.keys, copy.areKeysBorrowed) = (nil, false) }
         guard number.load(ordering: .acquiring) != copy.number else { return }
         let (state, current) = content.withLock { ($0.state, number.load(ordering: .relaxed)) }
         (copy.state, copy.keys, copy.number) = (state, nil, current)
+    }
+
+    /// Gives a copy the keys until its next `refresh`, without making them stay. Returns false if
+    /// they are withdrawn.
+    func borrowKeys(_ copy: inout Copy) -> Bool {
+        if case .some = copy.keys { return true }
+        let newest = content.withLock { content in
+            content.keys.map { newestCopy(content.state, $0) }
+        }
+        guard let newest else { return false }
+        copy = newest
+        copy.areKeysBorrowed = true
+        return true
     }
 
     /// Returns the keys of a copy. One that has none gets the newest version of everything.
