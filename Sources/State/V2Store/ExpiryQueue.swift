@@ -24,10 +24,18 @@ struct ExpiryQueue {
     mutating func insert(_ expiration: Int64, _ path: UnsafeRawBufferPointer) {
         assert(expiration != 0)
         let added = Self.withName(expiration, path) { name in
-            // A removed node that is created again can use its stale entry.
-            if root?.item(named: name) != nil { return false }
-            withUnsafeMutablePointer(to: &root) { TreeNode.insert(.bare(name: name), into: $0) }
-            return true
+            withUnsafeMutablePointer(to: &root) { root in
+                let item = Item.bare(name: name)
+                if root.pointee != nil {
+                    let node = UnsafeMutableRawPointer(root).assumingMemoryBound(to: TreeNode.self)
+                    let place = TreeNode.place(of: name, in: node)
+                    // A removed node that is created again can use its stale entry.
+                    guard place.slot == nil else { return false }
+                    if place.insert(item) { return true }
+                }
+                TreeNode.insert(item, into: root)
+                return true
+            }
         }
         if added { count += 1 }
     }

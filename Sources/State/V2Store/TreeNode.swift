@@ -149,6 +149,13 @@ extension TreeNode {
         return (low, high)
     }
 
+    /// Starts to load the items that a search for `name` may compare. In the `ExpiryQueue` most
+    /// heads of a node are equal, and each comparison would wait for its own cache miss.
+    func prefetchTies(with name: UnsafeRawBufferPointer) {
+        let (low, high) = tied(with: Bytes.word(name, at: Int(fields.pointee.prefixCount)))
+        if high - low > 1 { kvd_prefetch_each(items + low, high - low) }
+    }
+
     /// Returns the index of the child that may contain `name`.
     @inline(__always)
     func childIndex(for name: UnsafeRawBufferPointer) -> Int {
