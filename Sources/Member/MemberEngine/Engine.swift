@@ -368,7 +368,10 @@ extension Engine {
             return refuseWrite(ticket, error)
         }
         assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")
-        if let refusal = v3.refusal(of: proposal, state) { return refuse(ticket, refusal) }
+        // The call copies `v3`, which would take a fifteenth of a put's time.
+        if proposal.needsSupport, let refusal = v3.refusal(of: proposal, state) {
+            return refuse(ticket, refusal)
+        }
         guard queuedBytes < configuration.flow.queuedBytes else {
             return refuseWrite(ticket, .tooManyBytes(limit: configuration.flow.queuedBytes))
         }

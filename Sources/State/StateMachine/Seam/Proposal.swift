@@ -77,6 +77,8 @@ package struct Proposal: Sendable {
     /// Whether it needs v3 to be on.
     package var isV3: Bool { kind == .v3 }
     package var switchesV3On: Bool { kind == .v3Switch }
+    /// Whether only members that have announced a feature can apply it.
+    package var needsSupport: Bool { hasByteNames || switchesV3On }
     /// The size of a v3 entry without its id; 0 for other commands.
     package var v3BytesCount: Int { isV3 ? data.count : 0 }
 
