@@ -274,6 +274,8 @@ extension MemberDriver {
     /// If Raft does not need the snapshot, its file stays until newer ones replace it, because it
     /// may have the name of a snapshot that this member made itself.
     func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
+        // Its findings are about the state that is replaced.
+        comparison = EtcdComparison(engine)
         advance()
         if !engine.receive(snapshot, with: message) {
             log.info(

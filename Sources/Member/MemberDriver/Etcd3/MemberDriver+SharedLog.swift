@@ -91,16 +91,22 @@ extension MemberDriver {
     // MARK: Snapshots
 
     /// An etcd gets its state from another etcd if one can lead, so that no difference spreads.
-    func sendDatabase(to member: MemberID) {
+    ///
+    /// - Parameter waitCount: how often to wait for a connected etcd that is not up to date yet.
+    func sendDatabase(to member: MemberID, waitCount: Int = 16) {
         // A new leader does not know yet which members are up to date.
         io.wait(engine.configuration.heartbeatInterval * 3) { [weak self, term = engine.term] in
             guard let self else { return }
             advance()
             defer { needsTurn() }
             guard engine.isLeader, engine.term == term else { return }
-            let current = engine.raftStatus.progress.filter { $0.isVoter && $0.mode == .replicate }
-            guard let heir = current.first(where: { isEtcd3($0.id) && engine.isConnected($0.id) })
-            else { return sendState(to: member) }
+            let etcds = engine.raftStatus.progress.filter {
+                $0.isVoter && $0.id != member && isEtcd3($0.id) && engine.isConnected($0.id)
+            }
+            guard let heir = etcds.first(where: { $0.mode == .replicate }) else {
+                if etcds.isEmpty || waitCount == 0 { return sendState(to: member) }
+                return sendDatabase(to: member, waitCount: waitCount - 1)
+            }
             snapshotFinished(member, succeeded: false)
             // Writes wait during each attempt.
             guard io.clocks.monotonic >= nextHandOverAt else { return }

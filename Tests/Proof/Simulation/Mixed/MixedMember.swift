@@ -13,6 +13,8 @@ final class MixedMember {
     let engine: Engine
     /// nil after its end.
     private(set) var driver: MemberDriver<MixedMember>?
+    /// The differences that this run has had.
+    var plantedCount: Int
     private unowned let site: MixedSite
     private let files: DriverFiles<SimulatedStorage>
     private let group: GroupCommit<SimulatedStorage>
@@ -28,6 +30,7 @@ final class MixedMember {
     }
 
     init(_ site: MixedSite) throws {
+        plantedCount = site.hasDifference ? 1 : 0
         let directory = try DataDirectory.open(Host.dataDirectory, storage: site.storage)
         if let release = EtcdRelease(MixedSite.version) {
             try SharedLogFile(in: directory.memberPath, storage: site.storage).save(release)
@@ -118,7 +121,13 @@ extension MixedMember: MemberIO {
         site.require(false, "no etcd is ended", "\(message.to) gets a snapshot of kvd")
     }
 
-    func stop(for reason: StopReason) { site.require(false, "a repair helps", "\(reason)") }
+    /// A kvd cannot tell differences in quick succession from repairs that do not help.
+    func stop(for reason: StopReason) {
+        guard case .keepsDiffering(let repairCount) = reason, plantedCount > repairCount else {
+            return site.require(false, "a repair helps", "\(reason)")
+        }
+        wait(.zero) { [site] in site.stopKvd(losingPower: false, for: Simulation.second) }
+    }
 
     func note(_ event: MemberEvent) {
         guard case .stateIsVoid = event else { return }

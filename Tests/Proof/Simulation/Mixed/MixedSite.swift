@@ -229,10 +229,11 @@ final class MixedSite: World {
         note("the kvd gets \(difference) at index \(engine.appliedIndex)")
         difference.plant(in: engine.state)
         hasDifference = true
+        kvd?.plantedCount += 1
         coverage.count(engine.isLeader ? .leaderDiverged : .storeDiverged)
     }
 
-    private func stopKvd(losingPower: Bool, for duration: Int64) {
+    func stopKvd(losingPower: Bool, for duration: Int64) {
         kvd.take()?.end()
         storage.removeFaults()
         if losingPower { storage.crash() } else { storage.killProcess() }
