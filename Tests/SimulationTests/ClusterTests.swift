@@ -37,6 +37,14 @@ import Testing
         #expect(missing == [])
     }
 
+    /// A kvd leader that differs while an etcd is being probed, a finding that a snapshot outdates,
+    /// and a vote that waits for a slow disk.
+    @Test(arguments: [("mixed", 245), ("mixed", 90), ("repair", 5013)] as [(String, UInt64)])
+    func rareInterleavingsBreakNoRule(_ name: String, seed: UInt64) throws {
+        let profile = try #require(Profile.named(name))
+        #expect(Run(Scenario(seed: seed, profile: profile, steps: 20_000)).violation == nil)
+    }
+
     @Test func aSeedGivesTheSameRun() {
         for seed in [7, 8] as [UInt64] {
             let scenario = Scenario(seed: seed, profile: Profile.all[0], steps: 10_000)

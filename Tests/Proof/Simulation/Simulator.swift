@@ -133,7 +133,8 @@ package final class Simulator: World {
         try checkEnd()
     }
 
-    private static let restingStepsMax = 400_000
+    /// Clients retry for up to a minute, while a file job that began on a slow disk runs.
+    private static let restingStepsMax = 2_000_000
     private static let restingTimeMax = 300 * Simulation.second
 
     private func next() throws(Violation) {

@@ -18,7 +18,7 @@ struct HistoryNote {
     var isHolding: Bool { held != nil }
 
     mutating func hold(_ messages: [Message]) {
-        held = Array(((held ?? []) + messages).prefix(Self.heldMax))
+        held = Array(((held ?? []) + messages.map(\.withoutWallTime)).prefix(Self.heldMax))
     }
 
     /// Returns whether the claim is to be written now.
@@ -38,6 +38,15 @@ struct HistoryNote {
 
     mutating func failed(now: Int64) {
         (nextAttemptAt, hasFailed) = (now + Self.pauseAfterFailure, true)
+    }
+}
+
+extension Message {
+    /// The receiver would take the time in a message that was held for the present one.
+    var withoutWallTime: Message {
+        var message = self
+        if kind == .voteResponse || kind == .heartbeatResponse { message.toldTime = 0 }
+        return message
     }
 }
 

@@ -102,7 +102,7 @@ extension MemberDriver {
     private func decide(_ verdict: Newcomers.Verdict, on peer: MemberID) {
         let held = gate.newcomers.decide(verdict, on: peer)
         updateHistory(reviewsPeers: true)
-        receive(held)
+        receive(held.map(\.withoutWallTime))
     }
 
     /// Returns the messages that the engine may take now.

@@ -18,8 +18,7 @@ extension MemberDriver {
 
     private func doubt(ofLogIn request: Message) -> String? {
         if request.index < gate.startIndex(for: request.from, isReachable: engine.isReachable) {
-            return
-                "its log ends before the restored state. A member restored by kvd's tools leads first"
+            return "it lacks the state of the members that kvd's tools have restored"
         }
         guard gate.doubtsLog(of: request.from),
             (request.logTerm, request.index) > (engine.lastLogTerm, engine.lastLogIndex)
