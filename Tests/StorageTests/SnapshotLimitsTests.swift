@@ -1,5 +1,6 @@
 import Glibc
 import StorageIO
+import TestTraits
 import Testing
 
 @testable import Storage
@@ -14,7 +15,8 @@ import Testing
     }
 
     /// liblz4 allocates most of its memory when a frame begins.
-    @Test func reportsAFailedAllocation() async {
+    @Test(.disabled(if: isSanitized, "a sanitizer needs memory"))
+    func reportsAFailedAllocation() async {
         await #expect(processExitsWith: .success) {
             let header = SnapshotFixture.header()
             let bytes = try SnapshotFixture.bytes(SnapshotFixture.state(1000))
