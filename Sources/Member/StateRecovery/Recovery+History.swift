@@ -10,7 +10,8 @@ import StorageIO
 ///     the dir                      its claim
 ///     founds a cluster             fresh, in a new history
 ///     is restored, and unused      fresh, in the history of its snapshot
-///     has `member/history`         that file's, with the name that the log may add
+///     has `member/history`         that file's, with the name that the log may add, unless the
+///                                  log was restored after the file had settled
 ///     is empty, and joins          joining
 ///     any other                    settled, in the history of its snapshot and log
 extension Recovery {
@@ -19,10 +20,13 @@ extension Recovery {
         restored: RestoredLog?, _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) {
         let file = HistoryFile(in: directory.memberPath, storage: directory.storage)
-        let noted = try note(in: file, options.logger)
+        var noted = try note(in: file, options.logger)
         state.learnHistory(from: log.entries.prefix { $0.index <= log.hardState.commit })
         let beginning = isFounding ? ClusterHistory(origin: .new) : history(of: restored)
         if let beginning { state.history = beginning }
+        let isNewRestore = beginning != nil && restored?.wasStarted == false
+        // The member has settled on another log, and this one lacks what it acknowledged there.
+        if isNewRestore, noted?.stage == .settled { noted = nil }
         if let noted,
             beginning.map({ $0.beginsLike(noted.history) || $0.yields(to: noted.history) }) ?? true
         {
@@ -34,6 +38,16 @@ extension Recovery {
             try RecoveryError.disk { [claim] () throws(StorageError) in try file.save(claim) }
         } else if log.lastIndex == 0, !isRejoining {
             claim.stage = .joining
+        }
+        if isNewRestore { try markStarted() }
+    }
+
+    /// Binds the note to this log: see `RestoredLog.wasStarted`. The mark cannot show that, because
+    /// it is written late and without a sync.
+    private func markStarted() throws(RecoveryError) {
+        try RecoveryError.log { [wal] () throws(WALError) in
+            try wal.append(hardState: wal.hardState, entries: [])
+            try wal.sync()
         }
     }
 

@@ -2,24 +2,31 @@ import RaftModel
 import Storage
 import StorageIO
 
-/// A first segment as a restore writes it, on which no member has run.
+/// A first segment as a restore writes it, on which no member has taken part in a cluster.
 ///
 ///     by etcdutl     an entry for each member, in term 1 │ hard state │ snapshot record
 ///     by kvd-dump    snapshot record │ hard state, in the snapshot's term
+///
+/// The first start repeats the hard state.
 struct RestoredLog {
     let snapshot: SnapshotName
     /// Whether segments follow that do not continue it.
     let hasOtherSegments: Bool
+    /// Whether a member has started on this very log, and not only on one of an equal restore.
+    let wasStarted: Bool
 
     /// Returns nil for any other log, after its first few records.
     init?(_ walPath: String, storage: some FileStorage) {
         var (named, state, hasEntries) = (WALSnapshotRecord.none, HardState.empty, false)
+        var stateCount = 0
         let scan = try? LogScan.run(walPath, storage: storage, endsAtDamage: true) { record in
             guard record.segment.sequence == 0 else { return false }
             switch record.type {
             case .crc, .metadata: break
             case .snapshot: named = (try? WALSnapshotRecord.decode(record.data)) ?? .none
-            case .state: state = (try? HardState.decode(record.data)) ?? .empty
+            case .state:
+                state = (try? HardState.decode(record.data)) ?? .empty
+                stateCount += 1
             case .entry:
                 hasEntries = true
                 return named.index == 0 && record.isByEtcdRestore
@@ -33,7 +40,7 @@ struct RestoredLog {
         else { return nil }
         snapshot = SnapshotName(
             term: named.term, index: named.index, format: hasEntries ? .etcd : .kvd)
-        hasOtherSegments = !scan.damage.isEmpty
+        (hasOtherSegments, wasStarted) = (!scan.damage.isEmpty, stateCount > 1)
     }
 }
 

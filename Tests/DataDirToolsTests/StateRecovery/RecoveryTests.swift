@@ -23,10 +23,11 @@ import Testing
     }
 
     private func writeSnapshot(
-        _ index: UInt64, term: UInt64, in directory: DataDirectory<SimulatedStorage>
+        _ index: UInt64, term: UInt64, in directory: DataDirectory<SimulatedStorage>,
+        first: [Entry] = []
     ) throws {
         let state = MemberState()
-        for entry in Self.entries(1...index, term) {
+        for entry in first + Self.entries(UInt64(first.count + 1)...index, term) {
             _ = state.apply(entry, monotonic: 0, wall: 0)
         }
         let image = state.image()
@@ -61,6 +62,43 @@ import Testing
         #expect(error.map { "\($0)".contains("interrupted restore") } == true)
         try directory.leave(.joining)
         #expect(try !Recovery.start(directory, options).isFounding)
+    }
+
+    /// A member can acknowledge writes before it writes its mark. One that crashes right after it
+    /// has settled leaves the same notes, but its own log.
+    @Test(arguments: [false, true])
+    func aSettledNoteCountsOnlyBesideItsOwnLog(isRestoredAgain: Bool) throws {
+        let directory = try DataDirectory.open("/data", storage: storage)
+        let founder = Member(id: Self.ids.memberID, peerURLs: ["http://127.0.0.1:2380"])
+        try writeSnapshot(20, term: 2, in: directory, first: Bootstrap.entries([founder]))
+        func restoreLog() throws {
+            let wal = try WAL.create(
+                in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal)
+            try wal.append(WALSnapshotRecord(index: 20, term: 2))
+            try wal.append(hardState: HardState(term: 2, vote: .none, commit: 20), entries: [])
+            try wal.close()
+        }
+        func start(tag: UInt64) throws -> HistoryClaim {
+            var options = options
+            options.directoryTag = tag
+            let found = try Recovery.start(directory, options)
+            try found.wal.close()
+            return found.claim
+        }
+        try restoreLog()
+        var claim = try start(tag: 1)
+        #expect(try claim.stage == .fresh && start(tag: 2).tag == 1)
+        claim.stage = .settled
+        try HistoryFile(in: directory.memberPath, storage: storage).save(claim)
+
+        if isRestoredAgain {
+            for name in try storage.list(directory.walPath) {
+                try storage.remove("\(directory.walPath)/\(name)")
+            }
+            try restoreLog()
+        }
+        claim = try start(tag: 3)
+        #expect((claim.stage, claim.tag) == (isRestoredAgain ? (.fresh, 3) : (.settled, 1)))
     }
 
     /// It may be too large for the member, which would then be killed at each start.

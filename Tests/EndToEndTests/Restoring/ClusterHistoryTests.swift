@@ -78,7 +78,8 @@ import Testing
         #expect(names.count == 1 && !names.contains(parent))
     }
 
-    /// - Parameter keepsNotes: only `snap` and `wal` are replaced, as in a mounted dir.
+    /// - Parameter keepsNotes: only `snap` and `wal` are replaced, as in a mounted dir. The mark is
+    ///   left out, because a member that is stopped early has not written it.
     @Test(.long, arguments: [false, true])
     func aSecondRestoreOfOnePointIsAnotherHistory(keepsNotes: Bool) throws {
         killAll()
@@ -87,7 +88,7 @@ import Testing
         try put("abandoned")
         for n in 0..<3 { cluster.members[n]?.stop(SIGTERM) }
         for n in 0..<2 {
-            let notes = try (keepsNotes ? ["history", "mark", "vote"] : []).map {
+            let notes = try (keepsNotes ? ["history", "vote"] : []).map {
                 let file = URL(filePath: "\(cluster.setups[n].dataDirectory)/member/\($0)")
                 return (file, try Data(contentsOf: file))
             }
