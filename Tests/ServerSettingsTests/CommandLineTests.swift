@@ -55,12 +55,12 @@ import Testing
     /// Returns every field that a fixture may name, as text.
     private static func fields(of configuration: ServerConfiguration) -> [String: String] {
         let proxy = configuration.proxy
-        var fields = [
+        var fields: [String: String] = [
             "name": configuration.name,
             "isCheckOnly": "\(configuration.isCheckOnly)",
             "dataDirectory": configuration.dataDirectory,
             "isDataDirectoryDefault": "\(configuration.isDataDirectoryDefault)",
-            "walDirectory": configuration.walDirectory ?? "none",
+            "walDirectory": text(configuration.walDirectory),
             "snapshotEntryCount": "\(configuration.snapshotEntryCount)",
             "heartbeatInterval": "\(configuration.heartbeatInterval)",
             "electionTimeout": "\(configuration.electionTimeout)",
@@ -74,11 +74,11 @@ import Testing
             "historyBytesMax": "\(configuration.historyBytesMax)",
             "requestBytesMax": "\(configuration.requestBytesMax)",
             "keyBytesMax": "\(configuration.keyBytesMax)",
-            "connectionsMax": configuration.connectionsMax.map { "\($0)" } ?? "none",
-            "watchersMax": configuration.watchersMax.map { "\($0)" } ?? "none",
+            "connectionsMax": text(configuration.connectionsMax),
+            "watchersMax": text(configuration.watchersMax),
             "snapshotLogBytes": "\(configuration.snapshotLogBytes)",
             "verifyEntryCount": "\(configuration.verifyEntryCount)",
-            "scrubInterval": configuration.scrubInterval.map { "\($0)" } ?? "never",
+            "scrubInterval": text(configuration.scrubInterval, else: "never"),
             "walArchive": describe(configuration.archive),
             "rejoins": "\(configuration.rejoins)",
             "advertisedPeerURLs": joined(configuration.advertisedPeerURLs),
@@ -88,9 +88,9 @@ import Testing
             "initialClusterState": configuration.initialClusterState.rawValue,
             "clusterToken": configuration.clusterToken,
             "discoveryFallback": configuration.discoveryFallback.rawValue,
-            "discoveryProxy": configuration.discoveryProxy ?? "none",
+            "discoveryProxy": text(configuration.discoveryProxy),
         ]
-        fields["dnsServer"] = configuration.dnsServer ?? "none"
+        fields["dnsServer"] = text(configuration.dnsServer)
         fields["service"] = configuration.discoveryService.map { service in
             let time = service.tokenTTL.map { "\($0)" } ?? "for ever"
             return "\(time), \(service.advertisedURL.map { "\($0)" } ?? "as asked")"
@@ -99,22 +99,26 @@ import Testing
         fields["forcesNewCluster"] = "\(configuration.forcesNewCluster)"
         fields["proxy"] = proxy.mode.rawValue
         fields["proxyWaits"] = "\(proxy.failureWait) \(proxy.refreshInterval)"
-        fields["proxyDialTimeout"] = proxy.dialTimeout.map { "\($0)" } ?? "none"
-        fields["proxyWriteTimeout"] = proxy.writeTimeout.map { "\($0)" } ?? "none"
-        fields["proxyReadTimeout"] = proxy.readTimeout.map { "\($0)" } ?? "none"
-        fields["clientTLS"] = text(configuration.clientTLS)
-        fields["peerTLS"] = text(configuration.peerTLS)
+        fields["proxyDialTimeout"] = text(proxy.dialTimeout)
+        fields["proxyWriteTimeout"] = text(proxy.writeTimeout)
+        fields["proxyReadTimeout"] = text(proxy.readTimeout)
+        fields["clientTLS"] = describe(configuration.clientTLS)
+        fields["peerTLS"] = describe(configuration.peerTLS)
         fields["debug"] = "\(configuration.isDebugLogging)"
         fields["logPackageLevels"] = configuration.logPackageLevels
         fields["set"] = configuration.setFlags.sorted().joined(separator: " ")
         return fields
     }
 
+    private static func text(_ value: (some Any)?, else absent: String = "none") -> String {
+        value.map { "\($0)" } ?? absent
+    }
+
     private static func joined(_ urls: [EndpointURL]) -> String {
         urls.map(\.description).joined(separator: ",")
     }
 
-    private static func text(_ tls: TLSSettings) -> String {
+    private static func describe(_ tls: TLSSettings) -> String {
         let trusted = tls.trustedCAFiles.isEmpty ? nil : tls.trustedCAFiles.joined(separator: ",")
         let files = [tls.certificateFile, tls.keyFile, trusted]
         let names = files.map { $0 ?? "none" }.joined(separator: " ")

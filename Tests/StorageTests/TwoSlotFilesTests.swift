@@ -59,9 +59,9 @@ import Testing
                     + "67ec8e65a18debbe01002a36fe9c971700bca06501000000e62d0c33",
             ])
         let storage = SimulatedStorage(seed: 1)
-        let values = (0...1).map { i in
+        let values = (0...1).map { (i: Int64) -> CommitMark.Values in
             CommitMark.Values(
-                commit: UInt64(9 + i), syncTimeNanoseconds: 1_700_000_000_000_000_000 + Int64(i),
+                commit: 9 + UInt64(i), syncTimeNanoseconds: 1_700_000_000_000_000_000 + i,
                 syncedAt: .seconds(5 + i))
         }
         var mark = try CommitMark.open("/mark", storage: storage, memberID: Self.member)

@@ -125,8 +125,8 @@ import Testing
     @Test func oversizedBatchGetsItsOwnSegment() throws {
         let fixture = try LogFixture(segmentBytes: 4096)
         var wal: WAL? = try fixture.create()
-        let all = (1...6).flatMap { i in
-            LogFixture.entries(UInt64(i)...UInt64(i), term: 1, bytes: i % 2 == 0 ? 20_000 : 10)
+        let all = (1...6).flatMap { (i: UInt64) -> [Entry] in
+            LogFixture.entries(i...i, term: 1, bytes: i.isMultiple(of: 2) ? 20_000 : 10)
         }
         for entry in all {
             try wal?.append(hardState: nil, entries: [entry])
