@@ -229,9 +229,10 @@ struct SuiteReport {
 
     // MARK: Other machines
 
+    /// Leaves out writes, because `ThreadTrials` measures their ceiling on three members.
     private var projections: String {
         let coreCounts = [4, 8, 32]
-        let rows = ["put", "get", "qget"].compactMap { benchmark -> [String]? in
+        let rows = ["get", "qget"].compactMap { benchmark -> [String]? in
             guard let projection = result.projection(benchmark) else { return nil }
             return [Self.title(benchmark)]
                 + coreCounts.map { cores in
@@ -240,7 +241,7 @@ struct SuiteReport {
                 }
         }
         return """
-            The table has the requests a second of one member, and their limit, if clients run \
+            The table has the reads a second of one member, and their limit, if clients run \
             elsewhere behind a network of 10 Gb/s. It is calculated from the CPU time of each \
             thread with 256 connections: the threads of engine and log fill one core each at most, \
             and client threads share all others. It leaves out contention between the cores, so it \
@@ -268,7 +269,7 @@ struct SuiteReport {
             ]
         }
         return
-            "The disk limits writes, too. A request waits for the sync that runs, half of one on "
+            "The disk limits writes. A request waits for the sync that runs, half of one on "
             + "average, and then for its own:\n\n"
             + Markdown.table(
                 ["disk", "fdatasync", "one put", "puts a second that 256 connections can ask for"],
