@@ -24,9 +24,8 @@ extension Recovery {
         state.learnHistory(from: log.entries.prefix { $0.index <= log.hardState.commit })
         let beginning = isFounding ? ClusterHistory(origin: .new) : history(of: restored)
         if let beginning { state.history = beginning }
-        let isNewRestore = beginning != nil && restored?.wasStarted == false
         // The member has settled on another log, and this one lacks what it acknowledged there.
-        if isNewRestore, noted?.stage == .settled { noted = nil }
+        if beginning != nil, restored?.wasStarted == false, noted?.stage == .settled { noted = nil }
         if let noted,
             beginning.map({ $0.beginsLike(noted.history) || $0.yields(to: noted.history) }) ?? true
         {
@@ -39,12 +38,12 @@ extension Recovery {
         } else if log.lastIndex == 0, !isRejoining {
             claim.stage = .joining
         }
-        if isNewRestore { try markStarted() }
     }
 
-    /// Binds the note to this log: see `RestoredLog.wasStarted`. The mark cannot show that, because
-    /// it is written late and without a sync.
-    private func markStarted() throws(RecoveryError) {
+    /// Binds a fresh claim to its log: see `RestoredLog.wasStarted`. The mark cannot show that,
+    /// because it is written late and without a sync.
+    func bindClaim(to restored: RestoredLog?) throws(RecoveryError) {
+        guard restored?.wasStarted == false, claim.stage == .fresh else { return }
         try RecoveryError.log { [wal] () throws(WALError) in
             try wal.append(hardState: wal.hardState, entries: [])
             try wal.sync()

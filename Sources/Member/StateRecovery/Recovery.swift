@@ -144,6 +144,7 @@ package struct Recovery<IO: FileStorage> {
             .setAside(passedOver, because: "the log does not contain it", options.logger)
         try recallHistory(restored: restored, directory, options)
         if isImport { try saveImport(directory, options) }
+        try bindClaim(to: restored)
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
