@@ -2,13 +2,14 @@
 ///
 ///     ARCHIVE/TIME-CLUSTER-MEMBER/    `ArchiveFolder`: one member's copy of one history
 ///         ….ksnap, ….klog             `ArchiveFile`: a state, or entries with an `ArchiveLabel`
+///     ARCHIVE/….wal.lz4               `SegmentSeries`: closed segments, if kvd 0.3 began them
 ///
 ///     state ─▶ ArchiveMark ─▶ ArchiveRounds ─┬─▶ ArchiveWriter ─▶ .klog, the first .ksnap
 ///                                            ├─▶ SnapshotJob ─▶ later .ksnap files
 ///                                            └─▶ ArchiveRetention
 ///
 ///     folders ─▶ FolderContents ─▶ ArchivedHistory ─▶ HistoryTree
-///     RestorePoint, Lineage ─▶ Archive ─▶ ArchiveStretch ─▶ RestoredState, or an BackupError
+///     RestorePoint, Lineage ─▶ Archive ─▶ ArchiveStretch ─▶ RestoredState, or a BackupError
 ///
 /// A reader returns the state that was asked for, or refuses. It never guesses between histories,
 /// and never substitutes a nearby point. `TimeSearch` finds the entry of a time.

@@ -152,6 +152,49 @@ import V3Store
         #expect(try site.verify().isWell)
     }
 
+    private var closedSegments: [WALSegmentName] {
+        get throws {
+            try site.storage.list(member.walPath).compactMap(WALSegmentName.init).dropLast()
+        }
+    }
+
+    /// Returns the series of a member that has archived its first segment as a kvd 0.3.
+    private func seriesAfterUpgrade() throws -> SegmentSeries<SimulatedStorage> {
+        try member.run(1...60, archives: false)
+        let open = { SegmentSeries(site.path, walPath: member.walPath, storage: site.storage) }
+        #expect(open() == nil)
+        _ = try LogArchive(site.path, storage: site.storage)
+            .add(try #require(try closedSegments.first), from: member.walPath)
+        return try #require(open())
+    }
+
+    @Test func theSegmentsOfAReleasedKvdAreContinued() throws {
+        var series = try seriesAfterUpgrade()
+        try member.run(61...120, archives: false)
+        #expect(try series.extend())
+        #expect(try closedSegments.count > 2)
+        #expect(try LogArchive(site.path, storage: site.storage).segments() == closedSegments)
+        let index = try #require(try closedSegments.last).firstIndex
+        #expect(try site.state(.index(index)).contentHash == member.hashes[index])
+    }
+
+    @Test func segmentsAreNotContinuedAfterAGap() throws {
+        var series = try seriesAfterUpgrade()
+        try member.run(61...120, archives: false)
+        for segment in try closedSegments.prefix(2) {
+            try site.storage.remove("\(member.walPath)/\(segment)")
+        }
+        #expect(try !series.extend())
+        #expect(try LogArchive(site.path, storage: site.storage).segments().count == 1)
+        #expect(SegmentSeries(site.path, walPath: member.walPath, storage: site.storage) == nil)
+    }
+
+    @Test func segmentsAreNotContinuedByAnotherMember() throws {
+        _ = try seriesAfterUpgrade()
+        let other = try ArchivingMember(site, name: 1, token: "b").run(1...60, archives: false)
+        #expect(SegmentSeries(site.path, walPath: other.walPath, storage: site.storage) == nil)
+    }
+
     @Test func relativeTimes() {
         let now = time(second: 100_000)
         #expect(RestorePoint.moment("10 minutes ago", now: now) == time(second: 100_000 - 600))

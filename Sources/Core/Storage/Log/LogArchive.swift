@@ -1,7 +1,7 @@
 import Glibc
 public import StorageIO
 
-/// Closed segments of a log, compressed: the archive of a kvd before 0.4. Writing is deprecated.
+/// Closed segments of a log, compressed: the archive of a kvd before 0.4.
 ///
 ///     DIR/<sequence>-<firstIndex>.wal.lz4         one LZ4 frame; `lz4 -d` restores the segment
 ///     DIR/<sequence>-<firstIndex>.wal.lz4.tmp     being written

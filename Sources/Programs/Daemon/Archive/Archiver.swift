@@ -40,6 +40,7 @@ final class Archiver: Sendable {
     /// Only the thread `rounds` uses it.
     private final class Own: @unchecked Sendable {
         let rounds: Rounds
+        var segments: SegmentSeries<PosixStorage>?
 
         init(_ rounds: Rounds) { self.rounds = rounds }
     }
@@ -65,7 +66,7 @@ final class Archiver: Sendable {
             }
         }
         self.senders = senders
-        rounds.submit { [self] in warnOfSegments(in: settings.directory) }
+        rounds.submit { [self] in findSegments(settings, walPath: walPath) }
     }
 
     var progress: Progress { shared.withLock { $0 } }
@@ -113,13 +114,23 @@ final class Archiver: Sendable {
 
     // MARK: On the thread of the rounds
 
+    private func findSegments(_ settings: ArchiveSettings, walPath: String) {
+        guard Archive.hasSegments(in: settings.directory, PosixStorage()) else { return }
+        // Retention does not remove them, so they would fill the volume.
+        if settings.retention == nil {
+            own.segments = SegmentSeries(
+                settings.directory, walPath: walPath, storage: PosixStorage())
+        }
+        guard own.segments != nil else { return warnOfSegments() }
+        log.notice("continuing the .wal.lz4 files of kvd before 0.4 in \(settings.directory)")
+    }
+
     /// A job that was written for them would go on without an error, and copy nothing.
-    private func warnOfSegments(in directory: String) {
-        guard Archive.hasSegments(in: directory, PosixStorage()) else { return }
+    private func warnOfSegments() {
         log.warning(
             """
-            \(directory) has .wal.lz4 files from kvd before 0.4, and no more are added there. A \
-            job that copies the archive must include its subdirectories: see --wal-archive-command
+            the archive has .wal.lz4 files from kvd before 0.4, and no more are added. A job that \
+            copies the archive must include its subdirectories: see --wal-archive-command
             """)
     }
 
@@ -127,6 +138,10 @@ final class Archiver: Sendable {
         var job: Rounds.SnapshotJob?
         do throws(BackupError) {
             job = try own.rounds.run(to: round.mark, round.snapshot, report)
+            if try own.segments?.extend() == false {
+                own.segments = nil
+                warnOfSegments()
+            }
             note(nil, in: \.failure)
         } catch {
             note("\(error)", in: \.failure)
