@@ -17,7 +17,7 @@ import Testing
     @Test(
         arguments: [
             (version("3.4.0"), nil), (version("4.0.0"), "needs a newer kvd"),
-            ([0x22, 0], "is no command of this kvd"),
+            ([0x22, 0], "is not a supported command"),
         ] as [([UInt8], String?)])
     func judgesAnEntryAsAStartDoes(data: [UInt8], problem: String?) throws {
         let member = try MemberFixture()

@@ -28,7 +28,7 @@ import Testing
         let read = await #expect(throws: KVClientError.self) { try await client.get("/a") }
         #expect(read?.description.hasSuffix("the answer has stalled") == true)
         let write = await #expect(throws: KVClientError.self) { try await client.set("/a", to: "") }
-        #expect(write?.description.hasPrefix("the write may have been done") == true)
+        #expect(write?.description.hasPrefix("the write may or may not be applied") == true)
     }
 
     @Test func aWatchLeavesAFrozenMember() async throws {

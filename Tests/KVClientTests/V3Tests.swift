@@ -189,7 +189,7 @@ import Testing
         let error = await #expect(throws: V3ClientError.self) { try await impatient.put("k", "v") }
         cluster.members[0]?.kill(SIGCONT)
         #expect(
-            error?.description.hasPrefix("the write may have been done or not: http://127.0.0.1")
+            error?.description.hasPrefix("the write may or may not be applied: http://127.0.0.1")
                 == true)
     }
 }

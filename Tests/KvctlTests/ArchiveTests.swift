@@ -41,7 +41,7 @@ import Testing
             if round == 1 {
                 try waitUntil("the problem") {
                     try kvctl.run("kvctl status").output.contains(
-                        "--wal-archive-command ended with")
+                        "--wal-archive-command exited with")
                 }
                 let metrics = try cluster.client(0).request("GET", "/metrics").text
                 #expect(metrics.contains("kvd_wal_archive_lag_seconds"))
@@ -135,7 +135,7 @@ import Testing
     @Test func theCommandAndItsOutputAreOnlyInTheLog() throws {
         let place = try TemporaryDirectory()
         let (cluster, _) = try member(
-            in: place.path, command: "sh -c 'echo S3CRET; false'", problem: "ended with 1")
+            in: place.path, command: "sh -c 'echo S3CRET; false'", problem: "exited with 1")
         try #require(cluster.members[0]).waitForLog(": S3CRET. It will be retried")
         for path in ["/v2/status", "/v2/status/members", "/debug/vars"] {
             #expect(try !cluster.client(0).request("GET", path).text.contains("S3CRET"), "\(path)")

@@ -32,7 +32,7 @@ import Testing
         try session.expect("kvctl set k v --api 3", "", status: 1)
         try waitUntil("the verdict") {
             let output = try session.run("kvctl status").output
-            return output.hasPrefix("v2 takes writes and v3 does not, and only 2 of 3")
+            return output.hasPrefix("v2 accepts writes and v3 does not, and only 2 of 3")
                 && output.contains("- v3 writes are refused: ")
         }
         try cluster.start(2)

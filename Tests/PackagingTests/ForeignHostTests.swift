@@ -46,7 +46,7 @@ struct ForeignHostTests {
                 code=0; $wrapper $tool lock l -- sh -c 'exit 9' || code=$?; [ $code = 9 ]
             done
             until grep 'archive-command ended' log; do sleep 0.1; done
-            grep 'archive-command ended with .*7' log
+            grep 'archive-command exited with .*7' log
             """)
     }
 

@@ -76,7 +76,7 @@ import Testing
         }
         expect(
             message(fixture), "\(gap) at byte ", "entry 40 where entry 10 must follow",
-            "Entries 1 to 9 in front of it are intact", "kvd-dump verify")
+            "Entries 1 to 9 before it are intact", "kvd-dump wal")
 
         fixture = try log()
         expect(
@@ -93,7 +93,7 @@ import Testing
             fixture = try log()
             let empty = try path(fixture, i)
             fixture.storage.replaceContents(of: empty, with: bytes)
-            expect(message(fixture), "\(empty): the segment is empty", "kvd-dump verify")
+            expect(message(fixture), "\(empty): the segment is empty", "kvd-dump wal")
         }
 
         fixture = try log()
@@ -154,7 +154,7 @@ import Testing
         #expect(text.hasPrefix("cannot \(operation.rawValue) \(LogFixture.directory)"))
         #expect(text.contains("Permission denied (EACCES)"))
         #expect(
-            text.hasSuffix("Give the user that runs kvd the rights to read, write and search it."))
+            text.hasSuffix("Make the user that runs kvd its owner (chown -R USER DIR)."))
     }
 
     @Test func reportsUnusableDirectories() throws {

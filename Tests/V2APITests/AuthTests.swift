@@ -284,7 +284,7 @@ import V2Store
             #expect(
                 refused.text
                     == #"{"errorCode":300,"message":"Raft Internal Error","cause":"auth: "#
-                    + #"2 passwords wait to be checked already; try again with a pause","index":0}"#
+                    + #"2 password checks are already waiting; retry with backoff","index":0}"#
                     + "\n")
             // The same credentials on many connections are hashed once.
             for client in clients { try client.send(Self.text("GET", "/v2/keys/b/x", Self.bob)) }
@@ -373,7 +373,7 @@ import V2Store
             try put("/2/users/x", "?")
             let problem =
                 "auth: the entry /2/users/x of the store cannot be read: "
-                + "byte 0 of the JSON, 0x3f, cannot stand there"
+                + "byte 0 of the JSON, 0x3f, is unexpected"
             try client.send(Self.text("GET", "/v2/keys/b/x", Self.header("x", "y")))
             let refused = try client.response()
             #expect(refused.status == 500)

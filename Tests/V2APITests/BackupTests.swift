@@ -69,7 +69,7 @@ import V2API
             let response = try client.request("GET", "/v2/admin/backup")
             #expect(response.statusLine == "HTTP/1.1 501 Not Implemented")
             #expect(response["Content-Type"] == "application/json")
-            #expect(response.text == #"{"message":"This member makes no backups."}"#)
+            #expect(response.text == #"{"message":"This member serves no backups."}"#)
             let other = try client.request("PUT", "/v2/admin/backup")
             #expect(other.status == 405 && other["Allow"] == "GET")
             #expect(try client.request("GET", "/v2/admin/backups").status == 404)
@@ -82,7 +82,7 @@ import V2API
             for _ in 0..<2 {
                 let response = try client.request("GET", "/v2/admin/backup")
                 #expect(response.status == 503)
-                #expect(response.text.contains("no state yet"))
+                #expect(response.text.contains("no state to back up"))
             }
             #expect(maker.madeCount == 2)
         }
@@ -109,7 +109,7 @@ import V2API
             #expect(last * EndlessStream.pieceBytes < 32 << 20)
             let second = try other.request("GET", "/v2/admin/backup")
             #expect(second.status == 503)
-            #expect(second.text.contains("is being made already"))
+            #expect(second.text.contains("is already running"))
             // It goes on when the client does.
             for _ in 0..<last { _ = try client.chunk() }
             try waitUntil("more of it") { stream.madeCount > last }

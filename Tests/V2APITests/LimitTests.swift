@@ -95,7 +95,7 @@ import V2Store
             let client = try HTTPConnection(port: node.port)
             let refused = try client.request("GET", "/v2/keys/w?wait=true")
             #expect(refused.status == 503)
-            #expect(cause(refused).contains("3 watchers are there already"))
+            #expect(cause(refused).contains("3 watchers exist"))
             #expect(try client.request("PUT", "/v2/keys/w", form: "value=1").status == 201)
             for watcher in watchers { #expect(try watcher.chunk() != nil) }
         }

@@ -37,32 +37,34 @@ package enum DiscoveryError: Error, Equatable, Sendable {
     func advice(url: ServiceURL, dataDirectory: String) -> String {
         switch self {
         case .full:
-            "every place of \(url) is taken: check that no member started twice with different "
-                + "addresses, or make a token for more members"
+            "every slot of \(url) is taken: check that no member started twice with different "
+                + "addresses, or create a token for more members"
         case .previouslyRegistered:
             "if this member ran before and its data is lost, remove it from the cluster and add it "
                 + "again (member remove, member add, --initial-cluster-state existing). If another "
                 + "machine advertises the same peer URLs, correct --initial-advertise-peer-urls. "
                 + "If no member ever ran, use a new token"
         case .registeredOtherwise(let value):
-            "\(value) is registered with this member's peer URLs: two machines advertise the same, "
+            "\(value) is registered with this member's peer URLs: two machines advertise them, "
                 + "or --name was changed since"
         case .registrationLost:
-            "the token was deleted, or its time was up (kvd's service keeps one for seven days "
+            "the token was deleted or has expired (kvd's service keeps one for seven days "
                 + "unless its cluster is completed): use a new one"
         case .refused(100, _, _, _):
-            "the token is unknown there, or its time is up. Get one from the service "
+            "the token does not exist or has expired. Get one from the service "
                 + "(curl HOST/new?size=3), or make it: curl -X PUT \(url)/_config/size -d value=3"
         case .refused: "see what curl \(url) says"
         case .sizeIsBad(let value):
-            "\(url)/_config/size is \(value.quotedAsGo) and must be a number from 1 on"
+            "\(url)/_config/size is \(value.quotedAsGo) and must be a positive number"
         case .badEndpoint(let problem):
-            "\(url) does not answer like the keys of an etcd (\(problem)). The URL of an etcd or a "
-                + "plain kvd must have /v2/keys in it: "
+            "\(url) is not a discovery endpoint (\(problem)). Check the token and the port. The "
+                + "URL of an etcd or a plain kvd must include /v2/keys: "
                 + "http://HOST:2379/v2/keys\(Discovery.registryPath)/TOKEN"
-        case .invalidURL(let text): "what the members registered is no list of peer URLs: \(text)"
-        case .duplicateName(let text): "give each member a --name of its own: \(text)"
-        case .duplicateURL: "give each member peer URLs of its own"
+        case .invalidURL(let text): "the members registered invalid peer URLs: \(text)"
+        case .duplicateName(let text):
+            "members registered with the same --name: \(text). This token cannot be reused. Get a "
+                + "new discovery URL, and start each member with a unique --name"
+        case .duplicateURL: "give each member unique peer URLs, and use a new token"
         }
     }
 

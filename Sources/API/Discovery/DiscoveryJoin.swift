@@ -205,8 +205,8 @@ package struct DiscoveryJoin: Sendable {
                 notes = [
                     DiscoveryNote(
                         .notice,
-                        "found the registration of an earlier start of this member, which was cut "
-                            + "short: going on with it")
+                        "found the registration of an interrupted start of this member: resuming "
+                            + "it")
                 ]
             }
         }

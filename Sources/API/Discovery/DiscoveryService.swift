@@ -156,7 +156,7 @@ package final class DiscoveryService: RequestRouter {
             return .page(
                 TextPage(
                     .notFound,
-                    "No such token, or its time is up. Get one: curl '\(base)/new?size=3'\n"))
+                    "The token is unknown or expired. Get one: curl '\(base)/new?size=3'\n"))
         }
         return .page(
             TextPage(

@@ -46,8 +46,8 @@ package struct OwnAddresses: Sendable {
             .warning,
             """
             the discovery URL \(url) leads to this member itself (--\(own.flag) \(own.url)), which \
-            answers only when its cluster is formed. The token must lie on another cluster that is \
-            running already, or on a discovery service: start one with `kvd discovery`
+            answers only when its cluster is formed. The token must be on another cluster that is \
+            already running, or on a discovery service: start one with `kvd discovery`
             """)
     }
 

@@ -160,7 +160,7 @@ package struct SRVError: Error, CustomStringConvertible {
         case .selfMissing(_, let advertised, let records):
             "--initial-advertise-peer-urls is "
                 + "\(advertised.map(\.description).joined(separator: ",")), the records say "
-                + "\(records.isEmpty ? "nothing" : records). Host and port of one must be the same."
+                + "\(records.isEmpty ? "nothing" : records). One must match its host and port."
         case .ownHost:
             "Use a host in --initial-advertise-peer-urls that this machine can look up."
         case .badURL: "Correct the record."

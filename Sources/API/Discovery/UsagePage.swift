@@ -21,7 +21,7 @@ enum UsagePage {
                        -advertise-client-urls http://ADDRESS:2379 \\
                        -listen-client-urls http://ADDRESS:2379
 
-            3. Look how far it has come:
+            3. Check which members have registered:
 
                    curl '\(base)/?token=TOKEN'
 

@@ -39,16 +39,16 @@ final class Backups: Sendable {
     private let isRunning = Atomic(false)
 
     func begin(by provider: (any BackupProvider)?) -> MonitoringReply {
-        guard let provider else { return failure("This member makes no backups.", .notImplemented) }
+        guard let provider else { return failure("This member has no backups.", .notImplemented) }
         guard !isRunning.exchange(true, ordering: .acquiringAndReleasing) else {
             return failure(
-                "A backup of this member is being made already; try again when it is done.",
+                "A backup of this member is already running; try again when it is done.",
                 .unavailable)
         }
         guard let stream = provider.makeBackup() else {
             end()
             return failure(
-                "This member has no state yet to make a backup of; try again later.", .unavailable)
+                "This member has no state to back up yet; try again later.", .unavailable)
         }
         return .backup(Backup(stream: stream) { [self] in end() })
     }

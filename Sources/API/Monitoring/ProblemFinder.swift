@@ -20,7 +20,7 @@ struct ProblemFinder {
     private func stateProblems() -> [Problem] {
         // The advice for a lost quorum would make a second cluster from the abandoned data.
         guard !engine.isOutnumbered else {
-            let text = "most members have another history than this one, which serves no keys"
+            let text = "this member's history differs from the majority's, so it serves no keys"
             let help = "stop it, and move its data dir aside, unless it has the data that you want"
             return [Problem("history", text, help: help)]
         }

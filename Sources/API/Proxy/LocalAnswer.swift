@@ -77,8 +77,8 @@ struct LocalAnswer {
     static let loop =
         message(
             .loopDetected,
-            "proxy: this request has been at this proxy before: a client URL that the cluster "
-                + "tells leads to a proxy")
+            "proxy: this request has been at this proxy before: an advertised client URL "
+                + "leads to a proxy")
 }
 
 extension LocalAnswer {

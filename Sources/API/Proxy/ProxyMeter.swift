@@ -48,10 +48,10 @@ struct ProxyMeter {
             page.sample([("method", method)], of: histogram)
         }
         page.counter(
-            "kvd_proxy_answers_cut_total", "Answers whose member was lost in their middle.",
+            "kvd_proxy_answers_cut_total", "Responses interrupted by a member's failure.",
             cutAnswers)
         page.counter(
-            "kvd_proxy_readers_cut_total", "Clients that did not take their answer.", cutReaders)
+            "kvd_proxy_readers_cut_total", "Clients that did not read their response.", cutReaders)
         page.counter("kvd_proxy_endpoint_failures_total", "Failures of endpoints.", failedEndpoints)
     }
 

@@ -39,9 +39,9 @@ enum Refusal: Equatable {
         switch self {
         case .noEndpoints(let lastAnswer):
             "proxy: zero endpoints currently available: "
-                + "no member has told its client URLs yet (\(lastAnswer))"
+                + "no member has published client URLs yet (\(lastAnswer))"
         case .allRest(let tries):
-            "proxy: zero endpoints currently available: each has failed a moment ago: "
+            "proxy: zero endpoints currently available: all have failed recently: "
                 + Self.text(of: tries)
         case .allFailed(let tries):
             "proxy: unable to get response from \(tries.count) endpoint(s): "

@@ -122,8 +122,8 @@ extension ClientServer {
         body.removeAll()
         let cause =
             "etcdserver: too many requests (large ones may take "
-            + "\(configuration.http.requestMemory.limit) bytes of memory together); retry with a "
-            + "pause, or send a smaller one"
+            + "\(configuration.http.requestMemory.limit) bytes of memory together); retry with "
+            + "backoff, or send a smaller one"
         return keysError(.raftInternal, cause: cause, index: 0)
     }
 

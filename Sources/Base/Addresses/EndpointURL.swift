@@ -168,7 +168,7 @@ package struct EndpointURLError: Error, Equatable, CustomStringConvertible {
         case .scheme where url.isEmpty: "Give at least one URL, such as http://10.0.0.1:2379."
         case .scheme: "Write http:// or https:// before the host: http://\(url)"
         case .socketPath: "Write it like unix:///run/kvd/clients.sock."
-        case .path: "Remove everything after the port, a closing slash too."
+        case .path: "Remove everything after the port, including a slash."
         case .malformed, .noHostAndPort, .port, .noURLs:
             "Write it like http://10.0.0.1:2379 or http://[fd00::1]:2379."
         }

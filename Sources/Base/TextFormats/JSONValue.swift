@@ -93,8 +93,8 @@ package struct JSONError: Error, Equatable, CustomStringConvertible {
         switch code {
         case .unexpectedEnd: "the JSON ends in the middle of a value, at byte \(offset)"
         case .unexpectedByte(let byte):
-            "byte \(offset) of the JSON, 0x\(String(byte, radix: 16)), cannot stand there"
-        case .badEscape: "byte \(offset) of the JSON is in a string escape that does not exist"
+            "byte \(offset) of the JSON, 0x\(String(byte, radix: 16)), is unexpected"
+        case .badEscape: "byte \(offset) of the JSON is part of an invalid string escape"
         case .tooDeep(let limit): "the JSON is nested deeper than \(limit) levels"
         case .trailingBytes: "something follows the JSON document, at byte \(offset)"
         case .wrongType(let expected, let field): "the JSON field \"\(field)\" is not \(expected)"

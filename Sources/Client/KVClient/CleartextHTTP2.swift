@@ -12,7 +12,7 @@ enum CleartextHTTP2 {
         async throws(TransportError) -> [UInt8]
     {
         guard let url = HTTPTransport.server(request.url), let host = url.host else {
-            throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
+            throw TransportError(.invalidURL, "\(request.url) is not a server URL")
         }
         let head = HTTPRequestHead(
             version: .http2, method: HTTPMethod(rawValue: request.method), uri: url.path,

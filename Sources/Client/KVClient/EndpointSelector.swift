@@ -22,8 +22,8 @@ final class EndpointSelector: Sendable {
             guard let url = SocketEndpoint(endpoint)?.text ?? Self.normalized(endpoint) else {
                 throw .configuration(
                     """
-                    \(endpoint) is no client URL. Give it as http://HOST:PORT, \
-                    https://HOST:PORT or unix:///PATH, and a user apart from it.
+                    \(endpoint) is not a client URL. Write http://HOST:PORT, \
+                    https://HOST:PORT or unix:///PATH, and set the user separately.
                     """
                 )
             }

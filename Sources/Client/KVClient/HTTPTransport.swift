@@ -40,7 +40,7 @@ package final class HTTPTransport: Sendable {
         let socketURL = socket?.libraryURL(of: request.url)
         let url = Self.server(request.url)
         guard url != nil || socketURL != nil else {
-            throw TransportError(.invalidURL, "\(request.url) is no URL of a server")
+            throw TransportError(.invalidURL, "\(request.url) is not a server URL")
         }
         var outgoing = HTTPClientRequest(url: socketURL ?? request.url)
         outgoing.method = HTTPMethod(rawValue: request.method)

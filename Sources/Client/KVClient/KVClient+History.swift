@@ -50,7 +50,7 @@ extension KVClient {
     {
         var (lines, found) = (LineSplitter(), [KeysResponse]())
         let broken = KVClientError.unreachable([
-            EndpointFailure(members.inOrder[0], "the history has broken off; try again")
+            EndpointFailure(members.inOrder[0], "the history was interrupted; try again")
         ])
         while found.last?.storeIndex ?? 0 < last {
             let chunk: [UInt8]?

@@ -140,7 +140,7 @@ extension KVClient {
             throw .unreachable([EndpointFailure(endpoint, error.description)])
         }
         guard var status = JSON.decode(Status.self, answer.body) else {
-            throw .notEtcd(EndpointFailure(endpoint, "it has no /v2/status, so it is no kvd"))
+            throw .notEtcd(EndpointFailure(endpoint, "it has no /v2/status, so it is not kvd"))
         }
         status.cluster = answer.headers["X-Etcd-Cluster-Id"]
         return status

@@ -23,7 +23,7 @@ public enum KVClientError: Error, Equatable, Sendable, CustomStringConvertible {
         case .refused(let status, let message): message.isEmpty ? "HTTP status \(status)" : message
         case .unreachable(let failures):
             "no member can be reached: \(failures.map(\.description).joined(separator: "; "))"
-        case .outcomeUnknown(let failure): "the write may have been done or not: \(failure)"
+        case .outcomeUnknown(let failure): "the write may or may not be applied: \(failure)"
         case .notEtcd(let failure): "not an etcd v2 API: \(failure)"
         case .configuration(let text): text
         case .cancelled: "cancelled"

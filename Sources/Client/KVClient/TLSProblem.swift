@@ -1,10 +1,10 @@
 /// The causes of a failed TLS handshake that a user can fix.
 package enum TLSProblem: String, Sendable {
     case noTLS = "the server does not speak TLS: the URL may begin with http"
-    case untrusted = "the server's certificate comes from no trusted authority"
+    case untrusted = "the server's certificate is not signed by a trusted CA"
     case wrongHost = "the server's certificate is for another host"
-    case needsCertificate = "the server wants a client certificate"
-    case refusedCertificate = "the server does not take the client certificate"
+    case needsCertificate = "the server requires a client certificate"
+    case refusedCertificate = "the server rejects the client certificate"
 
     private static let marks: [(text: String, problem: TLSProblem)] = [
         ("WRONG_VERSION", .noTLS), ("HTTP_REQUEST", .noTLS),

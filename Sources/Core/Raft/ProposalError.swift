@@ -35,15 +35,15 @@ public enum TransferError: Error, Equatable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .notLeader(.none):
-            "there is no leader to hand over. Wait until one is elected"
+            "there is no leader to transfer from. Wait until one is elected"
         case .notLeader(let leader):
-            "member \(leader) leads, not this one. Ask it to hand over"
+            "member \(leader) leads, not this one. Send the request there"
         case .notAVoter(let member):
             "\(member) is not a voting member. Choose one from the member list"
         case .alreadyLeader:
             "the member is the leader already. Choose another"
         case .unsupported:
-            "some members run etcd 2.x, which cannot hand over. Upgrade them, or stop the leader"
+            "some members run etcd 2.x, which has no transfer. Upgrade them, or stop the leader"
         }
     }
 }

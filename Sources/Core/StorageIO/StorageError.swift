@@ -65,19 +65,19 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
     public var advice: String {
         switch code {
         case _ where isLocked:
-            "Stop that process, or give this one a data dir of its own."
+            "Stop that process, or give this one a separate data dir."
         case ENOLCK where operation == .lock, _ where operation == .lock && isUnsupported:
             "Mount the file system with locks (NFS 3 needs rpc.statd), or use a local disk."
         case ENOSPC, EDQUOT:
             "Free space on that file system, or move the data dir to a bigger one."
         case EACCES, EPERM:
-            "Give the user that runs kvd the rights to read, write and search it."
+            "Make the user that runs kvd its owner (chown -R USER DIR)."
         case EROFS:
             "Mount the file system writable, or choose another data dir."
         case ENOENT:
             "Check the path, and restore what is missing if it was moved or deleted."
         case ENOTDIR, EISDIR, EEXIST, ENOTEMPTY, ELOOP, ENAMETOOLONG:
-            "Check what lies at that path, and move it out of the way or choose another path."
+            "Check what is at that path, and move it or choose another path."
         case EMFILE, ENFILE:
             "Raise the limit of open files (ulimit -n) and start kvd again."
         case ENOMEM:
@@ -85,8 +85,8 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
         case EFBIG:
             "Raise the file size limit (ulimit -f), or choose another file system."
         case EIO, EUCLEAN, ENXIO, ENODEV, ESTALE:
-            "Check the disk and the kernel's log, then restart kvd: it recovers by itself, or "
-                + "says what was lost."
+            "Check the disk and the kernel's log, then restart kvd: it recovers, or reports "
+                + "what was lost."
         default:
             "Check the disk and its mount, then restart kvd."
         }

@@ -107,8 +107,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
         case .otherHistory:
             """
-            etcdserver: this member's data dir belongs to another history than the other \
-            members', as after a restore; ask another member, and see kvctl status
+            etcdserver: this member's data dir belongs to a different history than the \
+            others', as after a restore; ask another member, and see kvctl status
             """
         case .mayLackWrites:
             """

@@ -126,7 +126,7 @@ package struct Recovery<IO: FileStorage> {
         }
         // New damage during a rejoin is like the first: each start asks for its goal anew.
         guard options.rejoins, problem.isDamage else { throw problem }
-        options.logger.warning("--rejoin: \(problem)")
+        options.logger.warning("--rejoin: \(problem.description.dropLast(problem.adviceLength))")
         try updateVoteRecord(directory)
         try Salvage.run(directory, options)
         withExtendedLifetime(refused) {}

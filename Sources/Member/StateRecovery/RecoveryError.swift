@@ -11,6 +11,8 @@ package struct RecoveryError: Error, CustomStringConvertible {
     package let storage: StorageError?
     /// Whether `--rejoin` can replace the log.
     let isDamage: Bool
+    /// The characters at the end of the description that recommend `--rejoin`.
+    private(set) var adviceLength = 0
     /// Whether the data exceed `Recovery.Options.memory`. `MemoryNeed` tells by how much.
     package private(set) var isMemoryShortage = false
 
@@ -33,6 +35,7 @@ package struct RecoveryError: Error, CustomStringConvertible {
         self.init(
             "etcdserver", "\(error)", storage: error.storage,
             isDamage: error.isDamage && !isForeign)
+        if storage == nil { adviceLength = error.advice.count + 1 }
     }
 
     package init(_ error: DataDirectoryError) {

@@ -126,7 +126,7 @@ struct Salvage<IO: FileStorage> {
         throw RecoveryError(
             "etcdserver",
             """
-            --rejoin: nothing that is left of \(directory.memberPath) names another member, so \
+            --rejoin: no intact file in \(directory.memberPath) names another member, so \
             there is no peer to fetch the rest from. Restore this member from a backup (kvd-dump \
             restore), or remove it from its cluster and add it again with an empty data dir. To \
             continue with the writes before the damage, add --force-new-cluster

@@ -259,7 +259,7 @@ package final class GRPCSession {
         }
         if let routes, !headers.isGRPC { return startRequest(id, for: routes) }
         if let refusal = headers.refusal(methods) {
-            events.refused("a request that is no call of a method", refusal.status.message)
+            events.refused("a request that is not a method call", refusal.status.message)
             return http2.respond(id, httpStatus: refusal.httpStatus, refusal.status)
         }
         guard let method = headers.method else { return http2.reset(id, .internalError) }

@@ -45,7 +45,7 @@ extension PeerLink {
         case .mismatch("incompatible version")
         where configuration.compatibility.acceptsEtcd3 && !transport.isBesideEtcd3:
             transport.logger.warning(
-                "peer \(id) at \(url) runs etcd 3: waiting until it tells its release")
+                "peer \(id) at \(url) runs etcd 3: waiting for its exact version")
         case .mismatch("incompatible version"):
             transport.logger.error(
                 """

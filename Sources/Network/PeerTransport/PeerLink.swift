@@ -56,7 +56,7 @@ final class PeerLink {
 
     func start() {
         guard isMember else { return }
-        transport.logger.info("starting to talk to peer \(id) at \(urls.current)")
+        transport.logger.info("starting to connect to peer \(id) at \(urls.current)")
         appendDialer.start()
         messageDialer.start()
     }
@@ -70,7 +70,7 @@ final class PeerLink {
         appendStream?.end()
         messageStream?.end()
         (appendStream, messageStream) = (nil, nil)
-        if isMember { transport.logger.info("stopped talking to peer \(id)") }
+        if isMember { transport.logger.info("disconnected from peer \(id)") }
     }
 
     /// Takes the peer's new URLs. Open connections stay, as the peer may not have moved yet.

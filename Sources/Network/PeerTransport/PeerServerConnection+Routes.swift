@@ -80,7 +80,7 @@ extension PeerServerConnection {
         else {
             return .refuse(
                 withCluster(
-                    .error(.badRequest, "\(SnapshotTransfer.offsetHeader) is no offset"), rules))
+                    .error(.badRequest, "\(SnapshotTransfer.offsetHeader) is invalid"), rules))
         }
         return .snapshot(
             SnapshotRequest(

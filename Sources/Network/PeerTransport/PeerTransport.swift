@@ -415,7 +415,7 @@ extension PeerTransport {
     func receivedInvalidHTTP(from address: SocketAddress?, _ error: any Error) {
         let peer = address?.ipAddress?.withoutIPv4Mapping ?? "?"
         logger.debug(
-            "what \(peer) sent to the peer port is no HTTP: \(error)")
+            "what \(peer) sent to the peer port is not HTTP: \(error)")
     }
 
     /// - Parameter wantsStatus: the peer is a kvd and gets this member's status in a further line.
@@ -467,7 +467,7 @@ extension PeerTransport {
         guard let offset = delegate.snapshotOffset(of: identity) else {
             var refusal = answer
             refusal.response = .error(
-                .serviceUnavailable, "busy with what has come of this snapshot; ask again later")
+                .serviceUnavailable, "still processing a part of this snapshot; ask again later")
             return refusal
         }
         return fill(answer, offset: offset)

@@ -77,7 +77,7 @@ final class SnapshotReception {
         let bounds = transport.configuration.bounds
         let sizeMax = request.isOfEtcd3 ? bounds.postBytesMax : SnapshotTransfer.messageBytesMax
         guard size <= UInt64(sizeMax) else {
-            return refuse(.badRequest, "the message in front of the snapshot is too long")
+            return refuse(.badRequest, "the message before the snapshot is too long")
         }
         if !exchange(&isMemoryChecked, with: true),
             let shortage = transport.configuration.memoryRefusal(messageBytes: Int(size))

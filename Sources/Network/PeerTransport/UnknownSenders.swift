@@ -49,7 +49,7 @@ extension PeerTransport {
         let sender = message.from
         // Sender and term are metadata, so that made-up ones are logged as repetitions of one line.
         logger.warning(
-            "refused a message of \(message.kind): its sender is no member that is known here",
+            "refused a message of \(message.kind): its sender is not a known member",
             metadata: ["sender": "\(sender)", "term": "\(message.term)"])
         guard sender != configuration.member, unknownSenders.mayAsk(now: .now()) else { return }
         let candidates = memberURLs + configuration.configuredMemberURLs.map { [$0] }

@@ -103,7 +103,7 @@ package final class RouteService: LoopService {
         loop.counts.countStalled()
         let timeout = limits.unreadAnswerTimeout
         Self.log.warning(
-            "closed a client's connection: it took nothing of its answer for \(timeout)")
+            "closed a client's connection: it read nothing of its answer for \(timeout)")
     }
 
     /// Reads the clock that costs least.

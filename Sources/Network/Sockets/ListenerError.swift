@@ -43,7 +43,7 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
         case .lookup(let text): "listen tcp: \(text)"
         case .bind(let number): "\(start): bind: \(Self.text(of: number))"
         case .noTLS: "\(start): https without a certificate"
-        case .notASocket: "\(start): a file that is no socket has this name"
+        case .notASocket: "\(start): the file exists and is not a socket"
         case .other(let problem): "\(start): \(problem)"
         }
     }
@@ -54,13 +54,13 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
             "Use an address of this machine in \(url), or add \(url.host) to /etc/hosts or DNS."
         case .notASocket: "Move that file away, or choose another name."
         case .bind(EADDRINUSE) where url.isUnixSocket:
-            "Stop the program that has the socket (ss -lxp shows it), or choose another name."
+            "Stop the program that uses the socket (ss -lxp shows it), or choose another name."
         case .bind where url.isUnixSocket:
             "Name a file in an existing directory that this user may write."
         case .bind(EADDRINUSE):
-            "Stop the program that has the port (ss -ltnp shows it), or choose another port."
+            "Stop the program that uses the port (ss -ltnp shows it), or choose another port."
         case .bind(EADDRNOTAVAIL):
-            "\(url.host) is no address of this machine: listen on one that `ip address` shows."
+            "\(url.host) is not an address of this machine: use one that `ip address` shows."
         case .bind(EACCES):
             "Choose a port above 1023, or give the program the capability cap_net_bind_service."
         case .bind, .other: "Check the listen URL \(url)."

@@ -83,7 +83,7 @@ final class AdmissionHandler: ChannelDuplexHandler {
         if case .undecided(let error) = verdict { doubt = ". DNS may be the cause (\(error))" }
         let alternative =
             credentials.files.port == .peer ? ", or set --peer-skip-client-san-verification" : ""
-        return "is not for \(caller.text), the address that it calls from, which etcd 3 demands: "
+        return "is not for \(caller.text), the address that it calls from, which etcd 3 requires: "
             + "have it issued for that address\(alternative)\(doubt)"
     }
 

@@ -11,7 +11,7 @@ struct CertificateFacts: Sendable {
     }
 
     struct UnreadableError: Error, CustomStringConvertible {
-        var description: String { "it is no certificate that OpenSSL can read" }
+        var description: String { "OpenSSL cannot read it as a certificate" }
     }
 
     let der: [UInt8]

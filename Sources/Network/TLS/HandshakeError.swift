@@ -27,8 +27,8 @@ struct HandshakeError: Error, Equatable, CustomStringConvertible {
         case .ended: "it ended the connection during the TLS handshake"
         case .timedOut: "it did not finish the TLS handshake in time"
         case .noCertificate:
-            "it showed no certificate, which \(files.flag("client-cert-auth")) asks for, and in "
-                + "the place of etcd 3 a trusted CA alone: give it one that \(files.trustText) "
+            "it showed no certificate, which \(files.flag("client-cert-auth")) asks for, as "
+                + "does a trusted CA alone in etcd 3 mode: give it one that \(files.trustText) "
                 + "signed"
         case .badCertificate(let who, let problems):
             "its certificate (\(who)) \(problems.joined(separator: ", and "))"
@@ -36,7 +36,7 @@ struct HandshakeError: Error, Equatable, CustomStringConvertible {
         case .oldVersion: files.protocolPolicy.versionMismatch
         case .noCipher: files.protocolPolicy.cipherMismatch
         case .notTLS where isServer: "what it sent is neither TLS nor HTTP"
-        case .notTLS: "it answers without TLS: is it to be reached by http:// instead?"
+        case .notTLS: "it answers without TLS: should its URL begin with http://?"
         case .other(let words): "TLS: \(words)"
         }
     }
@@ -104,7 +104,7 @@ extension HandshakeError {
         ("ALERT_UNKNOWN_CA", "no CA that it trusts signed it"),
         ("ALERT_CERTIFICATE_EXPIRED", "it has expired"),
         ("ALERT_CERTIFICATE_REVOKED", "it has been revoked"),
-        ("ALERT_CERTIFICATE_REQUIRED", "it wants one, and got none"),
+        ("ALERT_CERTIFICATE_REQUIRED", "it requires one, and got none"),
         ("ALERT_UNSUPPORTED_CERTIFICATE", "it is not for this use"),
         ("ALERT_BAD_CERTIFICATE", "bad certificate"),
         ("ALERT_CERTIFICATE_UNKNOWN", "it cannot verify it, or it is not for the host it called"),

@@ -73,11 +73,11 @@ package final class PortSecurity: Sendable {
             let leaf = new.own.first.map {
                 ": \($0.description); valid until \(TLSError.date($0.notAfter))"
             }
-            logger.notice("took up new certificate files\(leaf ?? "")")
+            logger.notice("reloaded the certificate files\(leaf ?? "")")
             logDates(of: new)
         } catch {
             for fault in error.list {
-                logger.error("\(fault) The files read before stay in use until then")
+                logger.error("\(fault) The previous files stay in use until then")
             }
         }
     }

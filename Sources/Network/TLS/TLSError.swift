@@ -69,24 +69,24 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case .unreadable: "Check the path, and that the user that kvd runs as may read it."
         case .pem(.malformed): "Copy the file again, with all lines from BEGIN to END."
         case .pem(.missing):
-            "Give a PEM file; `openssl x509 -in FILE -inform der` makes one of a DER file."
+            "Give a PEM file; `openssl x509 -in FILE -inform der` converts a DER file."
         case .malformedRevocationList:
             "Give lists in PEM or DER; `openssl crl -text -in FILE` shows one."
         case .pem(.encryptedKey):
-            "Write it without: `openssl pkey -in \(file) -out NEW`, readable by kvd's user only."
+            "Decrypt it: `openssl pkey -in \(file) -out NEW`, readable by kvd's user only."
         case .keyMismatch:
             "Give the key that the certificate was requested with: `openssl x509 -noout "
                 + "-pubkey` of the one and `openssl pkey -pubout` of the other must print the same."
         case .expired, .expiresSoon:
-            "Put a new one in its place; a running kvd takes it up by itself."
+            "Replace it; a running kvd reloads it automatically."
         case .notYetValid: "Check this machine's clock, or wait."
         case .notForHosts:
             "Have it issued with these in subjectAltName, or advertise a host that it names."
         case .usage(let usage, _): "Have it issued with \(usage) in extendedKeyUsage."
         case .noSignatures: "Have it issued with digitalSignature in keyUsage."
         case .unknownIssuer:
-            "Others that are given the same CA will refuse it: have it issued by that CA, put the "
-                + "certificates between the two behind it in the file, or give the right CA."
+            "Others that are given the same CA will refuse it: have it issued by that CA, append "
+                + "the intermediate certificates to the file, or give the right CA."
         case .other: "Check the file with `openssl x509 -text -in FILE`."
         }
     }

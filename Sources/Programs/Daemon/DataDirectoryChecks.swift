@@ -60,8 +60,8 @@ struct DataDirectoryChecks {
         }
         for find in finds.prefix(Self.findsShownMax) {
             findings.warn(
-                "\(find.path.quotedAsGo) holds the data of a member, which is not served: the log "
-                    + "in use is \(configuration.walPath.quotedAsGo)")
+                "\(find.path.quotedAsGo) holds a member's data, which is ignored: the log in use "
+                    + "is \(configuration.walPath.quotedAsGo)")
         }
         for path in [path, configuration.walDirectory ?? ""]
         where isNew && LogSearch.withoutStrayCharacters(path) != path {
@@ -73,8 +73,8 @@ struct DataDirectoryChecks {
     /// The flags about the place, as the subject of a sentence.
     private var flags: String {
         let data = "\(configuration.spelling("data-dir")) \(path.quotedAsGo)"
-        guard let wal = configuration.walDirectory else { return "\(data) leads to" }
-        return "\(data) and \(configuration.spelling("wal-dir")) \(wal.quotedAsGo) lead to"
+        guard let wal = configuration.walDirectory else { return "\(data) contains" }
+        return "\(data) and \(configuration.spelling("wal-dir")) \(wal.quotedAsGo) contain"
     }
 
     private func advice(_ find: LogSearch.Find) -> String {

@@ -138,7 +138,7 @@ struct Etcd3DataDirectory {
         guard store?.isAuthEnabled == false else {
             return findings.refuse(
                 "\(situation), and v3 auth \(store == nil ? "may be" : "is") on there. kvd would "
-                    + "let callers without a password write keys and add members",
+                    + "let clients without a password write keys and add members",
                 advice: "If the v2 API is wanted, set --enable-v2, and protect it with "
                     + "certificates or with users of the v2 API.")
         }

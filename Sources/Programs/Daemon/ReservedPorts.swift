@@ -56,7 +56,7 @@ struct ReservedPorts: Sendable {
             do throws(StartError) { metrics += try bind([urls], loop) } catch {
                 guard configuration.mode.isLenient else { throw error }
                 let reason = error.notes.map(\.text).joined(separator: ". ")
-                Daemon.write([.unusedSetting("a port for metrics stays closed: \(reason)")])
+                Daemon.write([.unusedSetting("a metrics port is not opened: \(reason)")])
             }
         }
         self.metrics = metrics
@@ -73,7 +73,7 @@ struct ReservedPorts: Sendable {
             } catch {
                 closedURLs.append(url)
                 let reason = error.notes.first?.text ?? "\(url)"
-                Daemon.write([.unusedSetting("a default port of etcd 2 stays closed: \(reason)")])
+                Daemon.write([.unusedSetting("a default port of etcd 2 is not opened: \(reason)")])
             }
         }
     }

@@ -149,7 +149,7 @@ package struct MemberReport {
                     + "at \(check.lastIndex). Start it with --rejoin, or restore a backup")
             return lines
         }
-        let from = snapshots.first.map { "loads snapshot \($0.name)" } ?? "starts from nothing"
+        let from = snapshots.first.map { "loads snapshot \($0.name)" } ?? "loads no snapshot"
         lines.append("\(from), then reads the log up to index \(check.lastIndex)")
         if case .success(let state) = state, state.logMode != .own {
             lines.append("continues the v3 data of etcd's database")

@@ -25,7 +25,7 @@ struct Kvctl: AsyncParsableCommand {
                     Edit.self,
                     Remove.self, Watch.self, ExecWatch.self, Lock.self,
                 ]),
-            CommandGroup(name: "The past", subcommands: [History.self, Undo.self]),
+            CommandGroup(name: "History", subcommands: [History.self, Undo.self]),
             CommandGroup(
                 name: "Directories",
                 subcommands: [

@@ -49,8 +49,8 @@ extension ServerConfiguration {
         let ignored = setFlags.filter { $0.hasPrefix("initial-") }.map(spelling).sorted()
         guard !ignored.isEmpty else { return [] }
         let text =
-            "\(ignored.joined(separator: ", ")) ignored: a member lives in \(dataDirectory), "
-            + "and the members are those that its log says. To begin a new member, give an empty "
+            "\(ignored.joined(separator: ", ")) ignored: a member exists in \(dataDirectory), "
+            + "and its log defines the membership. To create a new member, use an empty "
             + "--data-dir"
         return [ConfigurationNote(.info, text)]
     }

@@ -106,8 +106,8 @@ extension ConfigurationNote {
     fileprivate static func notForServer(_ key: String, _ value: String) -> ConfigurationNote {
         ConfigurationNote(
             .warning, "flags",
-            "environment variable \(key)=\(value.withoutPassword) has no effect: it is no "
-                + "setting of a server"
+            "environment variable \(key)=\(value.withoutPassword) has no effect: it is "
+                + "not a server setting"
         )
     }
 

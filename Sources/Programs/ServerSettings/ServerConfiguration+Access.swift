@@ -11,7 +11,7 @@ extension ServerConfiguration {
         findings.warnings += trustedCANotes
         if !servesV3, proxy.mode != .off {
             findings.refuse(
-                "\(spelling("enable-v3")) cannot keep callers out: a proxy passes /v3/ on",
+                "\(spelling("enable-v3")) cannot restrict access: a proxy passes /v3/ on",
                 advice: "Remove the flag here, and set it on the members.")
         }
         if (peerTLS.callingCertificateFile == nil) != (peerTLS.callingKeyFile == nil) {
@@ -45,7 +45,7 @@ extension ServerConfiguration {
             findings.faults.append(
                 ConfigurationError(
                     .check,
-                    "\(rules.joined(separator: " and ")) cannot keep callers out: the \(port) port "
+                    "\(rules.joined(separator: " and ")) cannot restrict access: the \(port) port "
                         + "does not verify certificates with a CA of yours",
                     advice: "Listen on https://, and set \(spelling("\(prefix)cert-file")), "
                         + "\(spelling("\(prefix)key-file")) and \(authority)."))

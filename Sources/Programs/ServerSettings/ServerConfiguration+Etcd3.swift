@@ -39,8 +39,8 @@ extension ServerConfiguration {
         return [
             ConfigurationError(
                 .check,
-                "\(spelling("enable-v2")) or \(spelling("v2-deprecation")) switches the v2 API "
-                    + "off, which a proxy and a discovery service are for",
+                "\(spelling("enable-v2")) or \(spelling("v2-deprecation")) disables the v2 "
+                    + "API, which a proxy or a discovery service needs",
                 advice: "Remove the flag, or let v3 clients call the members.")
         ]
     }
@@ -58,15 +58,15 @@ extension ServerConfiguration {
             guard tls.requiresClientCertificate else {
                 return ConfigurationNote(
                     .warning,
-                    "\(authority) without \(demand) lets callers in without a certificate, as in "
-                        + "etcd 2.3. etcd 3.4 and later demand one: set \(demand) for that")
+                    "\(authority) without \(demand) accepts clients without a certificate, as in "
+                        + "etcd 2.3. etcd 3.4 and later require one: set \(demand) for that")
             }
             guard let reason = mode.reasonForEtcd3, !tls.isCertificateDemandedByFlag else {
                 return nil
             }
             return ConfigurationNote(
                 .notice,
-                "\(authority) demands a certificate from every caller, as in etcd 3.4 and later, "
+                "\(authority) requires a certificate from every client, as in etcd 3.4 and later, "
                     + "because \(reason)")
         }
     }

@@ -77,8 +77,8 @@ extension ServerConfiguration {
         if !secure.isEmpty, tls.requiresClientCertificate, tls.trustedCAFiles.isEmpty {
             warn(
                 "\(spelling("\(prefix)client-cert-auth")) without "
-                    + "\(spelling("\(prefix)trusted-ca-file")) takes certificates of every "
-                    + "certificate authority that this machine trusts")
+                    + "\(spelling("\(prefix)trusted-ca-file")) accepts certificates of "
+                    + "every CA that this machine trusts")
         }
         if tls.isAutomatic, tls.certificateFile != nil {
             warn(

@@ -52,7 +52,7 @@ enum Console {
             status = isWell || (output.isClosed && output.failure == nil) ? 0 : 1
             if let code = output.failure {
                 note(
-                    "standard output: \(String(cString: strerror(code))); what is there is cut off")
+                    "standard output: \(String(cString: strerror(code))); the output is incomplete")
                 status = 1
             }
         } catch {

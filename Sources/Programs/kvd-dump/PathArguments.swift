@@ -19,7 +19,7 @@ struct SourceArguments: ParsableArguments {
     /// - Parameter archive: is the source if there is no other.
     func path(or archive: String? = nil) throws(DumpError) -> String {
         guard let path = argument ?? options.last ?? archive, !path.isEmpty else {
-            throw .usage("Give the data dir, or the file, to read.")
+            throw .usage("Specify the data dir or file to read.")
         }
         return path
     }
@@ -52,7 +52,7 @@ struct TargetOption: ParsableArguments {
 
     func validate() throws {
         guard !path.isEmpty, to == nil || toEtcd == nil else {
-            throw ValidationError("Give what to write, once, with --to.")
+            throw ValidationError("Specify one destination with --to.")
         }
     }
 }

@@ -41,7 +41,7 @@ struct StoreCommand: ParsableCommand {
     @OptionGroup var sizes: SizeOptions
     @Flag(help: "Also print values.")
     var values = false
-    @Flag(help: "Values, with objects of Kubernetes as text. A terminal gets that with --values.")
+    @Flag(help: "Values, with objects of Kubernetes as text. --values implies it on a terminal.")
     var decode = false
     @Flag(help: "The same, with the data of Secrets.")
     var showSecrets = false
@@ -123,7 +123,7 @@ struct RestoreCommand: ParsableCommand {
     var name = "default"
     @Option(help: "All members of the new cluster: NAME=PEERURL,NAME=PEERURL,….")
     var initialCluster: String
-    @Option(help: "Makes the ids of one new cluster differ from another's.")
+    @Option(help: "A token that makes the new cluster's IDs unique.")
     var initialClusterToken = Restoration().token
     @Option(
         help: """
@@ -135,7 +135,7 @@ struct RestoreCommand: ParsableCommand {
     var markCompacted = false
     @Flag(name: .customLong("drop-v3"), help: "Restore the v2 keys alone.")
     var dropsV3 = false
-    @Option(help: "If the archive has a restored cluster in which this member has never started.")
+    @Option(help: "Whether to join the archive's restored cluster or begin a new history.")
     var history: Restoration.HistoryChoice?
 
     func run() throws {

@@ -105,9 +105,9 @@ package enum ClusterVersion {
 
     /// The advice for a member that meets a running etcd 3 with which it cannot share the log.
     package static let etcd3Refusal =
-        "kvd runs beside etcd \(EtcdRelease.supportedText) only, and not after `kvctl cluster "
-        + "adopt`: upgrade etcd first, or stop all members of etcd, and then start kvd on each of "
-        + "their data dirs"
+        "kvd shares a cluster with etcd \(EtcdRelease.supportedText) only, and not after "
+        + "`kvctl cluster adopt`: upgrade etcd first, or stop all members of etcd, and then start "
+        + "kvd on each of their data dirs"
 
     /// Checks a cluster version from the log or a snapshot. Returns nil if this member supports it.
     /// Otherwise the data is newer than the program, and the member must stop with the returned

@@ -40,7 +40,7 @@ package struct EtcdMode: Equatable, Sendable {
         if let ownSign { return "\(ownSign) is a sign of etcd 3" }
         guard start.setting != .etcd2 else { return nil }
         return switch record.rules {
-        case .formerEtcd3: "the cluster has taken the place of an etcd 3"
+        case .formerEtcd3: "the cluster has replaced an etcd 3"
         case .etcd3: "an earlier start, the cluster or a restore has chosen etcd 3"
         case .etcd2, .undecided: nil
         }
@@ -102,12 +102,12 @@ package struct EtcdMode: Equatable, Sendable {
     // MARK: For the start's log
 
     package func summaryOfVersion(usesV3: Bool) -> String {
-        "clients are told version \(versionForm(usesV3: usesV3).serverVersion), because "
+        "reporting version \(versionForm(usesV3: usesV3).serverVersion), because "
             + reasonForVersion(usesV3: usesV3)
     }
 
     package var summaryOfAccess: String {
-        "callers are admitted as by etcd "
+        "authenticating clients like etcd "
             + (reasonForEtcd3.map { "3, because \($0)" } ?? "2.3, because \(reasonForEtcd2)")
     }
 

@@ -139,12 +139,12 @@ package struct EtcdSnapshotError: Error, Equatable, Sendable, CustomStringConver
 
     package var description: String {
         switch code {
-        case .notASnapshot: "it is no snapshot of etcd's (byte \(offsetBytes))"
+        case .notASnapshot: "it is not an etcd snapshot (byte \(offsetBytes))"
         case .checksum(let expected, let found):
             "its data has the checksum \(String(found, radix: 16)) instead of "
                 + String(expected, radix: 16)
         case .json(let expected): "byte \(offsetBytes) of its JSON is not \(expected)"
-        case .time(let text): "\(text) is no time (byte \(offsetBytes) of its JSON)"
+        case .time(let text): "\(text) is not a time (byte \(offsetBytes) of its JSON)"
         case .store(let error): "\(error)"
         case .memoryShortage: "\(MemoryShortage())"
         }

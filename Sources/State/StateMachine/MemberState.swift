@@ -170,7 +170,7 @@ package final class MemberState {
                 return .unknown(problem: "\(error)")
             }
             guard let command = Command(view) else {
-                return .unknown(problem: "its method is none of the v2 API's")
+                return .unknown(problem: "its method is not a v2 API method")
             }
             if command.method == .sync {
                 return applySync(view, term: entry.term, monotonic: monotonic)
@@ -203,7 +203,7 @@ package final class MemberState {
             switch request.command {
             case .other:
                 guard let field = V3Entry.unknownField(in: bytes) else { return .nothing }
-                return .unknown(problem: "its field \(field) is no command of the v3 API")
+                return .unknown(problem: "its field \(field) is not a v3 API command")
             // A login changes no rights, and a new revision makes the v2 API check all watches.
             case .auth(.authenticate): break
             case .auth: authRevision += 1

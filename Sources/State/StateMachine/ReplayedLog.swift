@@ -47,7 +47,7 @@ package struct ReplayedLog: Sendable {
             if let change { changeVoters(change) }
             if case .removed(let id) = effect, id == member { ending = (.removed, nil) }
         case .unknown(let text):
-            return refuse("entry \(entry.index) is no command of this kvd: \(text)")
+            return refuse("entry \(entry.index) is not a supported command: \(text)")
         case .conflict(let conflict): return refuse("at entry \(entry.index) \(conflict)")
         case .unfinished: return refuse(nil)
         }

@@ -30,13 +30,13 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
 
     private var problem: String {
         switch code {
-        case .notAState: "it does not begin like one"
+        case .notAState: "it has no state header"
         case .unknownPart(let part): "part \(part) is unknown; a later kvd may have written it"
-        case .badNumber: "a number or a size that cannot be"
-        case .outOfOrder: "a part where it cannot be"
+        case .badNumber: "an invalid number or size"
+        case .outOfOrder: "a part in the wrong place"
         case .cutShort: "it ends too early"
         case .trailingBytes: "something follows its end"
-        case .counts: "it has not the nodes and events that it says"
+        case .counts: "its node or event count is wrong"
         case .store(let error): error.finding
         case .v3(let problem): "in its v3 part, \(problem)"
         }

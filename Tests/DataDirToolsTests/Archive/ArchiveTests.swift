@@ -32,8 +32,8 @@ import V3Store
         }
         #expect(try site.state(.end).contentHash == member.state.contentHash)
         #expect(try site.state(.storeIndex(20)).storeIndex == 20)
-        #expect(site.refusal(.index(4)).contains("Nearest: index 5 after it."))
-        #expect(site.refusal(.index(50)).contains("Nearest: index 49 before it."))
+        #expect(site.refusal(.index(4)).contains("Nearest restore points: index 5 after it."))
+        #expect(site.refusal(.index(50)).contains("Nearest restore points: index 49 before it."))
         #expect(try site.verify().isWell)
     }
 

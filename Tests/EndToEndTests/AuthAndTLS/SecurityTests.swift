@@ -83,7 +83,7 @@ import Testing
                     && cluster.subject(port: member.peerPort).contains("CN = fresh\(n)")
             }
             try waitUntil("the line about the new files") {
-                member.log.contains("took up new certificate files: subject CN=fresh\(n);")
+                member.log.contains("reloaded the certificate files: subject CN=fresh\(n);")
             }
             #expect(member.log.contains("received hangup signal") == signals)
         }

@@ -34,7 +34,7 @@ import Testing
         try startWithManyPorts()
         // The terms are above those of the member's own elections.
         try append("early", index: 3, term: 1000, afterTerm: 1)
-        try #require(cluster.members[0]).waitForLog("starting to talk to peer")
+        try #require(cluster.members[0]).waitForLog("starting to connect to peer")
         try append("late", index: 4, term: 2000, afterTerm: 1000)
         try waitForKey("late")
         try stop()

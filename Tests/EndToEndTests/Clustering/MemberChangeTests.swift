@@ -83,7 +83,7 @@ import Testing
         #expect(process.wait() == 0)
         let put = try cluster.client(other).request("PUT", "/v2/keys/next", form: "value=1")
         #expect(put.status == 201, "\(put.text)")
-        #expect(process.log.contains("hands leadership over first"))
+        #expect(process.log.contains("transfers leadership first"))
     }
 
     /// Members move to other addresses or to TLS. Each change is announced to the cluster before
@@ -159,7 +159,7 @@ import Testing
             refused.json["message"] as? String
                 == "etcdserver: this would leave the quorum to members that cannot be reached: of "
                 + "the 2 that would be left, m3 (\(deadID)) cannot. Start or remove those first; a "
-                + "body of {\"force\":true} does it all the same")
+                + "body of {\"force\":true} overrides this check")
         let forced = try cluster.client(asked).json(
             "DELETE", "/v2/members/\(id)", #"{"force":true}"#)
         #expect(forced.status == 204, "\(forced.text)")

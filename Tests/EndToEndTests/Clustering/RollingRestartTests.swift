@@ -38,7 +38,7 @@ import Testing
                 guard isLeader else { continue }
                 // The old leader saw its successor before it ended.
                 let log = stoppedLog
-                #expect(log.contains("handing leadership to"), "\(log)")
+                #expect(log.contains("transferring leadership to"), "\(log)")
                 #expect(log.contains("elected leader"), "\(log)")
                 #expect(!log.contains("did not take over"))
             }

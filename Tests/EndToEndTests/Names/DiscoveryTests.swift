@@ -94,7 +94,7 @@ import Testing
         cluster.killNine(0)
         // One start ends before the others have registered, and one after that.
         try cluster.start(0)
-        try cluster.waitForLog(0, "going on with it")
+        try cluster.waitForLog(0, "resuming it")
         try cluster.waitForLog(0, "found 1 peer(s), waiting for 2 more")
         cluster.killNine(0)
         try cluster.start(1)

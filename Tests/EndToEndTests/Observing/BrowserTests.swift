@@ -237,7 +237,7 @@ struct BrowserTests {
         try browser.click("Show the data")
         try wait(for: "password: hunter2", in: ".key pre", browser)
 
-        try browser.click("Who calls")
+        try browser.click("Top clients")
         try wait(for: "v3, by 127.0.0.1", in: "#top", browser)
         let overflowing = """
             [...document.querySelectorAll('html, aside section, #top')]

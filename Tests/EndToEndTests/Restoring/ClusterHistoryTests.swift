@@ -52,7 +52,7 @@ import Testing
         try put("new")
         try cluster.members[2]?.waitForLog(cause)
         try waitUntil("reads of the third member are refused") {
-            try cluster.client(2).request("GET", "/v2/keys/").text.contains("another history")
+            try cluster.client(2).request("GET", "/v2/keys/").text.contains("different history")
         }
         try waitUntil("the problem in the status") {
             try cluster.client(0).request("GET", "/v2/status").text.contains("history mismatch")

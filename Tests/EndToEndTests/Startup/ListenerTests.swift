@@ -78,7 +78,7 @@ import Testing
         let running = try start("a", clients: socket("a.sock"))
         try waitForWrite(running, "http://localhost", through("a.sock"))
         try "text".write(toFile: folder.path("file"), atomically: true, encoding: .utf8)
-        for (name, reason) in [("a.sock", "address already in use"), ("file", "is no socket")] {
+        for (name, reason) in [("a.sock", "address already in use"), ("file", "not a socket")] {
             let refused = try start("b", clients: socket(name))
             #expect(refused.wait() == 1)
             #expect(refused.log.contains(reason), "\(refused.log)")
@@ -96,7 +96,7 @@ import Testing
             ])
         try waitForWrite(member, "http://localhost", through("a.sock"))
         #expect(member.log.contains("Create its directory"))
-        #expect(member.log.contains("a port for metrics stays closed"))
+        #expect(member.log.contains("a metrics port is not opened"))
     }
 
     @Test func onePortServesHTTPAndHTTPS() throws {

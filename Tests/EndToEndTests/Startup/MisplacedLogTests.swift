@@ -34,7 +34,7 @@ import Testing
         try FileManager.default.moveItem(atPath: "\(data)/member/wal", toPath: fast)
         try bench.expectRefusal(["--data-dir", data, "--wal-dir", fast + "\r"], fast)
         for log in try bench.expectStart(["--data-dir", data, "--wal-dir", fast]) {
-            #expect(!log.contains("holds the data"), "\(log)")
+            #expect(!log.contains("holds a member"), "\(log)")
         }
         // The log is right, and the snapshots and the vote are missed.
         try bench.expectRefusal(
@@ -55,7 +55,7 @@ import Testing
         try bench.expectStart(["--data-dir", parent])
         let other = try bench.unpack(Self.fixture, to: "etcd/default")
         for log in try bench.expectStart(["--data-dir", parent]) {
-            #expect(log.contains("\(other)/member/wal\" holds the data of a member"), "\(log)")
+            #expect(log.contains("\(other)/member/wal\" holds a member's data"), "\(log)")
         }
     }
 

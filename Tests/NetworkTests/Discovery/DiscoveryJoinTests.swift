@@ -103,7 +103,7 @@ import Testing
         script.answer(size: "3")
         script.answer(members: [script.own(5), Self.d2], index: 6)
         #expect(script.action == .send(.next(index: 7)))
-        #expect(script.texts.first?.contains("earlier start") == true)
+        #expect(script.texts.first?.contains("interrupted start") == true)
         script.answer(event: "create", Self.d3)
         #expect(script.outcome != nil && script.fault == nil)
     }

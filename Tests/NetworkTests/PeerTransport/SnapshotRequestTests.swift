@@ -72,7 +72,7 @@ import Testing
         Refused(
             name: "a message of 2^64 - 1 bytes",
             request: head(1 << 40) + Array(repeating: 0xff, count: 100),
-            status: "400 Bad Request", text: "the message in front of the snapshot is too long"),
+            status: "400 Bad Request", text: "the message before the snapshot is too long"),
         Refused(
             name: "nonsense for a message", request: whole([0, 0, 0, 0, 0, 0, 0, 1, 8, 1, 1, 1]),
             status: "400 Bad Request", text: "the body does not begin with the snapshot's message"),
@@ -84,11 +84,11 @@ import Testing
         Refused(
             name: "no offset",
             request: whole(front() + [1], headers + "X-Kvd-Offset: -1\r\n"),
-            status: "400 Bad Request", text: "X-Kvd-Offset is no offset"),
+            status: "400 Bad Request", text: "X-Kvd-Offset is not an offset"),
         Refused(
             name: "an offset past all numbers",
             request: whole(front() + [1], headers + "X-Kvd-Offset: \(Int.max)\r\n"),
-            status: "400 Bad Request", text: "X-Kvd-Offset is no offset"),
+            status: "400 Bad Request", text: "X-Kvd-Offset is not an offset"),
         Refused(
             name: "for another member", request: whole(front(to: 5) + [1]),
             status: "412 Precondition Failed",

@@ -225,11 +225,11 @@ import Testing
         try await serving(files(old)) { server in
             try await expectAnswer("names 10.0.0.2;", of: server.url, with: files(member))
             server.security.reloadIfChanged()
-            #expect(!server.log.text.contains("took up"))
+            #expect(!server.log.text.contains("reloaded"))
             try replace(old, by: member)
             server.security.reloadIfChanged()
             #expect(
-                server.log.text.contains("N | tls: took up new certificate files: subject CN=m1"))
+                server.log.text.contains("N | tls: reloaded the certificate files: subject CN=m1"))
             try await expectAnswer("ok", of: server.url, with: files(member))
         }
     }
@@ -253,7 +253,7 @@ import Testing
             try await expectAnswer("ok", of: server.url, with: files(member))
             try replace(used, by: other)
             server.security.reloadIfChanged()
-            #expect(server.log.text.contains("took up new certificate files: subject CN=b"))
+            #expect(server.log.text.contains("reloaded the certificate files: subject CN=b"))
         }
     }
 }

@@ -147,7 +147,7 @@ import Testing
         #expect(setup.refusal.map(answer.contains) ?? (answer == "ok"), "\(answer)")
         let clients = try await TestClient(trusts).get(server)
         #expect(
-            clients.contains(setup.refusal == nil ? "ok" : "no trusted authority"), "\(clients)")
+            clients.contains(setup.refusal == nil ? "ok" : "not signed by a trusted CA"), "\(clients)")
         try await server.stop()
 
         let demanding = try await SecureServer(files("good", trusting: "ca", auth: true))
@@ -189,7 +189,7 @@ import Testing
         let (trusting, other) = (files("m", trusting: "ca"), files("m", trusting: "good"))
         #expect(try await TestClient.get(server, as: "etcd_1", trusting) == "ok")
         #expect(try await TestClient.get(server, as: "etcd_2", trusting).contains("another host"))
-        #expect(try await TestClient.get(server, as: "etcd_1", other).contains("no trusted"))
+        #expect(try await TestClient.get(server, as: "etcd_1", other).contains("not signed"))
         try await server.stop()
     }
 

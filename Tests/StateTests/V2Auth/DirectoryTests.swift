@@ -107,7 +107,7 @@ import V2Store
         ("/2/users/x", "", "the JSON ends in the middle of a value, at byte 0"),
         ("/2/users/x", "[]", #"the JSON field "" is not an object"#),
         ("/2/users/x", #"{"user":1}"#, #"the JSON field "user" is not a string"#),
-        ("/2/users/x", #"{"user":"y"}"#, "it is of a user of another name"),
+        ("/2/users/x", #"{"user":"y"}"#, "it belongs to a different user"),
         ("/2/users/x/y", "z", "it is a directory"),
     ])
     func reportsMalformedEntries(path: String, value: String, problem: String) throws {

@@ -29,7 +29,7 @@ struct Put: ParsableCommand {
 
 struct Get: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Read keys, as the asked member has them.")
+        abstract: "Read keys without a quorum.")
     @OptionGroup var load: LoadOptions
     @OptionGroup var preload: PreloadOptions
 

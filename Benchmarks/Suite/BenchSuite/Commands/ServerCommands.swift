@@ -35,7 +35,7 @@ struct KindList: ExpressibleByArgument {
 
 struct Compare: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Compare the throughput of kvd and etcd on this machine, in turns.")
+        abstract: "Compare the throughput of kvd and etcd on this machine, alternately.")
     @Option(help: "Measured seconds of each load.")
     var seconds = 5.0
     @Option(help: "Seconds of load before each.")
@@ -151,7 +151,7 @@ struct Snapshot: ParsableCommand {
 struct TLS: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tls",
-        abstract: "Compare plain HTTP with TLS, of kvd and etcd in turns, by wrk.",
+        abstract: "Compare plain HTTP with TLS, of kvd and etcd alternately, by wrk.",
         discussion: """
             The loads are put and get on connections that stay, and new: a connection for each get.
             """)

@@ -28,7 +28,7 @@ struct LoadV3: ParsableCommand {
     var valueSize = 256
     @OptionGroup var content: ValueOptions
     @OptionGroup var preload: PreloadOptions
-    @Flag(help: "Read what the asked member has.")
+    @Flag(help: "Use serializable reads.")
     var serializable = false
     @Option(name: [.short, .long], help: "Seconds to measure.")
     var duration = 10.0
@@ -85,7 +85,7 @@ struct LoadV3: ParsableCommand {
 
 struct CompareV3: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "compare-v3", abstract: "Compare kvd and etcd by the v3 API, in turns.")
+        commandName: "compare-v3", abstract: "Compare kvd and etcd by the v3 API, alternately.")
     @Option(parsing: .upToNextOption, help: "The rows to measure. (default: all)")
     var rows: [V3Trial] = []
     @Option(help: "Measured seconds of each load.")

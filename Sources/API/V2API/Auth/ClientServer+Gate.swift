@@ -266,7 +266,7 @@ extension ClientServer {
     }
 
     private var busyText: String {
-        "auth: \(configuration.passwordsWaitingMax) passwords wait to be checked already; "
-            + "try again with a pause"
+        "auth: \(configuration.passwordsWaitingMax) password checks are already waiting; "
+            + "retry with backoff"
     }
 }

@@ -35,13 +35,13 @@ struct KeysError: Error, Equatable {
 
     static func keyTooDeep(limit: Int) -> KeysError {
         KeysError(
-            .invalidField, "the key has more than \(limit) elements, the most this member takes")
+            .invalidField, "the key has more than \(limit) elements, which is this member's limit")
     }
 
     static func tooManyWatchers(limit: Int) -> KeysError {
         var fault = KeysError(
             .raftInternal,
-            "\(limit) watchers are there already, the most this member takes (--max-watchers); "
+            "\(limit) watchers exist, which is this member's limit (--max-watchers); "
                 + "watch on another member")
         fault.status = .serviceUnavailable
         return fault

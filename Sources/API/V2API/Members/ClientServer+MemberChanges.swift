@@ -157,7 +157,7 @@ extension ClientServer {
         return
             "etcdserver: this would leave the quorum to members that cannot be reached: of the "
             + "\(count) that would be left, \(names.joined(separator: ", ")) cannot. Start or "
-            + "remove those first; a body of {\"force\":true} does it all the same"
+            + "remove those first; a body of {\"force\":true} overrides this check"
     }
 
     func internalError() -> Answer {

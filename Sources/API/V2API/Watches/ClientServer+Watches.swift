@@ -60,7 +60,7 @@ extension ClientServer {
         guard let id = connection.watch?.id else { return }
         cancelWatch(id)
         let cause =
-            "the stream fell behind, and its next event has left the history "
+            "the stream fell behind, and its next event is no longer kept "
             + "[\(history.oldestIndex)/\(next)]"
         let index = engine.view.storeIndex
         connection.endWatch(events.ending(.eventIndexCleared, cause: cause, index: index))

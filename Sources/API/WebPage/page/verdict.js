@@ -101,7 +101,7 @@ function verdict(members, problems) {
   if (having('alarm-nospace').length) return bad('The quota is used up: v3 refuses puts.');
   const refusing = having('disk-full', 'disk-stalled').flatMap(({ names }) => names).join(', ');
   if (refusing) return bad(`A disk is full or stalls: writes fail on ${refusing}.`);
-  const works = refusalOfV3(members) ? 'v2 takes writes and v3 does not' : 'Writes work';
+  const works = refusalOfV3(members) ? 'v2 accepts writes and v3 does not' : 'Writes work';
   if (up < voters.length) {
     const warning = up === quorum ? ' One more failure stops them.' : '';
     const link = refusalOfV3(members) ? 'and' : 'but';

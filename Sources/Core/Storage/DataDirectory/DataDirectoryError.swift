@@ -60,7 +60,7 @@ public struct DataDirectoryError: Error, Equatable, Sendable, CustomStringConver
             "If it is the member dir of a data dir, name that one. Otherwise move all that it "
                 + "holds into a new directory member/ inside it."
         case .farTooOld:
-            "Start etcd 2.0.13 on it once, which migrates it, and take the directory that makes."
+            "Start etcd 2.0.13 on it once, which migrates it, and use the resulting directory."
         case .inUse: "Stop that process, or choose another --data-dir."
         case .notADirectory: "Move it out of the way, or choose another --data-dir."
         case .storage(let error): error.advice

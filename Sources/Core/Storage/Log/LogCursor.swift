@@ -217,7 +217,7 @@ package enum LogCursorError: Error, Equatable, Sendable, CustomStringConvertible
 
     package var description: String {
         switch self {
-        case .gone: "the log on disk does not reach back so far"
+        case .gone: "the log on disk starts after that entry"
         case .tooLong: "the log from there on is larger than a snapshot"
         case .damaged(let text): "the log on disk is damaged (\(text))"
         }

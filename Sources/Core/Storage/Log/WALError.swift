@@ -81,9 +81,9 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
 
     private var intactEntries: String {
         guard isDamage, recordNumber > 0 else { return "" }
-        guard let goodIndices else { return "No entry in front of it was read. " }
-        return "Entries \(goodIndices.lowerBound) to \(goodIndices.upperBound) in front of it "
-            + "are intact. "
+        guard let goodIndices else { return "No entry before it was read. " }
+        return "Entries \(goodIndices.lowerBound) to \(goodIndices.upperBound) before it are "
+            + "intact. "
     }
 
     public var problem: String {
@@ -96,7 +96,7 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
         case .indexGap(let expected, let found):
             "entry \(found) where entry \(expected) must follow"
         case .termWentBack(let old, let new): "term \(new) follows term \(old)"
-        case .noMetadata: "the log does not say whose it is"
+        case .noMetadata: "the log does not name its member"
         case .conflictingMetadata(let first, let second):
             "segments of two members: \(Self.ids(first)) and \(Self.ids(second))"
         case .wrongIDs(let expected, let found):
@@ -104,8 +104,8 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
         case .snapshotNotInLog(let index, let last):
             "the snapshot of index \(index) is not of this log, which ends at \(last)"
         case .missingSnapshot(let index, let last):
-            "the log goes on from a snapshot of index \(index) that is not there, and is whole "
-                + "only up to \(last)"
+            "the log continues from a snapshot of index \(index) that is missing, and is "
+                + "complete only up to \(last)"
         case .snapshotMismatch(let index, let expected, let found):
             "the snapshot of index \(index) is of term \(expected), the log says \(found)"
         case .exists: "there is a log here already"
@@ -123,19 +123,19 @@ public struct WALError: Error, Equatable, Sendable, CustomStringConvertible {
     public var advice: String {
         switch code {
         case .corrupt, .emptySegment, .indexGap, .termWentBack, .noMetadata:
-            "Look at a copy with `kvd-dump verify`, then restore this member from a backup, or "
-                + "start it with --rejoin to fetch the state from its peers."
+            "`kvd-dump wal` shows the damage. Start this member with --rejoin if its cluster "
+                + "has other members, or else restore it from a backup."
         case .missingSegment:
-            "Put the file back if it was moved; else restore this member from a backup, or "
-                + "start it with --rejoin to fetch the state from its peers."
+            "Put the file back if it was moved. Otherwise start this member with --rejoin "
+                + "if its cluster has other members, or restore it from a backup."
         case .noLog: "Check --data-dir, or start the member as a new one."
         case .conflictingMetadata: "Move the segments of the other member out of the dir."
-        case .wrongIDs: "Check --data-dir, --name and --initial-cluster: the dir is another's."
+        case .wrongIDs: "Check --data-dir, --name and --initial-cluster: it is another member's."
         case .snapshotNotInLog, .snapshotMismatch:
             "Move that snapshot file out of the dir, or restore the member from a backup."
         case .missingSnapshot:
-            "Put the snapshot file back if it was moved; else restore this member from a backup, "
-                + "or start it with --rejoin to fetch the state from its peers."
+            "Put the snapshot file back if it was moved. Otherwise start this member with "
+                + "--rejoin if its cluster has other members, or restore it from a backup."
         case .exists: "Start the member as an existing one, or choose an empty data dir."
         case .closed: "Restart kvd: the reason was logged when the log closed."
         case .tooLong: "Send a smaller value."

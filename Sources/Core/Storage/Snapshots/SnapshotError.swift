@@ -20,7 +20,7 @@ public enum SnapshotDamage: Error, Equatable, Sendable, CustomStringConvertible 
 
     public var description: String {
         switch self {
-        case .notASnapshot: "it does not begin like a snapshot"
+        case .notASnapshot: "it has no snapshot header"
         case .headerChecksum: "the header does not match its checksum"
         case .version(let version): "its format is version \(version), of a later kvd"
         case .noTrailer: "its end is missing or damaged"

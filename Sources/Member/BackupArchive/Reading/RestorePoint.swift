@@ -39,7 +39,7 @@ package enum RestorePoint: Equatable, Sendable {
     /// Returns a sentence that offers the points on both sides of one that is refused.
     package static func nearest(_ before: RestorePoint?, _ after: RestorePoint?) -> String {
         let both = [before.map { "\($0.text) before it" }, after.map { "\($0.text) after it" }]
-        return "Nearest: \(both.compactMap(\.self).joined(separator: ", "))."
+        return "Nearest restore points: \(both.compactMap(\.self).joined(separator: ", "))."
     }
 
     private var text: String {

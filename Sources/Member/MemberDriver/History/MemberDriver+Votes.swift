@@ -24,7 +24,7 @@ extension MemberDriver {
             (request.logTerm, request.index) > (engine.lastLogTerm, engine.lastLogIndex)
         else { return nil }
         return """
-            it tells no history, so its longer log may be of an earlier cluster. If no leader is \
+            it reports no history, so its longer log may be an earlier cluster's. If no leader is \
             elected, start the other members, or run this version of kvd on that member
             """
     }
@@ -33,7 +33,7 @@ extension MemberDriver {
         guard let rivals = gate.rivals(ofEarlier: peer) else { return nil }
         if let rival = rivals.first(where: engine.isReachable) {
             return """
-                it and member \(rival) are of two restores of one point. Stop the members of the \
+                it and member \(rival) are from two restores of one point. Stop the members of the \
                 restore that you do not want
                 """
         }

@@ -73,7 +73,7 @@ struct RaftEventLog {
                 + "\(rejoining) has restored its damaged log"
             return (.warning, line)
         case .transferStarted(let to, let term):
-            return (.info, "handing leadership to \(to) at term \(term)")
+            return (.info, "transferring leadership to \(to) at term \(term)")
         case .transferAborted(let to, let term):
             return (.warning, "\(to) did not take over at term \(term)")
         case .snapshotNeeded(let follower, let next, let first):

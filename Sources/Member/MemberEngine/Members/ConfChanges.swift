@@ -78,7 +78,7 @@ struct ConfChanges {
         else { return }
         handedOverFor = change.id
         guard raft.features.leaderTransfer, raft.handOver(log: log) else { return }
-        log.info("this member is to be removed, and hands leadership over first")
+        log.info("this member is to be removed, and transfers leadership first")
     }
 
     /// This leader refused a change, because another one is pending or a member has to rejoin

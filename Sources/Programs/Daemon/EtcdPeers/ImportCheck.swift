@@ -36,7 +36,7 @@ struct ImportCheck {
                 """
                 kvd reads other v3 keys from this data dir at revision \(revision) than these \
                 members have: \(differing.joined(separator: ", ")). The dir is unchanged, so etcd \
-                can go on with it. Start etcd, and compare `etcdctl endpoint hashkv --cluster`
+                can still use it. Start etcd, and compare `etcdctl endpoint hashkv --cluster`
                 """)
         }
         Logger(label: "etcdmain").notice(

@@ -26,7 +26,7 @@ struct DialectChoice {
             let code = await v2.run()
             // Scripts get etcdctl 2's help to the byte.
             if v3.topic.isEmpty, Console.isTerminal {
-                Console.error("It also is etcdctl 3, with put and del: ETCDCTL_API=3 etcdctl help")
+                Console.error("For etcdctl 3, with put and del: ETCDCTL_API=3 etcdctl help")
             }
             return code
         }

@@ -123,7 +123,7 @@ struct ClusterReport {
             let names = refusing.map(\.name).joined(separator: ", ")
             return "A disk is full or stalls: writes fail on \(names)."
         }
-        let works = v3Refusal == nil ? "Writes work" : "v2 takes writes and v3 does not"
+        let works = v3Refusal == nil ? "Writes work" : "v2 accepts writes and v3 does not"
         if answering < started.count {
             let isLast = answering == started.count / 2 + 1
             return "\(works), \(v3Refusal == nil ? "but" : "and") only \(count)."

@@ -16,7 +16,7 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
     package var description: String { text(of: "member \(member)", peer: "\(peer)") }
 
     package func text(of subject: String, peer name: String) -> String {
-        let theirs = other.map { "has \($0)" } ?? "runs etcd or an earlier kvd, and tells none"
+        let theirs = other.map { "has \($0)" } ?? "runs etcd or an earlier kvd, and reports none"
         return "history mismatch: \(subject) has \(own), but member \(name) \(theirs)\(cause)"
     }
 
@@ -32,7 +32,7 @@ package struct HistoryConflict: Equatable, Sendable, CustomStringConvertible {
             return ". They were restored by different tools"
         case .restored where !own.beginsLike(other):
             return ". They were restored to different points"
-        case .restored: return ". They are of two restores of that point"
+        case .restored: return ". They are from two restores of that point"
         case .new: return ". The cluster was started twice with empty data dirs"
         default: return ""
         }

@@ -33,7 +33,7 @@ struct BoltFile<File: StorageFile> {
             try file.sizeBytes()
         }
         guard meta.pageCount <= UInt64(sizeBytes / meta.pageBytes) else {
-            throw .damaged(file: file.path, "it is cut short at byte \(sizeBytes)")
+            throw .damaged(file: file.path, "it is truncated at byte \(sizeBytes)")
         }
         usedBytes = Int(meta.pageCount) * meta.pageBytes
         buckets = try readBuckets()
@@ -101,7 +101,7 @@ struct BoltFile<File: StorageFile> {
         var walk = Walk(isReversed: false, budgetBytes: usedBytes)
         _ = try visitPage(meta.root, depth: 0, &walk) { name, header throws(EtcdDatabaseError) in
             guard header.count >= BoltFormat.bucketHeaderBytes, buckets.count < Self.bucketsMax
-            else { throw malformed(meta.root, "is no list of buckets") }
+            else { throw malformed(meta.root, "is not a list of buckets") }
             buckets[Array(name)] = Array(header)
             return true
         }
@@ -143,7 +143,7 @@ struct BoltFile<File: StorageFile> {
         var roomBytes = page.count - BoltFormat.headerBytes - count * BoltFormat.elementBytes
         guard flags == BoltFormat.leafFlag || (flags == BoltFormat.branchFlag && count > 0),
             roomBytes >= 0, count > 0 || depth == 0
-        else { throw malformed(id, "is no page of a tree") }
+        else { throw malformed(id, "is not a tree page") }
         for position in 0..<count {
             let index = walk.isReversed ? count - 1 - position : position
             let offset = BoltFormat.headerBytes + index * BoltFormat.elementBytes

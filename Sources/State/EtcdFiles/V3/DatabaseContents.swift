@@ -128,7 +128,7 @@ package struct DatabaseContents: Sendable {
         guard rest == SHA256.sizeBytes else {
             throw .damaged(
                 file: file.path,
-                "its \(sizeBytes) bytes are no whole pages: it is cut short, or copied as text"
+                "its \(sizeBytes) bytes are not whole pages: it is truncated, or copied as text"
             )
         }
         let isIntact = try EtcdDatabaseError.disk { () throws(StorageError) in

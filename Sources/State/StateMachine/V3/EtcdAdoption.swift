@@ -23,7 +23,7 @@ package enum EtcdDataConflict: Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .missingHere: "the cluster continues etcd's v3 data, which this member does not have"
         case .abandonedByCluster:
-            "the cluster went on without etcd's v3 data, which this member has"
+            "the cluster continued without etcd's v3 data, which this member has"
         }
     }
 }

@@ -16,9 +16,9 @@ package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
     package var description: String {
         """
         entry \(index) of etcd's log is not in etcd's database, and \(finding). This can differ \
-        from what etcd showed, above all if etcd was killed within 100 ms after that entry. Check \
-        it with `kvd-dump wal`. A clean stop of etcd before the switch avoids this: end the \
-        writes, send SIGTERM, and wait for its end
+        from what etcd showed, especially if etcd was killed within 100 ms after that entry. Check \
+        it with `kvd-dump wal`. A clean stop of etcd before the switch avoids this: stop \
+        writes, send SIGTERM, and wait for it to exit
         """
     }
 
@@ -26,8 +26,8 @@ package struct EtcdDoubt: Equatable, Sendable, CustomStringConvertible {
         let refusal = ". Some releases of etcd apply it and others refuse it; kvd refuses it"
         return switch kind {
         case .rightsInTransaction:
-            "its user lacks the rights for a nested transaction, a prev_kv or a lease" + refusal
-        case .rightsUnderAlarm: "its user lacks the rights for it while an alarm stands" + refusal
+            "its user lacks permission for a nested transaction, a prev_kv or a lease" + refusal
+        case .rightsUnderAlarm: "its user lacks permission for it during an alarm" + refusal
         case .nestedPutWithoutSpace: "it has a nested put under the alarm NOSPACE" + refusal
         case .emptyPermission: "it grants a permission for an empty range" + refusal
         case .beforeDisarm:

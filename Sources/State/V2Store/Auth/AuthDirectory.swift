@@ -49,7 +49,7 @@ package struct AuthDirectory {
             return nil
         }
         guard user.value.name == name else {
-            throw .unreadable(path + Self.slash + name, "it is of a user of another name")
+            throw .unreadable(path + Self.slash + name, "it belongs to a different user")
         }
         user.value = user.value.withRootsRole
         users[name] = user
@@ -68,7 +68,7 @@ package struct AuthDirectory {
             return nil
         }
         guard role.value.name == name else {
-            throw .unreadable(path + Self.slash + name, "it is of a role of another name")
+            throw .unreadable(path + Self.slash + name, "it belongs to a different role")
         }
         roles[name] = role
         return role
