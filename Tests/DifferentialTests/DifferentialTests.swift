@@ -30,6 +30,7 @@ struct DifferentialTests {
         let run = try Self.compare(
             requestsMin: Self.requestsMin, statuses: [200, 201, 400, 403, 404, 405, 412]
         ) { $0.sequence() }
+        // `compare` has judged the responses. Only a full run meets every known difference.
         guard run.findings == 0, run.requestCount >= 100_000 else { return }
         for known in KnownDifference.all {
             #expect(run.met[known.name] != nil, "never met: \(known.name) (\(known.why))")

@@ -82,12 +82,10 @@ import Testing
         #expect(keys?.count == 30)
     }
 
-    /// Uses a small file system, if the test may mount one.
-    @Test func aFullDiskIsWaitedOut() throws {
+    @Test(.mountsTmpfs) func aFullDiskIsWaitedOut() throws {
         let folder = try TemporaryDirectory()
-        guard run("/bin/mount", ["-t", "tmpfs", "-o", "size=190m", "tmpfs", folder.path("")]) else {
-            return
-        }
+        try #require(
+            run("/bin/mount", ["-t", "tmpfs", "-o", "size=190m", "tmpfs", folder.path("")]))
         defer { _ = run("/bin/umount", ["-l", folder.path("")]) }
         let filler = folder.path("filler")
         try Data(count: 15_000_000).write(to: URL(filePath: filler))
