@@ -11,6 +11,7 @@
 ///     MemoryMeter                   the memory in use, against a limit
 ///     MemoryCeiling                 ends a load before that limit
 ///     InheritedState                an ignored SIGCHLD, and a seccomp filter
+///     ProcessStart                  starts a child process
 ///     SplitMix64                    random numbers from a seed
 ///
 /// `StorageIO` has the access to files. It re-exports this module.

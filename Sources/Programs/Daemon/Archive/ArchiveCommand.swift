@@ -49,7 +49,7 @@ final class ArchiveCommand: Sendable {
             isLate
             ? "did not finish within \(seconds) s"
             : signal == 0
-                ? "ended with \(status >> 8 & 0xff)" : "was terminated by signal \(signal)"
+                ? "exited with \(status >> 8 & 0xff)" : "was terminated by signal \(signal)"
         let said = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         throw Failure(
             summary: "--wal-archive-command \(end) for \(name)", detail: said.joined(separator: " ")
@@ -96,36 +96,12 @@ final class ArchiveCommand: Sendable {
 
     /// The child gets a process group, the usual signals, and none of the server's sockets.
     private func spawn(_ arguments: [String], output: Int32) -> (process: pid_t, errno: Int32) {
-        var (attributes, actions) = (posix_spawnattr_t(), posix_spawn_file_actions_t())
-        posix_spawnattr_init(&attributes)
-        posix_spawn_file_actions_init(&actions)
-        let pointers = arguments.map { strdup($0) } + [nil]
-        defer {
-            for pointer in pointers { free(pointer) }
-            posix_spawn_file_actions_destroy(&actions)
-            posix_spawnattr_destroy(&attributes)
-        }
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        sigfillset(&signals)
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP
-        posix_spawnattr_setflags(&attributes, Int16(flags))
-        posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO)
-        posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO)
-        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-        // Swift does not import this extension of glibc.
-        typealias CloseFrom = @convention(c) (UnsafeMutableRawPointer, Int32) -> Int32
-        if let symbol = dlsym(nil, "posix_spawn_file_actions_addclosefrom_np") {
-            _ = withUnsafeMutablePointer(to: &actions) {
-                unsafeBitCast(symbol, to: CloseFrom.self)(UnsafeMutableRawPointer($0), 3)
-            }
-        }
-        var process = pid_t()
+        guard let program = arguments.first else { return (0, ENOENT) }
         guard !running.withLock({ $0.isStopping }) else { return (0, ECANCELED) }
-        let code = posix_spawnp(&process, arguments[0], &actions, &attributes, pointers, environ)
-        running.withLock { [process] running in
+        var start = ProcessStart()
+        (start.leadsGroup, start.output) = (true, output)
+        let (process, code) = start.run(program, Array(arguments.dropFirst()))
+        running.withLock { running in
             running.group = code == 0 ? process : nil
             if code == 0, running.isStopping { kill(-process, SIGKILL) }
         }

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import Glibc
+internal import Platform
 internal import TextFormats
 
 /// A child process. By default it inherits the standard streams and the process group, so it can
@@ -33,32 +34,12 @@ struct ChildProcess: Sendable {
         leadsGroup: Bool = false, input: Int32? = nil
     ) throws(StartError) -> ChildProcess {
         guard let program = command.first else { throw StartError(program: "", errno: ENOENT) }
-        let arguments = command.map { strdup($0) } + [nil]
-        let environment = Self.environment(adding: adding).map { strdup($0) } + [nil]
-        defer { for pointer in arguments + environment { free(pointer) } }
-
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        // The child must not inherit ignored signals.
-        var defaults = sigset_t()
-        sigemptyset(&defaults)
-        for signal in [SIGPIPE, SIGINT, SIGQUIT, SIGTERM] { sigaddset(&defaults, signal) }
-        posix_spawnattr_setsigdefault(&attributes, &defaults)
-        var none = sigset_t()
-        sigemptyset(&none)
-        posix_spawnattr_setsigmask(&attributes, &none)
-        let group = leadsGroup ? POSIX_SPAWN_SETPGROUP : 0
-        posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | group))
-
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        if let input { posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) }
-
-        var id = pid_t()
-        let status = posix_spawnp(&id, program, &actions, &attributes, arguments, environment)
+        var start = ProcessStart()
+        start.environment = environment(adding: adding)
+        // SIGHUP stays ignored under nohup.
+        start.resetSignals = [SIGPIPE, SIGINT, SIGQUIT, SIGTERM]
+        (start.leadsGroup, start.input) = (leadsGroup, input)
+        let (id, status) = start.run(program, Array(command.dropFirst()))
         guard status == 0 else { throw StartError(program: program, errno: status) }
         return ChildProcess(id: id)
     }
