@@ -202,6 +202,21 @@ import Testing
         #expect(seen.allSatisfy { $0.isIntact } && seen.compactMap(\.index).last == 24)
     }
 
+    /// - Parameter first: the oldest segment that is removed while the first is read.
+    @Test(arguments: [0, 1]) func tellsAReleasedSegmentFromALostOne(first: Int) throws {
+        let fixture = try severalSegments()
+        let names = try fixture.storage.list(LogFixture.directory)
+        let summary = try LogScan.run(LogFixture.directory, storage: fixture.storage) { record in
+            guard record.segment.sequence == 0, record.offset == 0 else { return true }
+            for name in names[first...1] {
+                try? fixture.storage.remove("\(LogFixture.directory)/\(name)")
+            }
+            return true
+        }
+        #expect(summary.damage.map(\.code) == [.missingSegment(sequence: 1)])
+        #expect(summary.releases == (first == 0 ? summary.damage : []))
+    }
+
     /// Compares with an independent reader's listing of real etcd logs.
     @Test(arguments: EtcdFixtureTests.dirs)
     func readsEtcdsLogs(_ dir: EtcdFixtureTests.Dir) throws {

@@ -112,7 +112,7 @@ final class IntegrityChecker: Sendable {
                 isGoingOn = pace(&bytes, record.frameBytes)
                 return isGoingOn
             }
-            for damage in summary.damage {
+            for damage in summary.damage where !summary.releases.contains(damage) {
                 log.error(
                     """
                     \(damage). This member continues: its state is in memory, and a new snapshot \

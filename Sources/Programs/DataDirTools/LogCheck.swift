@@ -23,14 +23,14 @@ struct LogCheck {
         var snapshots = try snapshots(files, storage)
         for _ in 1..<LiveFiles.attemptsMax {
             let check = try LogCheck(files, from: snapshots, storage, progress)
-            guard check.problem != nil else { return check }
+            guard check.problem != nil || !check.scan.releases.isEmpty else { return check }
             // A running server may have released segments since. If the path names only a log, its
             // records say which snapshots there are.
             let current =
                 files.memberPath == nil
                 ? Array(check.replay.snapshots.filter { $0.index > 0 }.suffix(1))
                 : try self.snapshots(files, storage)
-            guard current != snapshots else { return check }
+            guard current != snapshots || !check.scan.releases.isEmpty else { return check }
             snapshots = current
         }
         return try LogCheck(files, from: snapshots, storage, progress)

@@ -37,7 +37,7 @@ package struct LogDump {
         }
         let files = try MemberFiles.find(directory, wal: walDirectory, storage: storage)
         var summary = LogSummary()
-        let scan = try progress.readLog(
+        var scan = try progress.readLog(
             files.walPath, storage, from: fromIndex.map { $0 > 0 ? $0 - 1 : 0 },
             totalBytes: try files.logBytes(storage)
         ) { record in
@@ -47,6 +47,7 @@ package struct LogDump {
             return !output.isClosed
         }
         progress.end()
+        scan.damage.removeAll(where: scan.releases.contains)
         if isJSON {
             output.line(summary.json(scan))
         } else {

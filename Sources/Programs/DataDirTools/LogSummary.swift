@@ -84,6 +84,9 @@ struct LogSummary {
 
     private static func writeTrouble(_ scan: LogScanSummary, to output: Output) {
         for name in scan.ignoredNames { output.line("not part of the log: \(name)") }
+        if !scan.releases.isEmpty {
+            output.line("not shown: segments that the server released while the log was read")
+        }
         if let cut = scan.cut {
             output.line(
                 "unfinished write: \(cut.bytes) bytes of \(cut.file) from byte \(cut.offsetBytes) "

@@ -58,6 +58,9 @@ package struct LogScanSummary: Sendable {
     package var gaps: [WALError] = []
     /// The errors in `damage` that a copier causes when it reads a segment that is being recycled.
     package var reuses: [WALError] = []
+    /// The errors in `damage` for segments that a running server released ahead of the scan. The
+    /// log is intact, but the visitor has missed records.
+    package var releases: [WALError] = []
     /// Whether the visitor ended the scan.
     package var isCutShort = false
     /// Other files in the log's directory.

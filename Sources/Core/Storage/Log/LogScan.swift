@@ -4,8 +4,8 @@ package import StorageIO
 ///
 /// Checks the bytes like `LogReader`, and distinguishes a torn tail from damage in the same way.
 /// After damage it continues with the next records of the damaged batch, the next intact marker or
-/// the next segment. Only reads, and works beside a running server: segments that disappear, grow
-/// or are half written do not count as damage.
+/// the next segment. Only reads, and works beside a running server: segments that grow or are half
+/// written do not count as damage, and `releases` has those that it removed ahead of the scan.
 package struct LogScan<IO: FileStorage> {
     private let directory: String
     private let storage: IO
@@ -62,16 +62,25 @@ package struct LogScan<IO: FileStorage> {
                 let error = WALError(
                     .missingSegment(sequence: previous.sequence + 1), file: directory)
                 summary.damage.append(error)
-                if followsOpenSegment { summary.gaps.append(error) }
+                if isGone(previous) {
+                    summary.releases.append(error)
+                } else if followsOpenSegment {
+                    summary.gaps.append(error)
+                }
                 if isOver { break }
             }
             // A running server may have released it since it was listed.
-            guard try read(name, isLast: i == all.count - 1) || previous != nil else { continue }
+            guard try read(name, isLast: i == all.count - 1) else { continue }
             previous = name
             if isOver { break }
         }
         summary.isCutShort = replay.isDone
         return summary
+    }
+
+    /// A server releases its oldest segments first, so a hole after one that is gone is no loss.
+    private func isGone(_ name: WALSegmentName) -> Bool {
+        do { return try storage.kind(of: "\(directory)/\(name)") == nil } catch { return false }
     }
 
     /// Returns false if the file is missing.
