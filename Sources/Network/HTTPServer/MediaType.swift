@@ -1,3 +1,5 @@
+internal import Glibc
+
 /// The parsed Content-Type of a request.
 ///
 /// The rules and texts are those of Go's `mime.ParseMediaType`, whose errors clients see.
@@ -22,7 +24,9 @@ package struct MediaType: Equatable {
 
     init(_ text: UnsafeRawBufferPointer) {
         // The text that nearly all clients send.
-        if text.count == Self.formBytes.count, Self.formBytes.elementsEqual(text) {
+        if text.count == Self.formBytes.count, let start = text.baseAddress,
+            memcmp(start, Self.formBytes, text.count) == 0
+        {
             self = MediaType(isForm: true)
         } else {
             self.init(String(decoding: text, as: UTF8.self))

@@ -6,7 +6,7 @@ internal import RouteServer
 enum KeysParameter: Int, CaseIterable {
     case value, ttl, prevValue, prevIndex, prevExist, refresh
     case dir, recursive, sorted, wait, waitIndex, quorum, stream
-    /// Of etcd 3.4.
+    /// Added in etcd 3.4.
     case noValueOnSuccess
     /// A GET waits until this member's store is at this index.
     case minIndex
@@ -64,7 +64,6 @@ struct FormFields {
     struct Field {
         var start: UnsafeRawPointer?
         var count = 0
-        var isPresent = false
         /// It contains `%` or `+` and has to be decoded.
         var isEncoded = false
 
@@ -72,13 +71,21 @@ struct FormFields {
     }
 
     private var fields = InlineArray<20, Field>(repeating: Field())
+    /// A bit for each parameter. Reading a field copies the whole array, so absent ones
+    /// are not read.
+    private var present: UInt32 = 0
     /// The most bytes that the decoded fields take.
     private(set) var encodedBytesCount = 0
 
     init() { assert(KeysParameter.allCases.count == fields.count, "a field for each parameter") }
 
     @inline(__always)
-    subscript(parameter: KeysParameter) -> Field { fields[parameter.rawValue] }
+    func has(_ parameter: KeysParameter) -> Bool { present & 1 << parameter.rawValue != 0 }
+
+    @inline(__always)
+    subscript(parameter: KeysParameter) -> Field {
+        has(parameter) ? fields[parameter.rawValue] : Field()
+    }
 
     /// Reads a body or a query. Fields that are present already stay as they are.
     ///
@@ -119,9 +126,10 @@ struct FormFields {
             isEncoded = true
         }
         guard let parameter = Self.parameter(name, scratch: &scratch) else { return nil }
-        guard !fields[parameter.rawValue].isPresent else { return nil }
+        guard !has(parameter) else { return nil }
+        present |= 1 << parameter.rawValue
         fields[parameter.rawValue] = Field(
-            start: value.baseAddress, count: value.count, isPresent: true, isEncoded: isEncoded)
+            start: value.baseAddress, count: value.count, isEncoded: isEncoded)
         if isEncoded { encodedBytesCount += value.count }
         return nil
     }

@@ -149,14 +149,14 @@ private struct FieldReader {
             throw KeysError(.invalidField, "\"wait\" can only be used with GET requests")
         }
         request.previousValue = bytes(.prevValue, &scratch)
-        if fields[.prevValue].isPresent, request.previousValue.isEmpty {
+        if fields.has(.prevValue), request.previousValue.isEmpty {
             throw KeysError(.previousValueRequired, "\"prevValue\" cannot be empty")
         }
         request.timeToLive = try timeToLive(&scratch)
         request.previousExists = try unquotedFlag(.prevExist, &scratch)
         request.value = bytes(.value, &scratch)
         request.refresh = try unquotedFlag(.refresh, &scratch)
-        if method == .put || method == .post, fields[.noValueOnSuccess].isPresent {
+        if method == .put || method == .post, fields.has(.noValueOnSuccess) {
             // An etcd 2.3 ignores it, so an invalid value is no error.
             request.omitsNode = FormValue.flag(bytes(.noValueOnSuccess, &scratch)) ?? false
         }
@@ -184,7 +184,7 @@ private struct FieldReader {
         page.isCount = try flag(.count, &scratch) ?? false
         page.version = try index(.version, &scratch) ?? 0
         page.after = bytes(.after, &scratch)
-        if fields[.limit].isPresent {
+        if fields.has(.limit) {
             guard let limit = FormValue.number(bytes(.limit, &scratch)), limit > 0 else {
                 throw .invalidValue(.invalidField, of: .limit)
             }
@@ -206,7 +206,7 @@ private struct FieldReader {
     private func index(
         _ parameter: KeysParameter, _ scratch: inout ByteWriter
     ) throws(KeysError) -> UInt64? {
-        guard fields[parameter].isPresent else { return nil }
+        guard fields.has(parameter) else { return nil }
         guard let number = FormValue.number(bytes(parameter, &scratch)) else {
             throw .invalidValue(.indexNotNumber, of: parameter)
         }
@@ -216,7 +216,7 @@ private struct FieldReader {
     private func flag(
         _ parameter: KeysParameter, _ scratch: inout ByteWriter
     ) throws(KeysError) -> Bool? {
-        guard fields[parameter].isPresent else { return nil }
+        guard fields.has(parameter) else { return nil }
         guard let flag = FormValue.flag(bytes(parameter, &scratch)) else {
             throw .invalidValue(.invalidField, of: parameter)
         }
@@ -227,7 +227,7 @@ private struct FieldReader {
     private func unquotedFlag(
         _ parameter: KeysParameter, _ scratch: inout ByteWriter
     ) throws(KeysError) -> Bool? {
-        guard fields[parameter].isPresent else { return nil }
+        guard fields.has(parameter) else { return nil }
         guard let flag = FormValue.flag(bytes(parameter, &scratch)) else {
             throw KeysError(.invalidField, "invalid value for \(parameter.name)")
         }
@@ -236,7 +236,7 @@ private struct FieldReader {
 
     /// An empty value counts as none.
     private func timeToLive(_ scratch: inout ByteWriter) throws(KeysError) -> UInt64? {
-        guard fields[.ttl].isPresent else { return nil }
+        guard fields.has(.ttl) else { return nil }
         let text = bytes(.ttl, &scratch)
         if text.isEmpty { return nil }
         guard let seconds = FormValue.number(text) else {
@@ -249,8 +249,8 @@ private struct FieldReader {
 extension FormFields {
     /// Whether a parameter of `PageRequest` is present.
     fileprivate var havePage: Bool {
-        self[.limit].isPresent || self[.after].isPresent || self[.version].isPresent
-            || self[.keysOnly].isPresent || self[.count].isPresent
+        has(.limit) || has(.after) || has(.version)
+            || has(.keysOnly) || has(.count)
     }
 }
 
