@@ -19,6 +19,9 @@ let features = ["ExistentialAny", "InternalImportsByDefault", "MemberImportVisib
 let strict: [SwiftSetting] =
     features.map { .enableUpcomingFeature($0) } + [.treatAllWarnings(as: .error)]
 
+/// For code that runs once, at startup. Optimizing it would only lengthen the release build.
+let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+
 func outside(_ name: String, _ package: String) -> Target.Dependency {
     .product(name: name, package: package)
 }
@@ -38,8 +41,13 @@ let protobuf = outside("SwiftProtobuf", "swift-protobuf")
 
 func folderName(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
-func module(_ path: String, _ below: [Target.Dependency] = [], name: String? = nil) -> Target {
-    .target(name: name ?? folderName(path), dependencies: below, path: path, swiftSettings: strict)
+func module(
+    _ path: String, _ below: [Target.Dependency] = [], name: String? = nil,
+    settings: [SwiftSetting] = []
+) -> Target {
+    .target(
+        name: name ?? folderName(path), dependencies: below, path: path,
+        swiftSettings: strict + settings)
 }
 func program(_ path: String, _ below: [Target.Dependency]) -> Target {
     .executableTarget(
@@ -70,8 +78,9 @@ let otherTargets: [Target] = [
     systemLibrary("Sources/Base/CNghttp2", pkgConfig: "libnghttp2"),
     systemLibrary("Sources/Base/CYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     .systemLibrary(name: "CEpoll", path: "Benchmarks/Suite/LoadGenerator/CEpoll"),
+    cModule("Sources/API/CWebPage"),
     .target(
-        name: "WebPage", path: "Sources/API/WebPage", resources: [.embedInCode("page")],
+        name: "WebPage", dependencies: ["CWebPage"], path: "Sources/API/WebPage", exclude: ["page"],
         swiftSettings: strict),
 ]
 
@@ -213,7 +222,7 @@ let swiftTargets: [Target] = [
     module(
         "Sources/Programs/Daemon",
         [
-            "Addresses", "BackupArchive", "ClientPort", "Cluster", "DataDirTools", "Discovery",
+            "Addresses", "BackupArchive", "ClientPort", "Cluster", "Discovery",
             "EtcdFiles", "GRPCServer", "HTTPServer", "LogOutput", "MemberDriver", "MemberEngine",
             "Metrics", "Monitoring", "NameLookup", "PeerTransport", "Platform", "Proxy",
             "RaftModel", "RouteServer", "ServerSettings", "Sockets", "StateMachine",
@@ -239,7 +248,7 @@ let swiftTargets: [Target] = [
         [
             "Addresses", "CYAML", "Cluster", "LogOutput", "Platform", "StorageIO", "TextFormats",
             "V2Store", "WebPage", log,
-        ]),
+        ], settings: unoptimized),
     program("Sources/Programs/kvctl", ["CPriorityGuard", "KvctlCommands"]),
     program("Sources/Programs/kvd", ["CPriorityGuard", "Daemon"]),
     program(
@@ -434,10 +443,10 @@ let package = Package(
     targets: otherTargets + swiftTargets
 )
 
-// SwiftPM builds every target for any test. So `Scripts/test --filter NAME` sets this variable, and
-// the package shrinks to that test target and what it needs.
+// SwiftPM builds every target for any test. So `Scripts/test` lists test targets in this variable,
+// separated by commas, and the package shrinks to them and what they need.
 if let tests = Context.environment["KVD_ONLY_TESTS"] {
-    var (needed, open) = (Set<String>(), [tests])
+    var (needed, open) = (Set<String>(), tests.split(separator: ",").map(String.init))
     while let name = open.popLast() {
         guard needed.insert(name).inserted else { continue }
         let below = package.targets.first { $0.name == name }?.dependencies ?? []

@@ -116,6 +116,13 @@ report_steps() {
     done
 }
 
+# The C++ compiler parses the standard headers once, instead of once for each file of BoringSSL.
+cxx_settings=(
+    -Xcxx -fmodules -Xcxx -fno-implicit-module-maps -Xcxx "-fmodules-cache-path=$root/.build/cxx-modules"
+    -Xcxx "-fmodule-map-file=$root/Scripts/standard-headers.modulemap"
+    -Xcxx "--include=$root/Scripts/standard-headers.h"
+)
+
 # swift_release ARGUMENTS...: `swift build` with the settings of every release build. The packages have the same
 # settings as the programs that are measured and tested. Optimizing across modules makes no request faster.
 swift_release() {
@@ -126,7 +133,8 @@ swift_release() {
         # Checks of exclusive access cost a seventh of a read. The tests have them.
         -Xswiftc -enforce-exclusivity=unchecked
         # Backtraces and profiles need only lines. Types and variables would lengthen the build.
-        -debug-info-format none -Xswiftc -gline-tables-only -Xcc -gline-tables-only
+        -debug-info-format none -Xswiftc -gline-tables-only
+        "${cxx_settings[@]}"
     )
     swift build --package-path "$root" "${settings[@]}" "$@"
 }
@@ -135,10 +143,13 @@ swift_release() {
 debug_settings=(
     # Each module in one compiler run: every further run would load all imports again.
     -Xswiftc -wmo -Xswiftc -disable-batch-mode -Xswiftc -num-threads -Xswiftc 1
+    # A separate run for the module's interface would check its types a second time.
+    -Xswiftc -no-emit-module-separately-wmo
+    "${cxx_settings[@]}"
     # Backtraces have lines.
     -debug-info-format none -Xswiftc -gline-tables-only
     # SwiftPM needs an index of the tests, but none of the toolchain.
-    -Xswiftc -index-ignore-system-modules
+    -Xswiftc -index-ignore-system-modules -Xcxx -index-ignore-system-symbols
 )
 # The toolchain's lld links faster than gold.
 ! command -v ld.lld >/dev/null || debug_settings+=(-Xswiftc -use-ld=lld)

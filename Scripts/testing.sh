@@ -15,7 +15,7 @@ trap 'rm -f "$log" "$failures" "$skipped" "$events"' EXIT
 conditions=()
 conditions_text=
 
-# The groups of tests, which run one after the other: servers and clients have time limits of their own, and
+# The groups of tests. Most run one after the other: servers and clients have time limits of their own, and
 # some groups keep all processors busy. A group is chosen by test targets, and `parts` has all other targets.
 all_groups=(parts simulation servers sockets v3 tools limits processes ui faults differential)
 quick_groups=(parts servers sockets v3 processes)
@@ -94,6 +94,19 @@ narrow_package() {
     # Without ^, the filter also selects suites of that name in other targets.
     [[ $2 = ^* ]] || ! grep -rqE "(struct|class|enum) \w*$name" "$root"/Tests/*Tests --exclude-dir="$name" || return 0
     export KVD_ONLY_TESTS=$name
+}
+
+# Tells Package.swift to build only the test targets that have quick tests.
+narrow_to_quick_tests() {
+    local folder group targets=()
+    for folder in "$root"/Tests/*Tests; do
+        for group in "${all_groups[@]}"; do
+            [[ " ${quick_groups[*]} " == *" $group "* || ! ${folder##*/}. =~ ${group_filter[$group]} ]] || continue 2
+        done
+        targets+=("${folder##*/}")
+    done
+    KVD_ONLY_TESTS=$(IFS=,; echo "${targets[*]}")
+    export KVD_ONLY_TESTS
 }
 
 # prepare_tests SANITIZER: SANITIZER is tsan, asan or nothing.
@@ -252,6 +265,24 @@ run_quick_tests() {
     local conditions=("${conditions[@]}" env KVD_QUICK=1)
     [ $# -gt 0 ] || set -- "${quick_groups[@]}"
     run_groups "$@"
+}
+
+# Runs the quick tests of the parts beside the other groups, which mostly wait for their servers.
+run_quick_tests_side_by_side() {
+    local folder parts status=0
+    folder=$(mktemp -d)
+    # Without its own process group, the job would ignore Ctrl-C, and so would the programs under test.
+    set -m
+    (log=$folder/log events=$folder/events run_quick_tests parts) </dev/null 2>"$folder/report" &
+    parts=$!
+    set +m
+    trap "kill -- -$parts; exit 130" INT TERM HUP
+    run_quick_tests "${quick_groups[@]:1}"
+    wait "$parts" || status=$?
+    trap - INT TERM HUP
+    cat "$folder/report" >&2
+    rm -rf "$folder"
+    return $status
 }
 
 # Says what the quick tests have left out.

@@ -48,14 +48,19 @@ import Testing
 
     /// A line has the words of a command, and then its options.
     @Test func commandsHaveTheirOptions() throws {
+        // Several releases have added options to one command.
+        var options: [[String]: Set<String>] = [:]
         for line in try Self.promised("command") {
             let words = line.split(separator: " ").map(String.init)
-            let command = words.prefix { !$0.hasPrefix("-") }
-            let program = ProcessSupport.executable(words[0]).path
+            let command = Array(words.prefix { !$0.hasPrefix("-") })
+            options[command, default: []].formUnion(words.dropFirst(command.count))
+        }
+        for (command, promised) in options {
+            let program = ProcessSupport.executable(command[0]).path
             let help = try Invocation([program] + command.dropFirst() + ["--help-hidden"]).output()
             let known = Set(help.matches(of: /--[\w-]+/).map { String($0.0) })
-            #expect(help.contains("USAGE: \(command.joined(separator: " "))"), "\(line)")
-            #expect(Set(words.dropFirst(command.count)).subtracting(known) == [], "\(line)")
+            #expect(help.contains("USAGE: \(command.joined(separator: " "))"), "\(command)")
+            #expect(promised.subtracting(known) == [], "\(command)")
         }
     }
 

@@ -46,8 +46,8 @@ import WebPage
     /// A file that is missing in `WebPage.files` would break the page, and so would a script or a
     /// style in the HTML, which the policy forbids.
     @Test func thePageHasAllThatItNames() throws {
-        let names = Set(WebPage.files.map { "\($0.name)" })
-        for file in WebPage.files where !"\(file.name)".hasSuffix(".svg") {
+        let names = Set(WebPage.files.map(\.name))
+        for file in WebPage.files where !file.name.hasSuffix(".svg") {
             let text = String(decoding: file.bytes, as: UTF8.self)
             let named =
                 text.matches(of: /(?:src|href)="([^".#]+\.\w+)"/).map(\.1)

@@ -31,7 +31,7 @@ extension ClientServer {
 
     private func file(_ target: RequestTarget) -> Answer {
         let name = UnsafeRawBufferPointer(rebasing: target.path.dropFirst("/ui/".utf8.count))
-        guard let file = WebPage.files.first(where: { ByteSearch.equal(name, $0.name) }) else {
+        guard let file = WebPage.files.first(where: { name.elementsEqual($0.name.utf8) }) else {
             return notFound()
         }
         body.append(file.bytes)

@@ -1,5 +1,7 @@
+internal import CWebPage
+
 /// The files of the page `/ui/`. They are plain HTML, CSS and JavaScript in the folder `page`, and
-/// the build puts them into the program.
+/// `CWebPage` puts them into the program.
 ///
 ///     index.html ─▶ style.css, icon.svg
 ///                └▶ app.js ─┬▶ members.js ─▶ verdict.js    GET /v2/status/members
@@ -24,46 +26,27 @@ package enum WebPage {
     }
 
     package struct File: Sendable {
-        package let name: StaticString
-        package let contentType: StaticString
+        package let name: String
         package let bytes: [UInt8]
+
+        package var contentType: StaticString {
+            switch name.split(separator: ".").last {
+            case "js": "text/javascript; charset=utf-8"
+            case "css": "text/css; charset=utf-8"
+            case "svg": "image/svg+xml"
+            default: "text/html; charset=utf-8"
+            }
+        }
     }
 
-    /// The first file is the page itself.
-    package static let files = [
-        File(name: "", contentType: html, bytes: PackageResources.index_html),
-        File(name: "app.js", contentType: script, bytes: PackageResources.app_js),
-        File(name: "dom.js", contentType: script, bytes: PackageResources.dom_js),
-        File(name: "folder.js", contentType: script, bytes: PackageResources.folder_js),
-        File(name: "forms.js", contentType: script, bytes: PackageResources.forms_js),
-        File(name: "gateway.js", contentType: script, bytes: PackageResources.gateway_js),
-        File(name: "history.js", contentType: script, bytes: PackageResources.history_js),
-        File(name: "http.js", contentType: script, bytes: PackageResources.http_js),
-        File(name: "json.js", contentType: script, bytes: PackageResources.json_js),
-        File(name: "key.js", contentType: script, bytes: PackageResources.key_js),
-        File(name: "keys.js", contentType: script, bytes: PackageResources.keys_js),
-        File(name: "kubernetes.js", contentType: script, bytes: PackageResources.kubernetes_js),
-        File(name: "leases.js", contentType: script, bytes: PackageResources.leases_js),
-        File(name: "listing.js", contentType: script, bytes: PackageResources.listing_js),
-        File(name: "members.js", contentType: script, bytes: PackageResources.members_js),
-        File(name: "pane.js", contentType: script, bytes: PackageResources.pane_js),
-        File(name: "plots.js", contentType: script, bytes: PackageResources.plots_js),
-        File(name: "revision.js", contentType: script, bytes: PackageResources.revision_js),
-        File(name: "survey.js", contentType: script, bytes: PackageResources.survey_js),
-        File(name: "text.js", contentType: script, bytes: PackageResources.text_js),
-        File(name: "top.js", contentType: script, bytes: PackageResources.top_js),
-        File(name: "tree.js", contentType: script, bytes: PackageResources.tree_js),
-        File(name: "v2.js", contentType: script, bytes: PackageResources.v2_js),
-        File(name: "v3.js", contentType: script, bytes: PackageResources.v3_js),
-        File(name: "value.js", contentType: script, bytes: PackageResources.value_js),
-        File(name: "verdict.js", contentType: script, bytes: PackageResources.verdict_js),
-        File(name: "style.css", contentType: style, bytes: PackageResources.style_css),
-        File(name: "icon.svg", contentType: "image/svg+xml", bytes: PackageResources.icon_svg),
-    ]
-
-    private static let html: StaticString = "text/html; charset=utf-8"
-    private static let style: StaticString = "text/css; charset=utf-8"
-    private static let script: StaticString = "text/javascript; charset=utf-8"
+    /// The first file is the page itself, and has an empty name.
+    package static let files: [File] = {
+        var count = 0
+        let first = kvd_page_files(&count)
+        return UnsafeBufferPointer(start: first, count: count).map {
+            File(name: String(cString: $0.name), bytes: Array(String(cString: $0.text).utf8))
+        }
+    }()
 
     /// The header lines of each file, each ending with CR LF.
     ///

@@ -2,6 +2,7 @@
 ///
 ///     data dir ─▶ Recovery                      a member's start: snapshot, log, vote
 ///     data dir ─▶ StartPreview                  the same without a write or a lock, for --check
+///     a wrong path ─▶ LogSearch                 the member's files nearby
 ///     snapshots, log ─▶ StartingPoint           what both go on from
 ///     data above the memory limit ─▶ MemoryNeed how much they need
 ///     files copied into it ─▶ MixedFiles        one history, or a refusal; `RunNote` shows a copy

@@ -1,4 +1,3 @@
-import DataDirTools
 import EtcdFiles
 import Glibc
 import MemberDriver

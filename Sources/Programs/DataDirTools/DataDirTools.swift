@@ -18,7 +18,6 @@
 ///
 /// They show both key spaces. On the dir of an etcd 3 they import its v3 data as a start would.
 ///
-/// The server's checks before a start use `LogSearch`.
 ///
 /// Data flow: `MemberFiles` finds the files. `LogScan` visits the log's records, `DecodedRecord`
 /// decodes them, and `LogDump` writes them to an `Output`. `LogCheck` asks the start's reader

@@ -1,3 +1,5 @@
+import StateRecovery
+
 /// The data dir that a tool reads if its command line names none.
 package enum DefaultDataDirectory {
     /// Returns the one that kvd would use without flags, or else the only `*.etcd` here.

@@ -6,7 +6,9 @@ internal import WebPage
 ///
 /// A flag is a property under its name in camel case, and `FlagValues` has its value under the same
 /// name. The help text lists the flags of each group in this order.
-struct FlagTable: Sendable {
+///
+/// It is a class, because the compiler would generate code that copies each row of a struct.
+final class FlagTable: Sendable {
     static let rows = FlagTable()
 
     static let all = Mirror(reflecting: rows).children.flatMap { name, row -> [FlagDefinition] in
@@ -34,7 +36,7 @@ struct FlagTable: Sendable {
     let configFile = Flag(
         "config-file", .text, .member, since: "3.0",
         "A YAML file with the settings. It replaces etcd's other flags and variables.")
-    let name = Flag("name", .text(default: Self.defaultName), .member, "This member's name.")
+    let name = Flag("name", .text(default: FlagTable.defaultName), .member, "This member's name.")
     let dataDir = Flag(
         "data-dir", .text, .member,
         "Path to the data dir. Defaults to NAME.etcd in the working directory.")
@@ -52,10 +54,10 @@ struct FlagTable: Sendable {
         "election-timeout", .number(default: 1000), .member,
         "Milliseconds without a leader after which an election starts.")
     let listenPeerUrls = Flag(
-        "listen-peer-urls", .urls(default: Self.defaultPeerURLs), .member,
+        "listen-peer-urls", .urls(default: FlagTable.defaultPeerURLs), .member,
         "URLs to listen on for peer traffic.")
     let listenClientUrls = Flag(
-        "listen-client-urls", .urls(default: Self.defaultClientURLs), .member,
+        "listen-client-urls", .urls(default: FlagTable.defaultClientURLs), .member,
         "URLs to listen on for client traffic.")
     let maxSnapshots = Flag(
         "max-snapshots", .count(default: 5), .member, "Snapshot files to keep; 0 keeps all.")
@@ -66,10 +68,10 @@ struct FlagTable: Sendable {
     // MARK: Clustering
 
     let initialAdvertisePeerUrls = Flag(
-        "initial-advertise-peer-urls", .urls(default: Self.defaultPeerURLs), .clustering,
+        "initial-advertise-peer-urls", .urls(default: FlagTable.defaultPeerURLs), .clustering,
         "This member's peer URLs to advertise to the rest of the cluster.")
     let initialCluster = Flag(
-        "initial-cluster", .text(default: Self.defaultInitialCluster), .clustering,
+        "initial-cluster", .text(default: FlagTable.defaultInitialCluster), .clustering,
         "The initial members, NAME=URL,…; a name may be repeated.")
     let initialClusterState = Flag(
         "initial-cluster-state", .choice([ClusterState.new, .existing], default: .new), .clustering,
@@ -78,7 +80,7 @@ struct FlagTable: Sendable {
         "initial-cluster-token", .text(default: Cluster.defaultToken), .clustering,
         "Distinguishes clusters that are bootstrapped with the same URLs.")
     let advertiseClientUrls = Flag(
-        "advertise-client-urls", .urls(default: Self.defaultClientURLs), .clustering,
+        "advertise-client-urls", .urls(default: FlagTable.defaultClientURLs), .clustering,
         "This member's client URLs to advertise to the public.")
     let discovery = Flag("discovery", .text, .clustering, "The discovery URL, its token included.")
     let discoveryFallback = Flag(
@@ -435,7 +437,7 @@ struct FlagTable: Sendable {
     let experimentalCorruptCheckTime = Flag(
         "experimental-corrupt-check-time", .duration, .etcd3, since: "3.3",
         "The former name of corrupt-check-time.")
-    private let inertFlags = Self.refused + Self.withoutEffect + Self.superseded
+    private let inertFlags = FlagTable.refused + FlagTable.withoutEffect + FlagTable.superseded
     let authToken = Flag(
         "auth-token", .text(as: .syntax(.authToken), default: "simple"), .security, since: "3.2",
         "Type of v3 auth tokens: simple, or jwt with the options sign-method, priv-key, pub-key "

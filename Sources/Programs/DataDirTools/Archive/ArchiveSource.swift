@@ -1,6 +1,7 @@
 import Cluster
 import RaftModel
 import StateMachine
+import StateRecovery
 import Storage
 import StorageIO
 

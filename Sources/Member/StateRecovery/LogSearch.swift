@@ -1,12 +1,10 @@
 import Glibc
-import StateRecovery
 import Storage
 import StorageIO
 import TextFormats
 
-/// Looks for a member's files in the places that a slip in `--data-dir` or `--wal-dir` leads away
-/// from. A start that missed them would found an empty cluster, which clients take for the real
-/// one.
+/// Looks for a member's files in the places that a typo in `--data-dir` or `--wal-dir` misses. A
+/// start without them would create an empty cluster, which clients mistake for the real one.
 package struct LogSearch {
     package struct Find: Equatable, Sendable {
         /// The flag and value that lead to the files.
@@ -151,7 +149,7 @@ package struct LogSearch {
     }
 
     /// Returns the absolute path without links, or `path` if it does not exist.
-    static func resolved(_ path: String) -> String {
+    package static func resolved(_ path: String) -> String {
         guard let real = realpath(path, nil) else { return path }
         defer { free(real) }
         return String(cString: real)
