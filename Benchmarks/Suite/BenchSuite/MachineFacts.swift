@@ -12,6 +12,8 @@ struct MachineFacts: Codable, Sendable, Equatable {
     var kernel: String
     /// The file system of the data dirs, such as `ext4 on /dev/vda`.
     var disk: String
+    /// The version of the kvd in `KVD_BIN`; nil if there is none.
+    var kvdVersion: String?
 
     /// - Parameter folder: where the data dirs are.
     init(folder: String) {
@@ -25,6 +27,9 @@ struct MachineFacts: Codable, Sendable, Equatable {
         let name = FileText.read("/proc/sys/kernel/hostname") ?? ""
         host = name.split(separator: "\n").first.map(String.init) ?? "localhost"
         disk = Self.mount(of: folder, in: FileText.read("/proc/self/mountinfo") ?? "")
+        kvdVersion = ProcessInfo.processInfo.environment["KVD_BIN"]
+            .flatMap { try? Program.output(of: [$0, "--version"]) }
+            .flatMap(ServerProgram.version(in:))
     }
 
     var text: String {
@@ -37,7 +42,8 @@ struct MachineFacts: Codable, Sendable, Equatable {
 
     /// Returns the line above a table that says where its figures come from.
     func origin(date: String = MachineFacts.today, command: String) -> String {
-        "Measured on \(date) with `\(command)`: \(text)."
+        let version = kvdVersion.map { "kvd \($0) and " } ?? ""
+        return "Measured on \(date) with \(version)`\(command)`: \(text)."
     }
 
     /// Returns the file system and the device of the mount point that is the longest prefix.

@@ -166,9 +166,12 @@ struct TLS: ParsableCommand {
     func run() throws {
         let comparison = TLSComparison(
             load: .seconds(seconds), roundCount: rounds, connectionCount: connections)
-        let table = try comparison.run(
-            ServerProgram.chosen(), on: Testbed(), report: Console.note)
+        let testbed = try Testbed()
+        let table = try comparison.run(ServerProgram.chosen(), on: testbed, report: Console.note)
+        let origin = MachineFacts(folder: testbed.folder).origin(
+            command: "Scripts/bench tls --seconds \(seconds) --rounds \(rounds) "
+                + "--connections \(connections)")
         print(table)
-        try results.fillPage("tls", with: table)
+        try results.fillPage("tls", with: "\(origin)\n\n\(table)")
     }
 }
