@@ -120,7 +120,7 @@ import Testing
             try cluster.client(0).request("GET", "/v2/status").text.contains("unreachable")
                 && cluster.client(1).request("GET", "/v2/status").text.contains("unreachable")
         }
-        try kvctl.expect("kvctl member remove m2", "", status: 1, errors: "--force does it")
+        try kvctl.expect("kvctl member remove m2", "", status: 1, errors: "--force overrides")
         // The answer is lost if m2 stops first.
         _ = try kvctl.run("kvctl member remove m2 --force")
         try waitUntil("the loss of the quorum") {

@@ -45,7 +45,7 @@ struct ForeignHostTests {
                 $wrapper $tool lock l -- true
                 code=0; $wrapper $tool lock l -- sh -c 'exit 9' || code=$?; [ $code = 9 ]
             done
-            until grep 'archive-command ended' log; do sleep 0.1; done
+            until grep 'archive-command exited' log; do sleep 0.1; done
             grep 'archive-command exited with .*7' log
             """)
     }

@@ -154,7 +154,7 @@ import Testing
         #expect(text.hasPrefix("cannot \(operation.rawValue) \(LogFixture.directory)"))
         #expect(text.contains("Permission denied (EACCES)"))
         #expect(
-            text.hasSuffix("Make the user that runs kvd its owner (chown -R USER DIR)."))
+            text.hasSuffix("Run kvd as its owner, or give kvd's user read and write access."))
     }
 
     @Test func reportsUnusableDirectories() throws {

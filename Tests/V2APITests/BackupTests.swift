@@ -69,7 +69,7 @@ import V2API
             let response = try client.request("GET", "/v2/admin/backup")
             #expect(response.statusLine == "HTTP/1.1 501 Not Implemented")
             #expect(response["Content-Type"] == "application/json")
-            #expect(response.text == #"{"message":"This member serves no backups."}"#)
+            #expect(response.text == #"{"message":"This member has no backups."}"#)
             let other = try client.request("PUT", "/v2/admin/backup")
             #expect(other.status == 405 && other["Allow"] == "GET")
             #expect(try client.request("GET", "/v2/admin/backups").status == 404)

@@ -12,7 +12,7 @@ import V3Store
 /// scripts. An etcd does not have it.
 ///
 ///     {"member":"8211f1d0f64f3269","name":"m1","leader":"8211f1d0f64f3269","term":3,
-///      "raftIndex":4812,"storeIndex":4790,"version":"0.4.3","syncMilliseconds":1.4,
+///      "raftIndex":4812,"storeIndex":4790,"version":"0.5.0","syncMilliseconds":1.4,
 ///      "behind":{"91bc3c398fb3c146":4210},"memory":{"usedBytes":9437184},
 ///      "v3":{"revision":7,"keys":4,"sizeBytes":912,"quotaBytes":2147483648,"auth":false},
 ///      "problems":[

@@ -71,7 +71,7 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
         case ENOSPC, EDQUOT:
             "Free space on that file system, or move the data dir to a bigger one."
         case EACCES, EPERM:
-            "Make the user that runs kvd its owner (chown -R USER DIR)."
+            "Run kvd as its owner, or give kvd's user read and write access."
         case EROFS:
             "Mount the file system writable, or choose another data dir."
         case ENOENT:

@@ -84,11 +84,11 @@ import Testing
         Refused(
             name: "no offset",
             request: whole(front() + [1], headers + "X-Kvd-Offset: -1\r\n"),
-            status: "400 Bad Request", text: "X-Kvd-Offset is not an offset"),
+            status: "400 Bad Request", text: "X-Kvd-Offset is invalid"),
         Refused(
             name: "an offset past all numbers",
             request: whole(front() + [1], headers + "X-Kvd-Offset: \(Int.max)\r\n"),
-            status: "400 Bad Request", text: "X-Kvd-Offset is not an offset"),
+            status: "400 Bad Request", text: "X-Kvd-Offset is invalid"),
         Refused(
             name: "for another member", request: whole(front(to: 5) + [1]),
             status: "412 Precondition Failed",

@@ -147,7 +147,8 @@ import Testing
         #expect(setup.refusal.map(answer.contains) ?? (answer == "ok"), "\(answer)")
         let clients = try await TestClient(trusts).get(server)
         #expect(
-            clients.contains(setup.refusal == nil ? "ok" : "not signed by a trusted CA"), "\(clients)")
+            clients.contains(setup.refusal == nil ? "ok" : "not signed by a trusted CA"),
+            "\(clients)")
         try await server.stop()
 
         let demanding = try await SecureServer(files("good", trusting: "ca", auth: true))
