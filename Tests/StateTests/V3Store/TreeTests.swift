@@ -51,6 +51,29 @@ extension TreeNode {
         }
     }
 
+    /// Neighbours differ in the head, in any word of the tail, behind it, or only in their length.
+    @Test func keysThatDifferAtAnyDepthAreFound() throws {
+        var random = SplitMix64(seed: 3)
+        var (tree, keys) = (Tree<Item>(), [[UInt8]]())
+        while keys.count < 3000 {
+            var key = [UInt8](repeating: 0, count: Int(random.between(1, 60)))
+            for _ in 0..<2 {
+                key[Int(random.next() % UInt64(key.count))] = random.pick([0, 1, 255])
+            }
+            if tree.insert(Item(key: key)) == nil { keys.append(key) }
+        }
+        let whole = tree
+        for key in keys.prefix(2500) { #expect(key.withKey { tree.remove($0) }?.key == key) }
+        for (tree, expected) in [(whole, keys), (tree, Array(keys.suffix(500)))] {
+            try #require(tree.brokenInvariant == nil)
+            #expect(keys.filter { $0.withKey(tree.find) != nil } == expected)
+            let guessed = zip(keys, tree.prefetch(keys) { _ in }).compactMap { key, path in
+                key.withKey { tree.element(at: path, ifOf: $0)?.key }
+            }
+            #expect(guessed == expected)
+        }
+    }
+
     @Test func theWalkFindsAMisplacedKeyAndAWrongCensus() {
         var tree = Tree<Item>()
         for number in 100..<200 { tree.insert(Item(key: bytes("key\(number)"))) }

@@ -3,8 +3,8 @@ import CKvd
 /// Searches that go down a tree together. Each step requests the memory of all before it reads
 /// any, so they wait for it once.
 ///
-/// The keys of Kubernetes often agree in a node's heads, and a search must then read several whole
-/// keys. Those reads are steps, too.
+/// The keys of Kubernetes often agree in a node's heads, and a search must then read its tails, or
+/// several whole keys of a leaf. Those reads are steps, too.
 struct GroupSearch<Element: TreeElement, Key: ContiguousKey> {
     private struct Search {
         var node: Unmanaged<TreeNode<Element>>
@@ -14,6 +14,7 @@ struct GroupSearch<Element: TreeElement, Key: ContiguousKey> {
         var path = TreePath()
 
         var middle: Int { (low + high) / 2 }
+        var isOpen: Bool { high - low > 1 }
     }
 
     /// An object's header with a key of usual length, and with a short value.
@@ -37,16 +38,9 @@ struct GroupSearch<Element: TreeElement, Key: ContiguousKey> {
         guard !keys.isEmpty else { return [] }
         var isAtRoot = true
         while searches[0].node._withUnsafeGuaranteedRef({ !$0.isLeaf }) {
-            narrow(to: 0)
-            // The root's few children are in the cache.
-            let size = exchange(&isAtRoot, with: false) ? 0 : TreeNode<Element>.searchedBytes
-            step(loading: size) { search, node, _ in
-                search.path.append(search.low)
-                search.node = node.child(at: search.low)
-                return UnsafeRawPointer(search.node.toOpaque())
-            }
+            descend(isAtRoot: exchange(&isAtRoot, with: false))
         }
-        narrow(to: 1)
+        narrowInLeaves()
         step(loading: Self.elementBytes) { search, node, _ in
             guard search.low < search.high else { return nil }
             search.path.append(search.low)
@@ -56,22 +50,37 @@ struct GroupSearch<Element: TreeElement, Key: ContiguousKey> {
         return searches.map(\.path)
     }
 
-    /// Leaves each search with at most `count` candidates in its node.
-    private mutating func narrow(to count: Int) {
+    /// The root and its few children are in the cache.
+    private mutating func descend(isAtRoot: Bool) {
+        step(loading: isAtRoot ? 0 : TreeNode<Element>.tailsBytes) { search, node, key in
+            (search.low, search.high) = key.withKey { node.tied(with: $0) }
+            return search.low < search.high ? node.tailsAddress : nil
+        }
+        step(loading: isAtRoot ? 0 : TreeNode<Element>.searchedBytes) { search, node, key in
+            let separator = key.withKey { node.search($0, among: (search.low, search.high)) }
+            let index = separator.isFound ? separator.index + 1 : separator.index
+            search.path.append(index)
+            search.node = node.child(at: index)
+            return UnsafeRawPointer(search.node.toOpaque())
+        }
+    }
+
+    /// Leaves each search with at most one candidate.
+    private mutating func narrowInLeaves() {
         var isOpen = step(loading: Self.keyBytes) { search, node, key in
             (search.low, search.high) = key.withKey { node.tied(with: $0) }
-            return search.high - search.low > count ? node.keyAddress(at: search.middle) : nil
+            return search.isOpen ? node.keyAddress(at: search.middle) : nil
         }
         while isOpen {
             isOpen = step(loading: Self.keyBytes) { search, node, key in
-                guard search.high - search.low > count else { return nil }
+                guard search.isOpen else { return nil }
                 let middle = search.middle
                 switch key.withKey({ node.compareKey(at: middle, with: $0) }) {
-                case 0 where node.isLeaf: (search.low, search.high) = (middle, middle + 1)
-                case let order where order <= 0: search.low = middle + 1
+                case 0: (search.low, search.high) = (middle, middle + 1)
+                case let order where order < 0: search.low = middle + 1
                 default: search.high = middle
                 }
-                return search.high - search.low > count ? node.keyAddress(at: search.middle) : nil
+                return search.isOpen ? node.keyAddress(at: search.middle) : nil
             }
         }
     }

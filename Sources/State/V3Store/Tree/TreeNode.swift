@@ -5,7 +5,7 @@ struct TreeNodeHeader {
     let isLeaf: Bool
     /// All keys that can ever belong below this node share this many bytes. The number follows from
     /// the separators around the node, so a search need not compare these bytes.
-    var prefixCount: Int
+    var prefixCount: UInt32
     /// Keys below `children[i]` are < `separators[i]`, and those below `children[i + 1]` are not.
     /// Copies of a node share this array, because only a split or a join changes it.
     var separators: [[UInt8]] = []
@@ -13,22 +13,28 @@ struct TreeNodeHeader {
 
 /// One node of a B+tree.
 ///
-///     leaf    | object | header | heads: width x u64 | elements: width           |
-///     inner   | object | header | heads: width x u64 | children | their censuses |
+///     leaf    | object | header | heads: width x u64 | elements: width                   |
+///     inner   | object | header | heads: width x u64 | children | tails | censuses       |
 ///
 /// `heads[i]` is the word that follows the prefix in the key of element i, or in separator i. A
 /// search compares heads, which are side by side. It reads a key only if its head is equal.
 ///
+/// Paths with long common parts have equal heads in most inner nodes. These nodes are few, so they
+/// also keep the next three words of each separator, in `tails`.
+///
 /// Versions of a tree share nodes. Call `makeUnique` before changing one.
 final class TreeNode<Element: TreeElement>: ManagedBuffer<TreeNodeHeader, UInt64> {
+    private typealias Tail = (UInt64, UInt64, UInt64)
+
     /// Leaves are narrow because most writes copy one, and a copy touches each element's object.
     static func width(isLeaf: Bool) -> Int { isLeaf ? 16 : 32 }
 
     static func make(isLeaf: Bool, prefixCount: Int) -> TreeNode {
-        let stride = isLeaf ? MemoryLayout<Element>.stride : 8 + MemoryLayout<Census>.stride
+        let innerStride = 8 + MemoryLayout<Tail>.stride + MemoryLayout<Census>.stride
+        let stride = isLeaf ? MemoryLayout<Element>.stride : innerStride
         let words = width(isLeaf: isLeaf) * (1 + (stride + 7) / 8)
         let buffer = create(minimumCapacity: words) { _ in
-            TreeNodeHeader(isLeaf: isLeaf, prefixCount: prefixCount)
+            TreeNodeHeader(isLeaf: isLeaf, prefixCount: UInt32(prefixCount))
         }
         return unsafeDowncast(buffer, to: TreeNode.self)
     }
@@ -54,7 +60,7 @@ extension TreeNode {
     @inline(__always) var isLeaf: Bool { fields.pointee.isLeaf }
     @inline(__always) var width: Int { Self.width(isLeaf: isLeaf) }
     @inline(__always) var isFull: Bool { count == width }
-    @inline(__always) private var prefixCount: Int { fields.pointee.prefixCount }
+    @inline(__always) private var prefixCount: Int { Int(fields.pointee.prefixCount) }
     @inline(__always) private var headCount: Int { isLeaf ? count : count - 1 }
 
     @inline(__always)
@@ -65,7 +71,9 @@ extension TreeNode {
     @inline(__always)
     var children: UnsafeMutablePointer<TreeNode> { region(1) }
     @inline(__always)
-    var censuses: UnsafeMutablePointer<Census> { region(2) }
+    private var tails: UnsafeMutablePointer<Tail> { region(2) }
+    @inline(__always)
+    var censuses: UnsafeMutablePointer<Census> { region(2 + MemoryLayout<Tail>.stride / 8) }
 
     @inline(__always)
     private func region<T>(_ number: Int) -> UnsafeMutablePointer<T> {
@@ -93,6 +101,7 @@ extension TreeNode {
             for index in 0..<count { (copy.elements + index).initialize(to: elements[index]) }
         } else {
             for index in 0..<count { (copy.children + index).initialize(to: children[index]) }
+            copy.tails.initialize(from: tails, count: headCount)
             copy.censuses.initialize(from: censuses, count: count)
         }
         return copy
@@ -123,14 +132,36 @@ extension TreeNode {
     /// A search from the root must lead `key` to this node.
     @inline(__always)
     func search(_ key: UnsafeRawBufferPointer) -> (index: Int, isFound: Bool) {
-        var (low, high) = tied(with: key)
+        search(key, among: tied(with: key))
+    }
+
+    /// - Parameter tied: the result of `tied(with:)`.
+    @inline(__always)
+    func search(
+        _ key: UnsafeRawBufferPointer, among tied: (low: Int, high: Int)
+    ) -> (index: Int, isFound: Bool) {
+        var (low, high) = tied
+        guard low < high else { return (low, false) }
+        let tail = isLeaf ? nil : tail(of: key)
         while low < high {
             let middle = (low + high) / 2
+            if let tail, tails[middle] != tail {
+                if tails[middle] < tail { low = middle + 1 } else { high = middle }
+                continue
+            }
             let order = compareKey(at: middle, with: key)
             if order == 0 { return (middle, true) }
             if order < 0 { low = middle + 1 } else { high = middle }
         }
         return (low, false)
+    }
+
+    @inline(__always)
+    private func tail(of key: UnsafeRawBufferPointer) -> Tail {
+        (
+            ByteOrder.word(key, at: prefixCount + 8), ByteOrder.word(key, at: prefixCount + 16),
+            ByteOrder.word(key, at: prefixCount + 24)
+        )
     }
 
     /// Returns the elements or separators that have the same head as `key`.
@@ -153,19 +184,18 @@ extension TreeNode {
         return (low, high)
     }
 
-    /// The size of a whole leaf, which also covers an inner node up to its censuses.
+    /// The size of a whole leaf, which also covers an inner node up to its tails.
     static var searchedBytes: Int { 64 + width(isLeaf: true) * (8 + MemoryLayout<Element>.stride) }
 
-    /// Returns the address of the object that has the key of an element or a separator. Does not
-    /// touch that memory.
+    static var tailsBytes: Int { width(isLeaf: false) * MemoryLayout<Tail>.stride }
+
+    @inline(__always) var tailsAddress: UnsafeRawPointer { UnsafeRawPointer(tails) }
+
+    /// Returns the address of the object that has an element's key. Does not touch that memory.
     @inline(__always)
     func keyAddress(at index: Int) -> UnsafeRawPointer {
-        guard !isLeaf else {
-            return UnsafeRawPointer(elements + index).load(as: UnsafeRawPointer.self)
-        }
-        return fields.pointee.separators.withUnsafeBytes {
-            $0.load(fromByteOffset: index * MemoryLayout<[UInt8]>.stride, as: UnsafeRawPointer.self)
-        }
+        assert(isLeaf, "only a leaf has elements")
+        return UnsafeRawPointer(elements + index).load(as: UnsafeRawPointer.self)
     }
 
     /// See `ByteOrder.compare`.
@@ -240,6 +270,9 @@ extension TreeNode {
         else { return "keys are in order, and between the separators around their node" }
         let shared = bounds.upper.map { ByteOrder.sharedPrefixCount(bounds.lower ?? [], $0) } ?? 0
         guard prefixCount <= shared else { return "all keys of a node share its prefix" }
+        guard isLeaf || keys.indices.allSatisfy({ keys[$0].withKey(tail) == tails[$0] }) else {
+            return "a tail is the words after the head"
+        }
         let wanted = keys.map { $0.withKey { ByteOrder.word($0, at: prefixCount) } }
         return wanted.elementsEqual(UnsafeBufferPointer(start: heads, count: headCount))
             ? nil : "a head is the word after the prefix"
@@ -279,10 +312,11 @@ extension TreeNode {
         assert(isKnownUniquelyReferenced(&children[index]), "no other version shares the child")
         let left = children[index]
         let right = Self.make(isLeaf: left.isLeaf, prefixCount: left.prefixCount)
-        left.moveTail(from: growsAtEnd ? left.count - 2 : left.count / 2, to: right)
+        left.moveEntries(from: growsAtEnd ? left.count - 2 : left.count / 2, to: right)
         let separator = left.takeSeparator(before: right)
         let head = separator.withKey { ByteOrder.word($0, at: prefixCount) }
         heads.insert(head, at: index, of: count - 1)
+        tails.insert(separator.withKey(tail), at: index, of: count - 1)
         fields.pointee.separators.insert(separator, at: index)
         children.insert(right, at: index + 1, of: count)
         censuses[index] = left.census
@@ -313,9 +347,10 @@ extension TreeNode {
         if !left.isLeaf {
             left.fields.pointee.separators += [separator] + right.fields.pointee.separators
         }
-        right.moveTail(from: 0, to: left)
+        right.moveEntries(from: 0, to: left)
         left.setPrefixCount(min(left.prefixCount, right.prefixCount))
         heads.remove(at: index, of: count - 1)
+        tails.remove(at: index, of: count - 1)
         children.remove(at: index + 1, of: count)
         censuses.remove(at: index + 1, of: count)
         censuses[index] = left.census
@@ -323,7 +358,7 @@ extension TreeNode {
     }
 
     /// Moves the elements or children from `start` on to the end of `other`, with their heads.
-    private func moveTail(from start: Int, to other: TreeNode) {
+    private func moveEntries(from start: Int, to other: TreeNode) {
         let (moved, end) = (count - start, other.count)
         assert(isLeaf == other.isLeaf && end + moved < width, "the other node keeps room to grow")
         (other.heads + end).update(from: heads + start, count: headCount - start)
@@ -331,6 +366,7 @@ extension TreeNode {
             (other.elements + end).moveInitialize(from: elements + start, count: moved)
         } else {
             (other.children + end).moveInitialize(from: children + start, count: moved)
+            (other.tails + end).initialize(from: tails + start, count: headCount - start)
             (other.censuses + end).moveInitialize(from: censuses + start, count: moved)
         }
         other.fields.pointee.count += moved
@@ -357,9 +393,10 @@ extension TreeNode {
 
     private func setPrefixCount(_ prefixCount: Int) {
         if isLeaf { prefetchReferences() }
-        fields.pointee.prefixCount = prefixCount
+        fields.pointee.prefixCount = UInt32(prefixCount)
         for index in 0..<headCount {
             heads[index] = withKey(at: index) { ByteOrder.word($0, at: prefixCount) }
+            if !isLeaf { tails[index] = withKey(at: index, tail) }
         }
     }
 }
