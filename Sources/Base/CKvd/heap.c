@@ -25,6 +25,11 @@ void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes) {
 
 void kvd_heap_trim(void) { malloc_trim(0); }
 
+void kvd_heap_extend(size_t bytes) {
+    void *volatile block = malloc(bytes);
+    free(block);
+}
+
 // Set before other threads exist.
 static bool shows_arenas;
 
@@ -74,6 +79,7 @@ void kvd_heap_restart_with_cache(int block_count, char *const *arguments) {
 
 void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes) { *free_bytes = *used_bytes = 0; }
 void kvd_heap_trim(void) {}
+void kvd_heap_extend(size_t bytes) {}
 bool kvd_heap_is_main(void) { return true; }
 void kvd_heap_limit_arenas(int count) {}
 void kvd_heap_disable_fast_bins(void) {}

@@ -1,3 +1,4 @@
+import CKvd
 import Glibc
 import Synchronization
 
@@ -14,12 +15,16 @@ package final class HeapPrefaulter {
     private static let aheadBytes = 4 << 20
     /// The heap cannot grow during a call, so the calls are short.
     private static let stepBytes = 256 << 10
+    private static let extensionBytesMax = 31 << 20
     /// Limits the jobs that wait if the pool falls behind.
     private static let jobsMax = 2 * aheadBytes / stepBytes
     /// `MADV_POPULATE_WRITE`. Kernels before 5.14 refuse it, and the builder takes the faults.
     private static let populateWrite: Int32 = 23
 
     private let pool: WorkerPool
+    /// Each growth of the heap waits for the jobs that run, so a load takes large steps. malloc then
+    /// keeps up to two steps of freed memory, so a step is a small share of the input.
+    private var extensionBytes = 0
     private let jobs = Jobs()
     /// The addresses that jobs were started for.
     private var mapped = 0..<0
@@ -31,6 +36,7 @@ package final class HeapPrefaulter {
     package convenience init?(inputBytes: Int, on pool: @autoclosure () -> WorkerPool) {
         guard inputBytes >= Self.inputBytesMin else { return nil }
         self.init(on: pool())
+        extensionBytes = min(inputBytes / 32, Self.extensionBytesMax)
     }
 
     /// Must be called on the thread that allocates, at least once for each MB.
@@ -38,9 +44,11 @@ package final class HeapPrefaulter {
     /// - Parameter fillsHoles: whether to map free memory within the heap, too. That would undo
     ///   `Heap.trim` in a process that allocates elsewhere.
     package func advance(fillsHoles: Bool = true) {
+        let end = sbrk(0)
         guard let block = malloc(Self.aheadBytes) else { return }
         let address = Int(bitPattern: block) & ~(Int(getpagesize()) - 1)
         free(block)
+        if extensionBytes > Self.aheadBytes, sbrk(0) != end { kvd_heap_extend(extensionBytes) }
         // malloc maps the first block of this size apart from its heap.
         if exchange(&isFirstCall, with: false) { return }
         guard fillsHoles || Int(bitPattern: sbrk(0)) - address < 2 * Self.aheadBytes else { return }

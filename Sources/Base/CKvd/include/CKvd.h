@@ -93,6 +93,10 @@ void kvd_heap_measure(size_t *free_bytes, size_t *used_bytes);
 // Gives whole pages of that back to the system, in the middle of the heap too; takes its time likewise.
 void kvd_heap_trim(void);
 
+// Gives the heap this much free address space, if that is below 32 MiB. The first call with a size
+// only teaches malloc to keep such blocks in its heap.
+void kvd_heap_extend(size_t bytes);
+
 // How many heaps malloc spreads threads over, at most; to be said before there are other threads. Nothing
 // changes where the environment says it (MALLOC_ARENA_MAX, GLIBC_TUNABLES), or malloc is another one.
 void kvd_heap_limit_arenas(int count);
