@@ -1,3 +1,4 @@
+internal import CKvd
 package import V3Model
 
 /// An entry of etcd's bucket `key`: one put or deletion.
@@ -32,6 +33,10 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
         let sub: UInt32
     }
 
+    private static let prefetchCount = 16
+    /// An object with a short value. The processor recognizes a longer one by itself.
+    private static let prefetchBytes = 384
+
     private var keys: KeyCursor?
     /// The next one is the last.
     private var oldVersions: [OldVersion] = []
@@ -57,6 +62,7 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
     }
 
     package mutating func next() -> Record? {
+        if case (.none, .none) = (mark, held) { return nextOfKeys() }
         let record = held.take() ?? nextOfKeys()
         guard let main = mark?.main, main <= record?.main ?? .max else { return record }
         held = record
@@ -64,10 +70,21 @@ package struct RecordCursor: IteratorProtocol, Sequence, Sendable {
     }
 
     private mutating func nextOfKeys() -> Record? {
-        if let keys = keys.take() { sortOldVersions(of: keys) }
+        if case .some = keys, let keys = keys.take() { sortOldVersions(of: keys) }
         guard let old = oldVersions.popLast() else { return changes.nextRecord() }
+        if oldVersions.count.isMultiple(of: Self.prefetchCount) { prefetchOldVersions() }
         if oldVersions.isEmpty { oldVersions = [] }
         return Record(main: old.main, sub: Int64(old.sub), kv: old.kv)
+    }
+
+    /// In the order of revision, they are spread all over the heap. Each begins with its `kv`.
+    private func prefetchOldVersions() {
+        let addresses = oldVersions.suffix(Self.prefetchCount).withUnsafeBytes { bytes in
+            stride(from: 0, to: bytes.count, by: MemoryLayout<OldVersion>.stride).map {
+                bytes.load(fromByteOffset: $0, as: Int.self)
+            }
+        }
+        kvd_prefetch_objects(addresses, addresses.count, Self.prefetchBytes)
     }
 
     private mutating func sortOldVersions(of keys: KeyCursor) {
