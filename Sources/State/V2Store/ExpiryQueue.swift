@@ -1,3 +1,5 @@
+import CKvd
+
 /// The nodes that expire, ordered by time and then by path.
 ///
 /// It is a B+tree like that of a directory. The entries have only a name:
@@ -15,6 +17,9 @@ struct ExpiryQueue {
         let expiration: Int64
         let path: [UInt8]
     }
+
+    /// An item with a path of usual length.
+    private static let entryBytes = 128
 
     private var root: TreeNode?
     private(set) var count = 0
@@ -46,6 +51,27 @@ struct ExpiryQueue {
         }
         precondition(removed != nil, "each node that expires has an entry")
         count -= 1
+    }
+
+    /// Starts to load the memory that removals at these times will touch. The searches go down
+    /// together, so they wait once for each level.
+    func prefetch(_ expirations: [Int64]) {
+        guard let root, !expirations.isEmpty else { return }
+        var addresses: [UnsafeRawPointer?] = expirations.map { _ in
+            UnsafeRawPointer(Unmanaged.passUnretained(root).toOpaque())
+        }
+        for level in (0...root.level).reversed() {
+            for index in addresses.indices {
+                guard let address = addresses[index] else { continue }
+                addresses[index] = withUnsafeBytes(of: Self.order(of: expirations[index])) { time in
+                    Unmanaged<TreeNode>.fromOpaque(address)._withUnsafeGuaranteedRef {
+                        $0.address(towards: time, isPrefix: true)
+                    }
+                }
+            }
+            let size = level == 0 ? Self.entryBytes : TreeNode.leafBytesMax
+            kvd_prefetch_objects(addresses, addresses.count, size)
+        }
     }
 
     /// Returns the earliest entry if it is due at `now`.
@@ -123,11 +149,14 @@ struct ExpiryQueue {
         _ expiration: Int64, _ path: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> R
     ) -> R {
         withUnsafeTemporaryAllocation(byteCount: 8 + path.count, alignment: 8) { name in
-            let order = UInt64(bitPattern: expiration) ^ 1 << 63
-            name.storeBytes(of: order.bigEndian, as: UInt64.self)
+            name.storeBytes(of: order(of: expiration), as: UInt64.self)
             UnsafeMutableRawBufferPointer(rebasing: name[8...]).copyMemory(from: path)
             return body(UnsafeRawBufferPointer(name))
         }
+    }
+
+    private static func order(of expiration: Int64) -> UInt64 {
+        (UInt64(bitPattern: expiration) ^ 1 << 63).bigEndian
     }
 
     private static func entry(_ name: UnsafeRawBufferPointer) -> Entry {

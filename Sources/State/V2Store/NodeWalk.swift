@@ -103,6 +103,7 @@ package struct NodeWalk: @unchecked Sendable {
                 frames.append(Frame(node: node.children[position], isRoot: false))
                 continue
             }
+            if position == 0 { node.prefetchReferences() }
             let item = node.items[position]
             if skipsHidden, item.name.first == StorePath.underscore { continue }
             return enter(item)

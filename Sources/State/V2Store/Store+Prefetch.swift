@@ -17,6 +17,7 @@ extension Store {
             guard size > 0 else { break }
             kvd_prefetch_objects(addresses, addresses.count, size)
         }
+        if queue.count > TreeNode.widthMax { queue.prefetch(searches.compactMap(\.expiration)) }
     }
 
     /// Returns the last directory that all paths lead through, and the length of its path.
@@ -35,17 +36,27 @@ private struct Search {
     private var components: PathComponents
     /// The name that is sought in a `TreeNode`; nil if the search stands at an `Item`.
     private var name: UnsafeRawBufferPointer?
+    /// The item for the path's last name.
+    private var found: Unmanaged<Item>?
 
     init(_ components: PathComponents) { self.components = components }
 
     /// The next object's bytes that are worth loading: a short value, or a leaf.
-    var wantedBytes: Int { name == nil ? 384 : 48 + 16 * TreeNode.widthMax }
+    var wantedBytes: Int { name == nil ? 384 : TreeNode.leafBytesMax }
+
+    /// nil unless the search has ended at an item that expires.
+    var expiration: Int64? {
+        found?._withUnsafeGuaranteedRef { $0.expiration == 0 ? nil : $0.expiration }
+    }
 
     /// Returns the address of the next object, or nil at the end. The tree keeps them all alive.
     @inline(__always)
     mutating func step(from address: UnsafeRawPointer) -> UnsafeRawPointer? {
         guard let sought = name else {
-            guard let next = components.next() else { return nil }
+            guard let next = components.next() else {
+                found = .fromOpaque(address)
+                return nil
+            }
             name = next
             return Unmanaged<Item>.fromOpaque(address)._withUnsafeGuaranteedRef {
                 guard $0.isDirectory else { return nil }

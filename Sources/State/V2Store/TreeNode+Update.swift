@@ -181,7 +181,6 @@ extension TreeNode {
         makeUnique(pointer)
         let node = pointer.pointee
         if node.isLeaf {
-            node.prefetchTies(with: name)
             let (index, isFound) = node.position(of: name)
             return isFound ? node.remove(at: index) : nil
         }

@@ -37,6 +37,7 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
     /// Two nodes are joined only if the result has room to grow.
     static let joinedCountMax = 48
     static let prefixCountMax = 24
+    static let leafBytesMax = 48 + 16 * widthMax
 
     static func make(level: Int, width: Int) -> TreeNode {
         precondition((widthMin...widthMax).contains(width) && level < 32)
@@ -64,7 +65,7 @@ final class TreeNode: ManagedBuffer<TreeNode.Header, UInt64> {
 
     /// Retains and releases are atomic, so each would wait for its own cache miss. Prefetches
     /// overlap.
-    private func prefetchReferences() {
+    func prefetchReferences() {
         kvd_prefetch_each(items, count)
         if !isLeaf { kvd_prefetch_each(children, count + 1) }
     }
@@ -149,13 +150,6 @@ extension TreeNode {
         return (low, high)
     }
 
-    /// Starts to load the items that a search for `name` may compare. In the `ExpiryQueue` most
-    /// heads of a node are equal, and each comparison would wait for its own cache miss.
-    func prefetchTies(with name: UnsafeRawBufferPointer) {
-        let (low, high) = tied(with: Bytes.word(name, at: Int(fields.pointee.prefixCount)))
-        if high - low > 1 { kvd_prefetch_each(items + low, high - low) }
-    }
-
     /// Returns the index of the child that may contain `name`.
     @inline(__always)
     func childIndex(for name: UnsafeRawBufferPointer) -> Int {
@@ -165,14 +159,18 @@ extension TreeNode {
 
     /// Returns the address of the child for `name`, or of an item that may have that name. Does not
     /// touch that memory.
+    ///
+    /// - Parameter isPrefix: whether the item's name may go on after `name`.
     @inline(__always)
-    func address(towards name: UnsafeRawBufferPointer) -> UnsafeRawPointer? {
+    func address(towards name: UnsafeRawBufferPointer, isPrefix: Bool = false) -> UnsafeRawPointer?
+    {
         guard isLeaf else {
             return UnsafeRawPointer(children + childIndex(for: name)).load(
                 as: UnsafeRawPointer.self)
         }
         let (low, high) = tied(with: Bytes.word(name, at: Int(fields.pointee.prefixCount)))
-        return low < high ? UnsafeRawPointer(items + low).load(as: UnsafeRawPointer.self) : nil
+        guard low < (isPrefix ? count : high) else { return nil }
+        return UnsafeRawPointer(items + low).load(as: UnsafeRawPointer.self)
     }
 
     /// Returns the item with this name at or below the node.

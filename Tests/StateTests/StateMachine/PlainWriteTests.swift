@@ -157,7 +157,10 @@ import V3Store
         var random = SplitMix64(seed: 9)
         let state = switchedOn()
         func v2(_ path: String) -> [UInt8] {
-            Request(id: 1, method: .put, path: Array(path.utf8), value: [1]).encoded()
+            var request = Request(id: 1, method: .put, path: Array(path.utf8), value: [1])
+            // Some keys are permanent, and some share their time.
+            request.expiration = random.pick([0, 1 << 61, 1 << 61 + Int64(state.appliedIndex)])
+            return request.encoded()
         }
         func v3(_ key: String) -> [UInt8] {
             Proposal(.v3(V3Entry(.put(PutRequest(key: Array(key.utf8)))))).entryData(id: 1)

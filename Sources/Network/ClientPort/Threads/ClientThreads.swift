@@ -126,7 +126,10 @@ final class ClientThreads {
         guard !isFinished else { return append((ticket, .refused(.stopped))) }
         switch request.kind {
         case .write:
-            if let proposal = batch.takeProposal() { engine.propose(proposal, ticket: ticket) }
+            guard let proposal = batch.takeProposal() else { return }
+            // Keys with equal expirations are slow to find in the store's queue.
+            if proposal.timeToLive != nil { engine.advance() }
+            engine.propose(proposal, ticket: ticket)
         case .changeMembers(let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .abandon(let departure): engine.abandon(ticket, departure)
