@@ -381,9 +381,9 @@ let swiftTargets: [Target] = [
     tests(
         "StateTests",
         [
-            "Addresses", "CKvd", "Cluster", "EtcdFiles", "Models", "Passwords", "Platform",
-            "RaftModel", "StateMachine", "Storage", "StorageIO", "TestSupport", "TestTraits",
-            "TextFormats", "V2Store", "V3Model", "V3Store",
+            "Addresses", "CCrypto", "CKvd", "Cluster", "EtcdFiles", "Models", "Passwords",
+            "Platform", "RaftModel", "StateMachine", "Storage", "StorageIO", "TestSupport",
+            "TestTraits", "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
     tests(
         "StorageTests",

@@ -56,6 +56,18 @@ import Testing
     }
 
     @Test(arguments: [
+        ("", nil), ("Proxy-Authorization: a\r\nX: Authorization: b\r\n", nil),
+        ("aUTHORIZATION:  a \r\nAuthorization: b\r\n", "a"), ("Authorization:\r\n", ""),
+    ])
+    func theFirstAuthorizationCounts(lines: String, expected: String?) {
+        var bytes = ByteBuffer(string: "GET / HTTP/1.1\r\nHost: h\r\n\(lines)\r\n")
+        switch UsualRequest.take(from: &bytes, ConnectionLimits(), bodyBytesMax: 0) {
+        case .request(let request): #expect(request.head.authorization == expected)
+        default: Issue.record("unusual")
+        }
+    }
+
+    @Test(arguments: [
         "PATCH / HTTP/1.1\r\nHost: h\r\n\r\n", "GET / HTTP/1.0\r\nHost: h\r\n\r\n",
         "GET http://h/ HTTP/1.1\r\nHost: h\r\n\r\n", "GET / HTTP/1.1\nHost: h\n\n",
         "GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\nHost: i\r\n\r\n",

@@ -57,7 +57,7 @@ final class V2Connection: ConnectionRoutes {
         if watch != nil {
             cancelWatch()
             http.breakOff()
-        } else if paused?.request.head.headers.contains(name: "Authorization") == true {
+        } else if paused?.request.head.authorization != nil {
             // The member does not wait for a password to be hashed.
             http.closeEarly()
         }

@@ -128,7 +128,7 @@ extension V2Connection {
         let isKey = path.starts(with: "/v2/keys".utf8)
         // Without auth, a name in a header proves nothing.
         let isNameChecked = isRefused || (!isKey && server.engine.v3Outline.users.isEnabled)
-        let header = isNameChecked ? request.head.headers.first(name: "Authorization") : nil
+        let header = isNameChecked ? request.head.authorization : nil
         let named = header.flatMap { BasicCredentials(header: $0) }?.name
         var record = AuditRecord(
             api: 2, user: Self.text(named?.prefix(256).map(\.self) ?? server.gate.user),

@@ -39,6 +39,19 @@ package struct RequestHead: Sendable {
         }
     }
 
+    /// The first `Authorization` header. Unlike `headers`, it decodes no other.
+    package var authorization: String? {
+        guard case .lines(let lines) = fields else { return headers.first(name: "Authorization") }
+        return lines.withUnsafeReadableBytes { bytes in
+            var reader = HeadReader(bytes)
+            while let line = reader.nextLine(), let field = HeadReader.field(in: line) {
+                guard field.name.isCaseInsensitively("authorization") else { continue }
+                return String(decoding: field.value, as: UTF8.self)
+            }
+            return nil
+        }
+    }
+
     package var headers: HTTPHeaders {
         switch fields {
         case .decoded(let headers): return headers

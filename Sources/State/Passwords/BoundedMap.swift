@@ -2,9 +2,12 @@
 ///
 /// Entries are in a young or an old half. Access moves an entry to the young half. When that is
 /// full, it becomes the old half, and the previous old half is dropped.
+///
+/// It is inlinable, because each authenticated call searches one.
+@usableFromInline
 package struct BoundedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    private var young: [Key: Value] = [:]
-    private var old: [Key: Value] = [:]
+    @usableFromInline var young: [Key: Value] = [:]
+    @usableFromInline var old: [Key: Value] = [:]
     private let halfMax: Int
 
     package init(entriesMax: Int) {
@@ -14,6 +17,7 @@ package struct BoundedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     var count: Int { young.count + old.count }
 
+    @inlinable
     package subscript(key: Key) -> Value? {
         mutating get {
             if let value = young[key] { return value }
@@ -27,7 +31,8 @@ package struct BoundedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    private mutating func insert(_ value: Value, _ key: Key) {
+    @usableFromInline
+    mutating func insert(_ value: Value, _ key: Key) {
         if young.count >= halfMax, young[key] == nil {
             (old, young) = (young, [:])
         }

@@ -29,7 +29,7 @@ package struct CredentialCache: Sendable {
         var hash: [UInt8]
     }
 
-    private let key = Self.randomBytes()
+    private let key = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
     private var right: BoundedMap<[UInt8], Right>
     /// The stored hash that the password did not match, or nil if there was no such user.
     private var wrong: BoundedMap<Fingerprint, [UInt8]?>
@@ -87,18 +87,13 @@ package struct CredentialCache: Sendable {
 
     private func fingerprint(of credentials: BasicCredentials) -> Fingerprint {
         // The length keeps different pairs of name and password apart.
-        var text = withUnsafeBytes(of: UInt64(credentials.name.count).littleEndian) { Array($0) }
+        var text: [UInt8] = []
+        text.reserveCapacity(8 + credentials.name.count + credentials.password.count)
+        withUnsafeBytes(of: UInt64(credentials.name.count).littleEndian) { text += $0 }
         text += credentials.name
         text += credentials.password
         var mac = [UInt8](repeating: 0, count: 32)
-        guard kvd_hmac_sha256(key, CInt(key.count), text, text.count, &mac) == 1 else {
-            // A random fingerprint matches nothing, so each attempt is hashed.
-            return Fingerprint(bytes: Self.randomBytes())
-        }
+        kvd_hmac_sha256(key, text, text.count, &mac)
         return Fingerprint(bytes: mac)
-    }
-
-    private static func randomBytes() -> [UInt8] {
-        (0..<32).map { _ in UInt8.random(in: .min ... .max) }
     }
 }

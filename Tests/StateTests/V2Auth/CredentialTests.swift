@@ -1,3 +1,4 @@
+import CCrypto
 import Passwords
 import Testing
 import V2Store
@@ -16,6 +17,18 @@ import V2Store
         #expect(credentials?.name == name.map { Array($0.utf8) })
         guard name != nil else { return }
         #expect(credentials?.password == password.map { Array($0.utf8) } ?? [0xFF])
+    }
+
+    /// The expected values are from Python's `hmac`. Key and text count up from 0.
+    @Test(arguments: [
+        (0, "d38b42096d80f45f826b44a9d5607de72496a415d3f4a1a8c88e3bb9da8dc1cb"),
+        (56, "e5d1f65e9e9359d05c577b6890044f08c9a1f7969b683f1237ef07db70e5f862"),
+        (200, "c4d78316aa3de9ce6bd0b2e61c4f4dd6bdf0ec95aab84ab87fc2a11903991ad3"),
+    ])
+    func theMACIsHMACWithSHA256(count: Int, expected: String) {
+        var mac = [UInt8](repeating: 0, count: 32)
+        kvd_hmac_sha256([UInt8](0..<32), [UInt8](0..<UInt8(count)), count, &mac)
+        #expect(mac.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() == expected)
     }
 
     /// Hashes from Go's bcrypt in etcd, and the test vectors of the algorithm's authors.

@@ -106,7 +106,7 @@ extension ClientServer {
     private func identify(
         _ request: ClientRequest, _ ticket: Ticket
     ) throws(AuthRefusal) -> AuthDirectory.Identity? {
-        let header = request.head.headers.first(name: "Authorization") ?? ""
+        let header = request.head.authorization ?? ""
         if header.isEmpty {
             do throws(AuthError) { return try certificateHolder(request, ticket) ?? .guest } catch {
                 throw .unreadable(error)

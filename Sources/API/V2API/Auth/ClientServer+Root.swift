@@ -78,7 +78,7 @@ extension ClientServer {
             let isRoot = (try? users.authorizeRoot(Caller(timeless: name))) != nil
             return isRoot ? users.user(name)?.password : nil
         }
-        guard let header = request.head.headers.first(name: "Authorization") else {
+        guard let header = request.head.authorization else {
             return commonName(of: request, ticket).flatMap(passwordOfRoot) == nil
                 ? .isNotRoot : .isRoot
         }

@@ -14,9 +14,8 @@ char *kvd_crypt(const char *phrase, const char *setting, void *memory, int memor
 // SHA-1 of `count` bytes. Cannot fail.
 void kvd_sha1(const uint8_t *bytes, long count, uint8_t digest[20]);
 
-// HMAC-SHA-256. Returns 0 if this libcrypto refuses it.
-int kvd_hmac_sha256(
-    const uint8_t *key, int key_count, const uint8_t *bytes, long count, uint8_t mac[32]);
+// HMAC-SHA-256 of `count` bytes. Cannot fail.
+void kvd_hmac_sha256(const uint8_t key[32], const uint8_t *bytes, long count, uint8_t mac[32]);
 
 // What a certificate says. Texts and bytes belong to it.
 struct kvd_certificate {

@@ -25,7 +25,10 @@ struct Name: Hashable, Comparable, Sendable {
     init(_ text: String) { self.text = text }
     init(_ bytes: [UInt8]) { text = String(exactBytes: bytes) }
 
-    static func == (one: Name, other: Name) -> Bool { one.text.utf8.elementsEqual(other.text.utf8) }
+    static func == (one: Name, other: Name) -> Bool {
+        var (one, other) = (one.text, other.text)
+        return one.withUTF8 { one in other.withUTF8 { one.elementsEqual($0) } }
+    }
 
     static func < (one: Name, other: Name) -> Bool {
         one.text.exactBytes.lexicographicallyPrecedes(other.text.exactBytes)
