@@ -147,15 +147,14 @@ public struct WireWriter {
 extension [UInt8] {
     /// Makes an array of the `size` bytes that `write` writes.
     ///
-    /// It fills them with zeros first, because `init(unsafeUninitializedCapacity:)` looks up a type
-    /// at each call, which takes ten times as long for a usual entry.
+    /// - Parameter spareBytes: room for the array to grow in place.
     @inlinable @inline(__always)
-    package init(size: Int, write: (inout WireWriter) -> Void) {
-        self.init(repeating: 0, count: size)
-        withUnsafeMutableBytes { memory in
-            var writer = WireWriter(memory)
+    package init(size: Int, spareBytes: Int = 0, write: (inout WireWriter) -> Void) {
+        self.init(unsafeUninitializedCapacity: size + spareBytes) { memory, count in
+            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
             write(&writer)
-            precondition(writer.count == size, "encodedSize was too large")
+            precondition(writer.count == size, "encodedSize was wrong")
+            count = size
         }
     }
 }

@@ -1,4 +1,4 @@
-internal import ProtoWire
+package import ProtoWire
 
 /// One version of a key, kept as its encoding. The tree, the history and answers share it.
 ///
@@ -79,8 +79,12 @@ package struct KeyValue: WireMessage {
 
     private init(encoded: [UInt8]) { bytes = encoded }
 
+    package var encodedSize: Int { bytes.count }
+
+    package func encode(to writer: inout WireWriter) { bytes.withUnsafeBytes { writer.raw($0) } }
+
+    /// Only the schema needs it.
     package mutating func describe(to fields: inout FieldCoder) {
-        guard !fields.fields(encoded: bytes) else { return }
         var (data, number) = ([UInt8](), Int64(0))
         fields.field(1, "key", &data)
         fields.field(2, "create_revision", &number)

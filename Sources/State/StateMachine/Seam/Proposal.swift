@@ -56,11 +56,7 @@ package struct Proposal: Sendable {
 
     @inline(__always)
     private mutating func encode(size: Int, _ write: (inout WireWriter) -> Void) {
-        data = [UInt8](unsafeUninitializedCapacity: size + Self.spareBytes) { memory, count in
-            var writer = WireWriter(UnsafeMutableRawBufferPointer(memory))
-            write(&writer)
-            count = writer.count
-        }
+        data = [UInt8](size: size, spareBytes: Self.spareBytes, write: write)
     }
 
     /// Fields are in the order of their numbers, so the header precedes some commands.

@@ -133,16 +133,6 @@ package struct FieldCoder {
         choice = make(earlier)
     }
 
-    /// Passes all fields at once, as their encoding. Returns false if the task needs them singly.
-    mutating func fields(encoded bytes: [UInt8]) -> Bool {
-        switch task {
-        case .measure: size += bytes.count
-        case .write: bytes.withUnsafeBytes { writer.raw($0) }
-        case .read, .list: return false
-        }
-        return true
-    }
-
     private mutating func list(
         _ number: Int, _ name: StaticString, _ kind: MessageSchema.Kind,
         _ occurrence: MessageSchema.Occurrence
