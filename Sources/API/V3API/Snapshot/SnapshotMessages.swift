@@ -1,10 +1,28 @@
 internal import EtcdFiles
+internal import ProtoWire
 internal import StateMachine
 internal import Synchronization
 internal import V3Model
 
-/// The encoded answers of one `Maintenance.Snapshot` call. Its methods block.
+/// The answers of one `Maintenance.Snapshot` call. Its methods block.
 final class SnapshotMessages: Sendable {
+    /// A `SnapshotResponse` whose blob is copied only when it is sent.
+    struct Message: Sendable {
+        private static let blobField = 3
+
+        /// The encoded fields before the blob.
+        let head: [UInt8]
+        let blob: ArraySlice<UInt8>
+
+        var encodedSize: Int { head.count + WireSize.bytesField(Self.blobField, count: blob.count) }
+
+        func encode(into memory: UnsafeMutableRawBufferPointer) {
+            var writer = WireWriter(memory)
+            head.withUnsafeBytes { writer.raw($0) }
+            blob.withUnsafeBytes { writer.bytesField(Self.blobField, $0) }
+        }
+    }
+
     private static let batchBytes = 512 << 10
     /// As etcd's. Clients limit the size of a message.
     private static let blobBytesMax = 32 << 10
@@ -27,7 +45,7 @@ final class SnapshotMessages: Sendable {
     }
 
     /// Returns the next messages, or none at the end.
-    func next() -> [[UInt8]] {
+    func next() -> [Message] {
         source.withLock { source in
             if let view = source.view.take() {
                 let stream = DatabaseStream(keys: view.keys, users: view.users, index: index)
@@ -38,11 +56,11 @@ final class SnapshotMessages: Sendable {
                 return []
             }
             return stride(from: 0, to: piece.count, by: Self.blobBytesMax).map { start in
-                let blob = Array(piece[start...].prefix(Self.blobBytesMax))
+                let blob = piece[start...].prefix(Self.blobBytesMax)
                 source.remainingBytes = max(0, source.remainingBytes - blob.count)
-                return SnapshotResponse(
-                    header: header, remainingBytes: UInt64(source.remainingBytes), blob: blob
-                ).encoded()
+                let head = SnapshotResponse(
+                    header: header, remainingBytes: UInt64(source.remainingBytes))
+                return Message(head: head.encoded(), blob: blob)
             }
         }
     }

@@ -117,10 +117,10 @@ private final class SnapshotTransfer: CallHandler {
         v3.offload({ messages.next() }, then: { [self] in send($0, of: messages) })
     }
 
-    private func send(_ batch: [[UInt8]], of messages: SnapshotMessages) {
+    private func send(_ batch: [SnapshotMessages.Message], of messages: SnapshotMessages) {
         guard call.isOpen else { return v3.offload({ messages.discard() }, then: {}) }
         guard !batch.isEmpty else { return call.finish(CallStatus.ok) }
-        for message in batch { call.send(size: message.count) { $0.copyBytes(from: message) } }
+        for message in batch { call.send(size: message.encodedSize, message.encode) }
         if call.isWritable { return produce(messages) }
         phase = .awaitingClient(messages, since: MachineClock.monotonicNanoseconds)
     }

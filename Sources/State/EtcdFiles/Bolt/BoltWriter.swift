@@ -2,18 +2,28 @@
 /// order of their keys.
 struct BoltBucket {
     typealias Record = (key: [UInt8], value: [UInt8])
+    typealias Visitor = (_ key: UnsafeRawBufferPointer, _ value: [UInt8]) -> Void
+    /// Visits the next record, or returns false at the end.
+    typealias Cursor = (Visitor) -> Bool
 
     let name: String
-    let records: () -> AnyIterator<Record>
+    let records: () -> Cursor
 
-    init(_ name: String, records: @escaping () -> AnyIterator<Record>) {
+    init(_ name: String, records: @escaping () -> Cursor) {
         (self.name, self.records) = (name, records)
     }
 
     /// Sorts the records of a small bucket.
     init(_ name: String, _ records: [Record]) {
         let sorted = records.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-        self.init(name) { AnyIterator(sorted.makeIterator()) }
+        self.init(name) {
+            var rest = sorted[...]
+            return { visit in
+                guard let (key, value) = rest.popFirst() else { return false }
+                key.withUnsafeBytes { visit($0, value) }
+                return true
+            }
+        }
     }
 }
 
@@ -55,7 +65,7 @@ private struct BoltLayout {
     /// The page that lists the buckets, once it is written.
     private(set) var root: UInt64?
     private var buckets: ArraySlice<BoltBucket>
-    private var records: AnyIterator<BoltBucket.Record>?
+    private var records: BoltBucket.Cursor?
     private var tree = BoltTree(flags: 0)
     private var list = BoltTree(flags: BoltFormat.bucketFlag)
 
@@ -65,19 +75,19 @@ private struct BoltLayout {
 
     /// Returns false at the end.
     mutating func step() -> Bool {
+        if let records, records({ tree.add($0, $1, &pages) }) { return true }
         guard let bucket = buckets.first else {
             if root == nil { root = list.finish(&pages) }
             return false
         }
-        if records == nil { records = bucket.records() }
-        if let record = records?.next() {
-            tree.add(record, &pages)
+        guard records != nil else {
+            records = bucket.records()
             return true
         }
         var header: [UInt8] = []
         header.append(little: tree.finish(&pages))
         header.append(little: UInt64(0))
-        list.add((Array(bucket.name.utf8), header), &pages)
+        Array(bucket.name.utf8).withUnsafeBytes { list.add($0, header, &pages) }
         (tree, records, buckets) = (BoltTree(flags: 0), nil, buckets.dropFirst())
         return true
     }
@@ -93,18 +103,16 @@ private struct BoltTree {
     private static let childrenMin = 2
 
     private let flags: UInt32
-    private var leaf: [BoltBucket.Record] = []
-    private var leafBytes = BoltFormat.headerBytes
+    private var leaf = BoltLeaf()
     /// The pages that have no parent yet. The first level has leaves.
     private var levels: [[BoltPages.Child]] = []
 
     init(flags: UInt32) { self.flags = flags }
 
-    mutating func add(_ record: BoltBucket.Record, _ pages: inout BoltPages) {
-        let bytes = BoltFormat.elementBytes + record.key.count + record.value.count
-        if !leaf.isEmpty, leafBytes + bytes > Self.leafBytes { closeLeaf(&pages) }
-        leaf.append(record)
-        leafBytes += bytes
+    mutating func add(_ key: UnsafeRawBufferPointer, _ value: [UInt8], _ pages: inout BoltPages) {
+        let bytes = BoltFormat.elementBytes + key.count + value.count
+        if leaf.count > 0, leaf.sizeBytes + bytes > Self.leafBytes { closeLeaf(&pages) }
+        leaf.add(key, value, copies: !pages.isCountingOnly)
     }
 
     /// Returns the root's id.
@@ -119,9 +127,8 @@ private struct BoltTree {
     }
 
     private mutating func closeLeaf(_ pages: inout BoltPages) {
-        add(pages.addLeaf(leaf, flags: flags, bytes: leafBytes), level: 0, &pages)
-        leaf.removeAll(keepingCapacity: true)
-        leafBytes = BoltFormat.headerBytes
+        add(pages.addLeaf(leaf, flags: flags), level: 0, &pages)
+        leaf.removeAll()
     }
 
     private mutating func add(_ child: BoltPages.Child, level: Int, _ pages: inout BoltPages) {
@@ -134,6 +141,43 @@ private struct BoltTree {
     }
 }
 
+/// The records of one leaf page. They share a buffer, so a record costs no allocation.
+private struct BoltLeaf {
+    private var sizes: [(key: Int, value: Int)] = []
+    private var data: [UInt8] = []
+    private(set) var firstKey: [UInt8] = []
+    private(set) var sizeBytes = BoltFormat.headerBytes
+
+    var count: Int { sizes.count }
+
+    /// - Parameter copies: false if the leaf is only measured.
+    mutating func add(_ key: UnsafeRawBufferPointer, _ value: [UInt8], copies: Bool) {
+        if sizes.isEmpty { firstKey = Array(key) }
+        sizes.append((key.count, value.count))
+        sizeBytes += BoltFormat.elementBytes + key.count + value.count
+        guard copies else { return }
+        data += key
+        value.withUnsafeBytes { data += $0 }
+    }
+
+    mutating func removeAll() {
+        sizes.removeAll(keepingCapacity: true)
+        data.removeAll(keepingCapacity: data.count <= BoltTree.leafBytes)
+        sizeBytes = BoltFormat.headerBytes
+    }
+
+    /// Appends what follows the page's header.
+    func encode(flags: UInt32, to page: inout [UInt8]) {
+        var distance = count * BoltFormat.elementBytes
+        for (key, value) in sizes {
+            page.append(little: UInt64(flags) | UInt64(distance) << 32)
+            page.append(little: UInt64(key) | UInt64(value) << 32)
+            distance += key + value - BoltFormat.elementBytes
+        }
+        page += data
+    }
+}
+
 /// Numbers pages and encodes them.
 private struct BoltPages {
     typealias Child = (firstKey: [UInt8], id: UInt64)
@@ -141,7 +185,7 @@ private struct BoltPages {
     static let pageBytes = 4096
 
     private(set) var nextID: UInt64 = 2
-    private let isCountingOnly: Bool
+    let isCountingOnly: Bool
     private var output: [UInt8]
 
     /// - Parameter output: the bytes before the first page, or nil to count pages only.
@@ -153,20 +197,11 @@ private struct BoltPages {
 
     mutating func takeOutput() -> [UInt8]? { output.isEmpty ? nil : exchange(&output, with: []) }
 
-    mutating func addLeaf(_ records: [BoltBucket.Record], flags: UInt32, bytes: Int) -> Child {
-        let id = add(flags: BoltFormat.leafFlag, count: records.count, bytes: bytes) { page in
-            var distance = records.count * BoltFormat.elementBytes
-            for (key, value) in records {
-                page.append(little: UInt64(flags) | UInt64(distance) << 32)
-                page.append(little: UInt64(key.count) | UInt64(value.count) << 32)
-                distance += key.count + value.count - BoltFormat.elementBytes
-            }
-            for (key, value) in records {
-                page.append(contentsOf: key)
-                page.append(contentsOf: value)
-            }
+    mutating func addLeaf(_ leaf: BoltLeaf, flags: UInt32) -> Child {
+        let id = add(flags: BoltFormat.leafFlag, count: leaf.count, bytes: leaf.sizeBytes) {
+            leaf.encode(flags: flags, to: &$0)
         }
-        return (records.first?.key ?? [], id)
+        return (leaf.firstKey, id)
     }
 
     mutating func addBranch(_ children: ArraySlice<Child>) -> Child {

@@ -65,13 +65,14 @@ struct StoredRevision {
         return StoredRevision(main: main, sub: sub, isDeletion: isDeletion)
     }
 
-    var encoded: [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: 18) { memory, count in
-            let bytes = UnsafeMutableRawBufferPointer(memory)
+    var encoded: [UInt8] { withEncoding { Array($0) } }
+
+    func withEncoding<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        withUnsafeTemporaryAllocation(byteCount: 18, alignment: 8) { bytes in
             bytes.storeBytes(of: main.bigEndian, as: Int64.self)
             bytes.storeBytes(of: sub.bigEndian, toByteOffset: 9, as: Int64.self)
             (bytes[8], bytes[17]) = (UInt8(ascii: "_"), UInt8(ascii: "t"))
-            count = isDeletion ? 18 : 17
+            return body(.init(rebasing: bytes.prefix(isDeletion ? 18 : 17)))
         }
     }
 }

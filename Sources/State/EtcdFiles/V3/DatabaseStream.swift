@@ -80,13 +80,14 @@ package struct DatabaseStream {
         ]
     }
 
-    private static func records(of keys: RevisionView) -> AnyIterator<BoltBucket.Record> {
+    private static func records(of keys: RevisionView) -> BoltBucket.Cursor {
         var cursor = keys.records()
-        return AnyIterator {
-            guard let record = cursor.next() else { return nil }
+        return { visit in
+            guard let record = cursor.next() else { return false }
             let revision = StoredRevision(
                 main: record.main, sub: record.sub, isDeletion: record.isDeletion)
-            return (revision.encoded, record.kv.bytes)
+            revision.withEncoding { visit($0, record.kv.bytes) }
+            return true
         }
     }
 
