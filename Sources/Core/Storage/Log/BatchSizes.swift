@@ -1,7 +1,7 @@
 /// Measures the log's batches, to decide whether a new segment is worth filling with zeros.
 ///
-/// The zeros save a fixed time in each sync, and double the bytes that the log writes. That pays if
-/// a sync serves a few small writes, but not if many writes or bytes share it.
+/// The zeros spare each sync a write of the file system's metadata, and write the segment once
+/// more. That pays if a sync serves a few small writes, but not if many writes or bytes share it.
 struct BatchSizes {
     private static let sharedEntryCount = 8
     private static let sharedBytes = 8 << 10
