@@ -106,7 +106,7 @@ spec:
       containers:
         - name: kvd
           # Built from the Dockerfile of the release.
-          image: kvd:0.5.0
+          image: kvd:0.5.1
           command: [/bin/sh, /etc/kvd/start]
           ports:
             - {name: client, containerPort: 2379}

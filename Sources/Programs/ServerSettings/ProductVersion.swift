@@ -5,7 +5,7 @@ internal import Cluster
 /// `own` is the only place that states the version. The packages read it from `kvd --version`, and
 /// tests compare the changelog and the manifests with it.
 package enum ProductVersion {
-    package static let own = "0.5.0"
+    package static let own = "0.5.1"
 
     /// Returns the output of `--version`. kvd's own version comes first. Called `etcd`, through a
     /// link in the place of that program, kvd prints etcd's lines first, because some scripts read
