@@ -22,8 +22,8 @@ package final class HeapPrefaulter {
     private static let populateWrite: Int32 = 23
 
     private let pool: WorkerPool
-    /// Each growth of the heap waits for the jobs that run, so a load takes large steps. malloc then
-    /// keeps up to two steps of freed memory, so a step is a small share of the input.
+    /// Each growth of the heap waits for the jobs that run, so a load takes large steps. malloc
+    /// then keeps up to two steps of freed memory, so a step is a small share of the input.
     private var extensionBytes = 0
     private let jobs = Jobs()
     /// The addresses that jobs were started for.

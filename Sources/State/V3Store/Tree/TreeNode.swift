@@ -13,8 +13,8 @@ struct TreeNodeHeader {
 
 /// One node of a B+tree.
 ///
-///     leaf    | object | header | heads: width x u64 | elements: width                   |
-///     inner   | object | header | heads: width x u64 | children | tails | censuses       |
+///     leaf    | object | header | heads: width x u64 | elements: width             |
+///     inner   | object | header | heads: width x u64 | children | tails | censuses |
 ///
 /// `heads[i]` is the word that follows the prefix in the key of element i, or in separator i. A
 /// search compares heads, which are side by side. It reads a key only if its head is equal.
