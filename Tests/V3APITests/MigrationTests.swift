@@ -81,6 +81,14 @@ struct MigrationTests {
         )
     }
 
+    /// Gives a member a term that the others do not reach by their own campaigns.
+    private func campaignAlone(_ n: Int, untilTerm term: Int) throws {
+        let hasty = ["--heartbeat-interval", "2", "--election-timeout", "10"]
+        let member = try start(n, of: 0..<3, asEtcd: false, hasty)
+        try member.waitForLog("became candidate at term \(term)")
+        member.stop(SIGTERM)
+    }
+
     @Test func aKilledClusterGoesOnWithOneDatabaseLostAndGrows() throws {
         let etcds = try startAll(0..<3, asEtcd: true)
         for number in 0..<20 { try put("k\(number % 7)", on: number % 3) }
@@ -156,6 +164,8 @@ struct MigrationTests {
             "--name", "m0", "--initial-cluster", MemberSetup.list(Array(setups[0..<3])),
         ]).output()
         for n in 1..<3 { try restoreByEtcd(file, as: n, of: 0..<3) }
+        try campaignAlone(1, untilTerm: 40)
+        try campaignAlone(2, untilTerm: 80)
 
         let first = try (0..<2).map { try start($0, of: 0..<3, asEtcd: false) }
         #expect(try keys(on: 1) == expected)

@@ -8,8 +8,12 @@ extension MemberDriver {
     /// The members of one restore start within about so many election timeouts.
     private static var rivalWaitCount: Int64 { 10 }
 
+    private var logEnd: (term: UInt64, index: UInt64) { (engine.lastLogTerm, engine.lastLogIndex) }
+
     func withholdsVote(_ request: Message) -> Bool {
-        guard request.asksForVote,
+        // Raft refuses a shorter log by itself, and learns the term. Without that term, this member
+        // would never get the candidate's vote.
+        guard request.asksForVote, (request.logTerm, request.index) >= logEnd,
             let reason = doubt(ofLogIn: request) ?? doubt(ofRestoreOf: request.from)
         else { return false }
         log.warning("member \(request.from) gets no vote: \(reason)")
@@ -20,9 +24,9 @@ extension MemberDriver {
         if request.index < gate.startIndex(for: request.from, isReachable: engine.isReachable) {
             return "it lacks the state of the members that kvd's tools have restored"
         }
-        guard gate.doubtsLog(of: request.from),
-            (request.logTerm, request.index) > (engine.lastLogTerm, engine.lastLogIndex)
-        else { return nil }
+        guard gate.doubtsLog(of: request.from), (request.logTerm, request.index) > logEnd else {
+            return nil
+        }
         return """
             it reports no history, so its longer log may be an earlier cluster's. If no leader is \
             elected, start the other members, or run this version of kvd on that member
