@@ -42,6 +42,34 @@ import Testing
         try kvctl.expect("kvctl get --api 3 /a -e 127.0.0.1:\(cluster.clientPorts[1])", "late\n")
     }
 
+    @Test func oldMembersWithLaterWritesAreReportedAndKeepThem() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: MemberSetup.fastTiming)
+        let (new, old) = (cluster.clientPorts[0], cluster.clientPorts[1])
+        func reports(_ text: String) throws -> Bool {
+            try cluster.client(0).request("GET", "/v2/status").text.contains(text)
+        }
+        try waitUntil("the history's name") { try reports(#""history":{"name":""#) }
+        cluster.members[0]?.stop(SIGTERM)
+        cluster.killNine(0)
+        try waitUntil("a later write") { try kvctl.run("kvctl set /a late").status == 0 }
+        for member in [1, 2] { cluster.killNine(member) }
+        try kvctl.expect("kvctl recover \(cluster.folder.path("m1.etcd")) -y >said", "")
+        try cluster.startAndWait(0)
+
+        let warning = "of the cluster from before the recovery is running"
+        for member in [1, 2] { try cluster.start(member) }
+        try cluster.members[0]?.waitForLog(warning)
+        try waitUntil("the report of kvctl status") {
+            let result = try kvctl.run("kvctl status -e 127.0.0.1:\(new)")
+            return result.status == 1 && result.output.contains(warning)
+        }
+        try waitUntil("the later write in the old cluster") {
+            try kvctl.run("kvctl get /a -e 127.0.0.1:\(old)").output == "late\n"
+        }
+        for member in [1, 2] { cluster.killNine(member) }
+        try waitUntil("the end of the report") { try !reports(warning) }
+    }
+
     @Test func aLogInAnotherDirectoryIsReplacedThere() throws {
         let cluster = try KvdCluster(size: 2)
         let wal = "--wal-dir=\(cluster.folder.path("log"))"

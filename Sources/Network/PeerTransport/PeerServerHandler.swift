@@ -65,7 +65,9 @@ final class PeerServerHandler: ChannelInboundHandler {
         lastReadAt = .now()
         let part = unwrapInboundIn(data)
         switch part {
-        case .head: requestSince = lastReadAt
+        case .head(let head):
+            requestSince = lastReadAt
+            transport.reportOtherCluster(in: head.headers)
         case .body: break
         case .end: requestSince = nil
         }

@@ -13,6 +13,14 @@ extension PeerTransport {
         return conflict(with: peer, headers)?.description
     }
 
+    /// A recovered cluster has a new id, so the members that it has replaced are never judged.
+    func reportOtherCluster(in headers: HTTPHeaders) {
+        guard headers.first(name: PeerHeader.cluster) != "\(configuration.cluster)",
+            let claim = headers.historyClaim
+        else { return }
+        delegate?.refused(otherCluster: claim)
+    }
+
     /// Whether the response to a request for a stream comes from another history.
     func isOfOtherHistory(_ head: HTTPResponseHead, from peer: MemberID) -> Bool {
         let claim = head.headers.historyClaim

@@ -71,9 +71,12 @@ final class LiveMetrics: MemberReporter {
                 id: id, name: name.isEmpty ? "\(id)" : name, hosts: hosts, statistics: statistics
             )
         }
+        let former = driver?.formerMember.map {
+            Problem("former-cluster", "\($0)", help: FormerMember.help)
+        }
         return live.disk(writer.metrics, snapshots, scrubber?.statistics)
             + live.peers(named, driver?.historyConflicts ?? []) + (archive?.problems ?? [])
-            + [calls.board.audit?.problem].compactMap(\.self) + keyCheck.problems
+            + [former, calls.board.audit?.problem].compactMap(\.self) + keyCheck.problems
     }
 
     var keyCheck: KeyCheck { driver?.keyCheck ?? KeyCheck() }

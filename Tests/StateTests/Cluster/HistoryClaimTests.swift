@@ -39,6 +39,20 @@ import Testing
         return a.agrees(with: b)
     }
 
+    @Test func onlyARecoverysSourceWithLaterEntriesIsAFormerMember() {
+        func isFormer(name: UInt64, index: UInt64, of history: ClusterHistory) -> Bool {
+            var claim = settled(2, named(new, name), tags: [:])
+            claim.marks.end = (index, 3)
+            return FormerMember(claim, of: history) != nil
+        }
+        let recovered = named(new, 1).child(.recovered, index: 9, revision: 4)
+        #expect(isFormer(name: 1, index: 10, of: recovered))
+        #expect(!isFormer(name: 1, index: 9, of: recovered))
+        #expect(!isFormer(name: 2, index: 10, of: recovered))
+        #expect(!isFormer(name: 1, index: 10, of: restored()))
+        #expect(!isFormer(name: 0, index: 10, of: new.child(.recovered, index: 9, revision: 4)))
+    }
+
     @Test func membersOfOneRestoreAgreeWheneverTheyStart() {
         let late = fresh(3, restored(), tag: 13)
         #expect(agree(late, fresh(1, restored(), tag: 11)))

@@ -5,10 +5,10 @@ const reportSecondsMax = 15;
 
 /** The kinds of problems, the gravest first, as in `kvctl status`. */
 const kindsByWeight = [
-  'history', 'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full', 'alarm-nospace',
-  'disk-stalled', 'memory-too-small', 'no-leader', 'memory', 'snapshot', 'unreachable',
-  'little-space', 'little-memory', 'other', 'catching-up', 'not-started', 'slow-disk', 'lag',
-  'connections', 'clock', 'learner',
+  'former-cluster', 'history', 'state-void', 'damage', 'alarm-corrupt', 'disk-full', 'memory-full',
+  'alarm-nospace', 'disk-stalled', 'memory-too-small', 'no-leader', 'memory', 'snapshot',
+  'unreachable', 'little-space', 'little-memory', 'other', 'catching-up', 'not-started',
+  'slow-disk', 'lag', 'connections', 'clock', 'learner',
 ];
 
 /** The members' own texts of these kinds begin with figures, which differ between them. */
@@ -18,6 +18,7 @@ const titles = new Map(Object.entries({
   connections: 'few client connections are left',
   damage: 'files are damaged',
   dns: 'DNS gives no address for a member',
+  'former-cluster': 'a member from before the recovery has later entries',
   history: 'a member with a different history is rejected',
   'little-memory': 'little memory is left',
   'little-space': 'little disk space is left',

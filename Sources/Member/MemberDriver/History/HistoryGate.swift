@@ -17,6 +17,7 @@ struct HistoryGate {
     /// The last admitted contact of each peer.
     private var contacts: [MemberID: Contact] = [:]
     private var refusals: [MemberID: (conflict: HistoryConflict, at: Int64)] = [:]
+    private(set) var former: (member: FormerMember, at: Int64)?
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
@@ -102,9 +103,17 @@ struct HistoryGate {
         return found
     }
 
+    /// Takes the claim of a caller with another cluster id. Returns a former member that is news.
+    mutating func notice(_ other: HistoryClaim, now: Int64) -> FormerMember? {
+        guard let member = FormerMember(other, of: claim.history) else { return nil }
+        defer { former = (member, now) }
+        return former == nil ? member : nil
+    }
+
     /// A peer that runs keeps calling.
     mutating func forgetRefusals(before time: Int64) {
         if !refusals.isEmpty { refusals = refusals.filter { $0.value.at >= time } }
+        if let at = former?.at, at < time { former = nil }
     }
 
     /// Whether no voter can be one that forgets a name, and gives another after its upgrade.

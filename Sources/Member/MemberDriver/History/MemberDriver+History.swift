@@ -15,6 +15,7 @@ extension MemberDriver {
 
     /// The peers that are kept out at present.
     package var historyConflicts: [HistoryConflict] { gate.conflicts }
+    package var formerMember: FormerMember? { gate.former?.member }
 
     /// It has no effect, so the transport can ask for it while it sends.
     package var historyClaim: HistoryClaim {
@@ -39,6 +40,11 @@ extension MemberDriver {
             log.error("\(new). They exchange no votes or entries. To fix it, \(new.help)")
         }
         return conflict
+    }
+
+    package func refused(otherCluster claim: HistoryClaim) {
+        guard let former = gate.notice(claim, now: io.clocks.monotonic) else { return }
+        log.error("\(former). To fix it, \(FormerMember.help)")
     }
 
     /// Whether a removal by a peer of another history counts. It does if that peer has forced a new

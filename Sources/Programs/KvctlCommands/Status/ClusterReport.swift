@@ -8,7 +8,7 @@ struct ClusterReport {
 
     /// The kinds of problems, the gravest first. Unknown kinds stand where `nil` does.
     private static let kindsByWeight: [Substring?] = [
-        Disagreement.splitKind[...], Disagreement.divergenceKind[...], "history",
+        Disagreement.splitKind[...], Disagreement.divergenceKind[...], "former-cluster", "history",
         "alarm-corrupt", "repair", "state-void", "damage", "disk-full", "memory-full",
         "alarm-nospace",
         "disk-stalled", "down", "memory-too-small",
