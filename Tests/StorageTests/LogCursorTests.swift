@@ -140,6 +140,25 @@ import Testing
         #expect(found == Array(entries))
     }
 
+    @Test(arguments: [100_000, 1_200_000])
+    mutating func aLargeBatchIsVerifiedButNotHeld(entryBytes: Int) throws {
+        let indices = 1...UInt64(4_000_000 / entryBytes)
+        let entries = LogFixture.entries(indices, term: 1, bytes: entryBytes)
+        try wal.append(hardState: nil, entries: entries)
+        try wal.sync()
+        let isComplete = try pass(indices, lastTerm: 1) == entries
+        #expect(isComplete)
+
+        let first = Cursor.Request(indices, lastTerm: 1, bytesMax: 1)
+        var pass = try cursor.pass(first)
+        try cursor.advance(&pass) { _ in }
+        let window = try #require(pass.open).scanner.window
+        #expect(try window.bytes(at: 0, wanted: 1).count < 1_500_000)
+
+        fixture.storage.flipBit(0, ofByte: 3_000_000, in: window.file.path)
+        #expect(throws: LogCursorError.self) { try cursor.read(first) }
+    }
+
     @Test mutating func damageIsNamed() throws {
         try save(1...100, term: 1)
         let path = "\(LogFixture.directory)/\(WALSegmentName(sequence: 0, firstIndex: 0))"

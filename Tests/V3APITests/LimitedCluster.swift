@@ -46,6 +46,13 @@ final class LimitedCluster {
         cluster.killNine(member)
     }
 
+    func leader() throws -> Int {
+        try #require(
+            cluster.members.indices.first {
+                try cluster.client($0).request("GET", "/v2/stats/self").text.contains("StateLeader")
+            })
+    }
+
     func keys(_ member: Int = 0) throws -> KeysClient {
         let keys = try KeysClient(cluster, member)
         keys.grpc.timeout = .seconds(120)

@@ -128,17 +128,35 @@ import V3Model
         }
     }
 
+    @Test func aFullLeaderSendsLargeBatchesFromItsLog() throws {
+        let limited = try LimitedCluster(size: 3, limitMiB: 80)
+        let leader = try limited.leader()
+        let (late, keys) = ((leader + 1) % 3, try limited.keys(leader))
+        limited.kill(late)
+        let put = PutRequest(key: [1], value: [UInt8](repeating: 7, count: 100_000))
+        try waitUntil("a full cluster", within: .seconds(120)) {
+            let calls = try (0..<50).map { _ in try keys.grpc.start("/etcdserverpb.KV/Put", put) }
+            return calls.count { (try? $0.receiveBytes()) != nil } == 0
+        }
+        let read = RangeRequest(key: [0], serializable: true)
+        let revision = try keys.range(read).header.revision
+
+        // Only the leader is examined, so this member has room for everything.
+        try limited.cluster.start(late, adding: ["--max-memory-bytes", "\(1 << 30)"])
+        try waitUntil("the last write", within: .seconds(120)) {
+            (try? limited.keys(late).range(read))?.header.revision == revision
+        }
+        try limited.cluster.members[leader]?.waitForLog("catches up from the log on disk")
+        try limited.requireWithinLimit()
+    }
+
     @Test(arguments: [2, 3])
     func aFollowerLoadsASnapshotThatDoesNotFitBesideItsKeys(api: Int) throws {
         let flags = [
             "--snapshot-count", "10", "--history-bytes", "1000000", "--client-threads", "2",
         ]
         let limited = try LimitedCluster(size: 3, limitMiB: 72, flags)
-        let leader = try #require(
-            (0..<3).first {
-                try limited.cluster.client($0).request("GET", "/v2/stats/self").text.contains(
-                    "StateLeader")
-            })
+        let leader = try limited.leader()
         let late = (leader + 1) % 3
         let store = LargeValues(api: api, limited: limited)
         try store.writeAll("a", through: leader)

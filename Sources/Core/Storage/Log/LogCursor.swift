@@ -40,7 +40,7 @@ package struct LogCursor<IO: FileStorage>: Sendable {
         package fileprivate(set) var next: UInt64
         fileprivate let lastIndex: UInt64
         fileprivate var roomBytes: Int
-        fileprivate var open: (segment: WALSegmentName, scanner: SegmentScanner)?
+        fileprivate(set) var open: (segment: WALSegmentName, scanner: SegmentScanner)?
 
         fileprivate init(_ request: Request, _ provedIndex: UInt64) {
             (next, roomBytes) = (request.indices.lowerBound, max(1, request.bytesMax))
@@ -188,7 +188,8 @@ package struct LogCursor<IO: FileStorage>: Sendable {
     ) throws(LogCursorError) -> SegmentScanner {
         do throws(StorageError) {
             let file = try storage.open("\(directory)/\(segment)", for: .reading)
-            return SegmentScanner(try SegmentWindow(file), sequence: segment.sequence, rolling: crc)
+            let window = try SegmentWindow(file, holdsBatches: false)
+            return SegmentScanner(window, sequence: segment.sequence, rolling: crc)
         } catch {
             throw LogCursorError(error)
         }

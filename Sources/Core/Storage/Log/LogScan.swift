@@ -116,7 +116,7 @@ package struct LogScan<IO: FileStorage> {
         _ path: String, _ name: WALSegmentName, isLast: Bool
     ) throws(StorageError) -> SegmentScanner {
         let open = { [storage] () throws(StorageError) in
-            try SegmentWindow(try storage.open(path, for: .reading))
+            try SegmentWindow(try storage.open(path, for: .reading), holdsBatches: false)
         }
         var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
         while true {

@@ -71,7 +71,13 @@ struct SegmentScanner {
             }
             if let stop = try check(frame) { return stop }
             // The check of a marker reads its whole batch, which can move the window.
-            if frame.type == .crc, case .frame(let moved) = try readFrame() { frame = moved }
+            if frame.type == .crc {
+                // The file may have been reused before a second read.
+                guard case .frame(let moved) = try readFrame(), moved.type == .crc,
+                    moved.crc == frame.crc
+                else { return .bad(.marker) }
+                frame = moved
+            }
             if let code = replay.apply(frame, at: offset, number: recordCount + 1) {
                 return .refused(code)
             }
@@ -128,17 +134,13 @@ struct SegmentScanner {
             return .bad(.cutShort(missingBytes: Int(clamping: marker.bytes) - rest))
         }
         let end = offset + frame.sizeBytes + Int(marker.bytes)
-        let dataStart = frame.sizeBytes - WALMarker.sizeBytes
+        let markerEnd = offset + frame.sizeBytes
         // Reading the whole batch may move the window, which invalidates `frame`.
         let isEmpty = marker.bytes == 0
-        let batch = try window.bytes(at: offset, wanted: end - offset)
-        var crc = CRC32C()
-        crc.update(UnsafeRawBufferPointer(rebasing: batch[..<dataStart]))
-        crc.update(
-            UnsafeRawBufferPointer(
-                rebasing: batch[(dataStart + WALMarker.sizeBytes)..<(end - offset)]))
-        guard crc.value == marker.batchCRC else {
-            return .bad(.batch(expectedCRC: marker.batchCRC, foundCRC: crc.value))
+        let crc = try window.crc(
+            ofBatch: offset..<end, without: markerEnd - WALMarker.sizeBytes..<markerEnd)
+        guard crc == marker.batchCRC else {
+            return .bad(.batch(expectedCRC: marker.batchCRC, foundCRC: crc))
         }
         batchEnd = end
         if offset == 0 {

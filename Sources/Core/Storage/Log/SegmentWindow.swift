@@ -11,24 +11,34 @@ final class SegmentWindow {
 
     let file: any StorageFile
     let sizeBytes: Int
+    /// If false, the buffer grows only for a record, and a larger batch is read twice. A running
+    /// member reads that way, because it may be at its memory limit.
+    private let holdsBatches: Bool
     /// Receives the number of bytes of each read.
     private let progress: ((Int) -> Void)?
-    private var memory: UnsafeMutableRawBufferPointer
+    private var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     private var start = 0
     private var count = 0
 
     init(
-        _ file: any StorageFile, progress: ((Int) -> Void)? = nil
+        _ file: any StorageFile, holdsBatches: Bool = true, progress: ((Int) -> Void)? = nil
     ) throws(StorageError) {
         self.file = file
+        self.holdsBatches = holdsBatches
         self.progress = progress
         sizeBytes = try file.sizeBytes()
-        memory = .allocate(
-            byteCount: min(Self.chunkBytes, max(sizeBytes, WALFormat.pageBytes)),
-            alignment: 4096)
+        try resize(to: min(Self.chunkBytes, max(sizeBytes, WALFormat.pageBytes)))
     }
 
-    deinit { memory.deallocate() }
+    deinit { free(memory.baseAddress) }
+
+    /// Grows in place if it can, because a freed block stays resident.
+    private func resize(to bytes: Int) throws(StorageError) {
+        guard let base = realloc(memory.baseAddress, bytes) else {
+            throw StorageError(.read, file.path, code: ENOMEM)
+        }
+        memory = UnsafeMutableRawBufferPointer(start: base, count: bytes)
+    }
 
     /// Returns the buffered bytes from `offset` on: at least `wanted`, fewer only at the end.
     func bytes(at offset: Int, wanted: Int) throws(StorageError) -> UnsafeRawBufferPointer {
@@ -40,17 +50,27 @@ final class SegmentWindow {
         return UnsafeRawBufferPointer(rebasing: memory[(offset - start)..<count])
     }
 
+    /// Returns the crc of a batch within the file, without the bytes of `marker` near its start.
+    func crc(ofBatch batch: Range<Int>, without marker: Range<Int>) throws(StorageError) -> UInt32 {
+        var (crc, from) = (CRC32C(), marker.upperBound)
+        let wanted = holdsBatches ? batch.count : min(batch.count, memory.count)
+        let head = try bytes(at: batch.lowerBound, wanted: wanted)
+        crc.update(
+            UnsafeRawBufferPointer(rebasing: head[..<(marker.lowerBound - batch.lowerBound)]))
+        while from < batch.upperBound {
+            let piece = try bytes(at: from, wanted: 1).prefix(batch.upperBound - from)
+            crc.update(UnsafeRawBufferPointer(rebasing: piece))
+            from += piece.count
+        }
+        return crc.value
+    }
+
     private func move(to offset: Int, needed: Int) throws(StorageError) {
         // Bytes that were read already stay in the buffer.
         let kept = offset >= start && offset < start + count ? start + count - offset : 0
-        let source = kept > 0 ? memory[(offset - start)..<count] : memory[0..<0]
-        if needed > memory.count {
-            let larger = UnsafeMutableRawBufferPointer.allocate(
-                byteCount: max(needed, memory.count * 2), alignment: 4096)
-            larger.copyBytes(from: source)
-            memory.deallocate()
-            memory = larger
-        } else if kept > 0 {
+        if needed > memory.count { try resize(to: needed + needed / 8) }
+        if kept > 0 {
+            let source = memory[(offset - start)..<count]
             UnsafeMutableRawBufferPointer(rebasing: memory[..<kept])
                 .copyMemory(from: UnsafeRawBufferPointer(rebasing: source))
         }
