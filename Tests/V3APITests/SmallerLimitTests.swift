@@ -86,6 +86,25 @@ extension LimitedMemberTests {
         }
     }
 
+    @Test(arguments: [2, 3])
+    func largeEntriesAreRefusedBeforeTheyAreCopied(api: Int) throws {
+        let cluster = try KvdCluster(size: 1, extra: ["--max-request-bytes=13000000"]).started()
+        let (keys, value) = (try KeysClient(cluster, 0), String(repeating: "v", count: 12_000_000))
+        try keys.fill("k", count: 2000, valueBytes: 10 << 10)
+        for key in ["a", "b"] {
+            if api == 3 {
+                try keys.put(key, Array(value.utf8))
+            } else {
+                let put = try cluster.client(0)
+                    .request("PUT", "/v2/keys/\(key)", form: "value=\(value)")
+                try #require(put.status == 201)
+            }
+        }
+        try keys.put("last")
+        cluster.killNine(0)
+        _ = try requireRefusals(of: cluster.setups[0])
+    }
+
     private func fillEtcd(_ cluster: MixedCluster, isV2: Bool) throws {
         let value = String(repeating: "v", count: 500_000)
         let client = try HTTPConnection(port: cluster.setups[0].clientPort)

@@ -18,6 +18,8 @@ package final class MemoryCeiling: Sendable {
     package static let growthMax = 16
 
     private static let unmeasuredBytesMax = 4 << 20
+    /// The next piece's share of the margin.
+    private static let pieceBytes = 2 << 20
 
     private let bytesMax: Int
     private let residentBytes: @Sendable () -> Int?
@@ -46,6 +48,10 @@ package final class MemoryCeiling: Sendable {
     /// Measures the bytes that are left. They are negative above the ceiling.
     package func roomBytes() -> Int { bytesMax - (residentBytes() ?? 0) }
 
+    /// Whether a load can afford buffers of `bytes` that only make it faster. A store that has
+    /// filled the limit must still fit beside them.
+    package func canSpare(_ bytes: Int = 0) -> Bool { roomBytes() > (48 << 20) + 12 * bytes }
+
     /// Throws unless `bytes` more fit.
     package func require(_ bytes: Int = 0) throws(MemoryShortage) {
         var room = roomBytes()
@@ -56,6 +62,11 @@ package final class MemoryCeiling: Sendable {
         guard room >= bytes else { throw MemoryShortage() }
         allowedBytes.store(
             min((room - bytes) / Self.growthMax, Self.unmeasuredBytesMax), ordering: .relaxed)
+    }
+
+    /// Throws unless one step of a load can take `bytes`, which may reach into the margin.
+    package func requireStep(_ bytes: Int) throws(MemoryShortage) {
+        try require(max(0, bytes - Self.pieceBytes))
     }
 
     /// A `LoadProgress` that measures more often as the room shrinks.

@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 import Platform
 import RaftModel
@@ -18,12 +19,13 @@ final class LogVerification<IO: FileStorage> {
 
     init(
         of directory: DataDirectory<IO>, after snapshot: WALSnapshotRecord, snapshotBytes: Int,
-        _ logger: Logger
+        _ options: Recovery<IO>.Options
     ) {
-        verify = { () -> Outcome in
+        verify = { [memory = options.memory, logger = options.logger] () -> Outcome in
             var pace = ProgressPace()
             return Result { () throws(WALError) in
-                try WAL.verify(in: directory, from: snapshot, keepsEntries: false) { read, total in
+                try WAL.verify(in: directory, from: snapshot, keepsEntries: false, within: memory) {
+                    read, total in
                     guard pace.isDue() else { return }
                     logger.info("reading the log: \(read >> 20) of \(total >> 20) MB")
                 }
@@ -32,6 +34,8 @@ final class LogVerification<IO: FileStorage> {
         guard snapshotBytes >= Self.threadBytesMin else { return }
         thread = WorkerThread(named: "kvd-verify") { [verify, outcome] in
             let result = verify()
+            // The snapshot's buffers may have taken the room, so the caller tries again.
+            if case .failure(let error) = result, error.storage?.code == ENOMEM { return }
             outcome.withLock { $0 = result }
         }
     }

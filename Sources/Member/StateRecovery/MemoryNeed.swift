@@ -1,5 +1,5 @@
 import EtcdFiles
-import Platform
+package import Platform
 import RaftModel
 package import StateMachine
 import Storage
@@ -9,6 +9,8 @@ package import StorageIO
 package struct MemoryNeed: Sendable, CustomStringConvertible {
     /// An empty member, and the buffers of a load.
     private static let memberBytes = 14 << 20
+    /// The largest entry that those buffers allow for.
+    fileprivate static let bufferBytes = 1 << 20
     /// `--max-memory-bytes` takes no less.
     private static let limitBytesMin = 32 << 20
 
@@ -49,7 +51,8 @@ extension MemoryEstimate {
     ///
     /// - Parameter holdsLog: whether the start keeps all entries in memory.
     package init(
-        dataDirectory: String, walPath: String, holdsLog: Bool, storage: some FileStorage
+        dataDirectory: String, walPath: String, holdsLog: Bool, within memory: MemoryCeiling,
+        storage: some FileStorage
     ) throws {
         self.init()
         let directory = DataDirectory.unlocked(dataDirectory, storage: storage, walPath: walPath)
@@ -61,14 +64,22 @@ extension MemoryEstimate {
         {
             skipsThrough = try addEtcdDatabase(source.databasePath, storage: storage)
         }
-        var logBytes = 0
+        var (logBytes, recordBytesMax) = (0, 0)
         _ = try LogScan.run(walPath, storage: storage, from: base.index) { record in
-            if record.isIntact, record.type == .entry, let entry = try? Entry.decode(record.data),
-                entry.index > base.index
-            {
+            guard record.isIntact, record.type == .entry, let view = try? EntryView(record.data),
+                view.index > base.index
+            else { return true }
+            let bytes = record.frameBytes
+            logBytes += bytes + MemoryLayout<Entry>.stride
+            let isLarge = bytes > MemoryNeed.bufferBytes
+            if isLarge { recordBytesMax = max(recordBytesMax, bytes) }
+            // Decoding copies a value twice. An entry that is too large for that counts whole.
+            if isLarge, (try? memory.requireStep(2 * bytes)) == nil {
+                add(bytes: bytes)
+            } else if let entry = try? Entry.decode(record.data) {
                 add(entry, skipsThrough: skipsThrough)
-                logBytes += record.frameBytes + MemoryLayout<Entry>.stride
             }
+            add(bytes: 0, temporaryBytes: StreamedReplay.copyCount * recordBytesMax)
             return true
         }
         if holdsLog { add(bytes: 0, temporaryBytes: logBytes) }

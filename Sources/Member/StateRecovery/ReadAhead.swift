@@ -13,7 +13,7 @@ final class ReadAhead<Piece: Sendable>: Sendable {
 
     /// A smaller input is read before a thread would pay off.
     private static var threadBytesMin: Int { 4 << 20 }
-    private static var pieceCount: Int { 4 }
+    static var pieceCount: Int { 4 }
 
     private struct Queue {
         var pieces: [Piece] = []

@@ -1,3 +1,4 @@
+import Glibc
 import Platform
 package import Storage
 package import StorageIO
@@ -56,9 +57,12 @@ package struct RecoveryError: Error, CustomStringConvertible {
     }
 
     static func log<Result>(
-        _ body: () throws(WALError) -> Result
+        within memory: MemoryCeiling = .unlimited, _ body: () throws(WALError) -> Result
     ) throws(RecoveryError) -> Result {
-        do throws(WALError) { return try body() } catch { throw RecoveryError(error) }
+        do throws(WALError) { return try body() } catch {
+            if memory.isLimited, error.storage?.code == ENOMEM { throw .memoryShortage }
+            throw RecoveryError(error)
+        }
     }
 
     package static func disk<Result: ~Copyable>(

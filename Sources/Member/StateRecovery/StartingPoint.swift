@@ -38,7 +38,7 @@ struct StartingPoint<IO: FileStorage> {
         for name in names {
             let verification = LogVerification(
                 of: directory, after: WALSnapshotRecord(index: name.index, term: name.term),
-                snapshotBytes: snapshots.fileBytes(of: name), options.logger)
+                snapshotBytes: snapshots.fileBytes(of: name), options)
             // A snapshot that this member never applied may not fit into its memory.
             if name.index > mark?.values.commit ?? 0, passesOver(name, verification) { continue }
             let loaded: LoadedSnapshot
@@ -58,7 +58,7 @@ struct StartingPoint<IO: FileStorage> {
                 continue
             }
             if passesOver(name, verification) { continue }
-            let verified = try RecoveryError.log { () throws(WALError) in
+            let verified = try RecoveryError.log(within: options.memory) { () throws(WALError) in
                 try verification.finish()
             }
             try checkCluster(loaded, name, verified.log, directory)
@@ -68,9 +68,8 @@ struct StartingPoint<IO: FileStorage> {
             try point.checkRestoreIsWhole(name, directory)
             return point
         }
-        let verified = try RecoveryError.log { () throws(WALError) in
-            try LogVerification(of: directory, after: .none, snapshotBytes: 0, options.logger)
-                .finish()
+        let verified = try RecoveryError.log(within: options.memory) { () throws(WALError) in
+            try LogVerification(of: directory, after: .none, snapshotBytes: 0, options).finish()
         }
         if verified.log.lastIndex == 0, mark?.values.commit ?? 0 == 0, let name = passedOver.first {
             try checkIsNoRestore(name, directory)

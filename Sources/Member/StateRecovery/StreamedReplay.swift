@@ -23,6 +23,9 @@ package struct KeptTail: Sendable {
 ///
 /// An entry after the saved commit index can still be replaced by a leader, so it is never applied.
 final class StreamedReplay {
+    /// The copies of a value while it is applied: in the entry, its command and the store.
+    static let copyCount = 3
+
     private(set) var replayed: ReplayedLog
     /// The entries after `replayed.end`.
     private(set) var kept: [Entry] = []
@@ -46,29 +49,23 @@ final class StreamedReplay {
     ) throws(RecoveryError) {
         guard let stored = log.storedEntries else { return }
         let (commit, lastIndex) = (log.hardState.commit, log.lastIndex)
-        // Both ways of working ahead take a few megabytes.
-        let inputBytes = hasRoom ? stored.sizeBytes : 0
+        // Both ways of working ahead take a few megabytes, and each piece can be a large entry.
+        let aheadBytes = ReadAhead<EntryPiece>.pieceCount * stored.recordBytesMax
+        let inputBytes = memory.canSpare(aheadBytes) ? stored.sizeBytes : 0
         // One processor reads, and one applies.
         let threadCount = min(max(1, Processors.usableCount - 2), 4)
         let prefaulter = HeapPrefaulter(
             inputBytes: inputBytes, on: WorkerPool(named: "kvd-load", threadCount: threadCount))
         try ReadAhead.run(inputBytes: inputBytes, blank: EntryPiece()) {
-            deliver throws(RecoveryError) in
-            var (piece, isWanted) = (EntryPiece(), true)
-            try RecoveryError.log { () throws(WALError) in
-                try stored.read(from: storage) { entry in
-                    guard isWanted else { return }
-                    let isInTail =
-                        lastIndex - entry.index < tail.entryCount && entry.bytesToEnd <= tail.bytes
-                    piece.append(entry, isKept: isInTail || entry.index > commit)
-                    guard piece.isFull || entry.index == lastIndex else { return }
-                    isWanted = deliver(&piece)
-                    piece.removeAll()
-                }
+            [memory] deliver throws(RecoveryError) in
+            try Self.read(stored, from: storage, within: memory, into: deliver) { entry in
+                let isInTail =
+                    lastIndex - entry.index < tail.entryCount && entry.bytesToEnd <= tail.bytes
+                return isInTail || entry.index > commit
             }
         } consume: { piece throws(RecoveryError) in
-            if self.hasRoom { prefaulter?.advance() }
-            try self.apply(piece)
+            if self.memory.canSpare() { prefaulter?.advance() }
+            try self.apply(piece, nextBytesMax: stored.recordBytesMax)
             self.report(lastIndex: lastIndex)
         }
         // The engine would apply the tail without a check.
@@ -77,7 +74,31 @@ final class StreamedReplay {
         }
     }
 
-    private var hasRoom: Bool { memory.roomBytes() > 48 << 20 }
+    /// Gathers the entries into pieces. A large entry is a piece by itself.
+    private static func read(
+        _ stored: StoredEntries, from storage: some FileStorage, within memory: MemoryCeiling,
+        into deliver: @escaping ReadAhead<EntryPiece>.Deliver,
+        isKept: @escaping (StoredEntries.Visited) -> Bool
+    ) throws(RecoveryError) {
+        var (piece, isWanted, fits) = (EntryPiece(), true, true)
+        func flush() {
+            if !piece.isEmpty { isWanted = deliver(&piece) }
+            piece.removeAll()
+        }
+        try RecoveryError.log(within: memory) { () throws(WALError) in
+            try stored.read(from: storage) { entry in
+                if isWanted, fits, entry.data.count > EntryPiece.fullBytes {
+                    flush()
+                    fits = (try? memory.requireStep(Self.copyCount * entry.data.count)) != nil
+                }
+                guard isWanted, fits else { return }
+                piece.append(entry, isKept: isKept(entry))
+                if piece.isFull { flush() }
+            }
+        }
+        guard fits else { throw .memoryShortage }
+        flush()
+    }
 
     var keptBytes: Int { kept.reduce(0) { $0 + $1.data.count } }
 
@@ -97,14 +118,20 @@ final class StreamedReplay {
 
     /// A short entry can delete all keys, and each deletion takes memory.
     private func fits(_ entry: Entry) -> Bool {
+        if entry.data.count > EntryPiece.fullBytes,
+            (try? memory.requireStep((Self.copyCount - 1) * entry.data.count)) == nil
+        {
+            return false
+        }
         let bytes = state.deletionBytes(of: entry)
         guard bytes <= EntryPiece.fullBytes else { return (try? memory.require(bytes)) != nil }
         return (try? memory.advance(bytes + entry.data.count)) != nil
     }
 
-    private func apply(_ piece: EntryPiece) throws(RecoveryError) {
+    private func apply(_ piece: EntryPiece, nextBytesMax: Int) throws(RecoveryError) {
         let pieceBytesMax = piece.sizeBytes * MemoryCeiling.growthMax
-        let isTight = memory.roomBytes() < pieceBytesMax + state.deletionBytesMax
+        let readerBytesMax = nextBytesMax * (Self.copyCount + 1)
+        let isTight = memory.roomBytes() < pieceBytesMax + readerBytesMax + state.deletionBytesMax
         var (replayed, isShort) = (replayed, false)
         if isTight {
             // The first measurement of the running member sets the limit again.
@@ -150,6 +177,7 @@ private struct EntryPiece: Sendable {
     private var data: [UInt8] = []
 
     var sizeBytes: Int { data.count }
+    var isEmpty: Bool { heads.isEmpty }
     var isFull: Bool { data.count >= Self.fullBytes || heads.count >= Self.fullCount }
 
     mutating func append(_ entry: StoredEntries.Visited, isKept: Bool) {
@@ -166,6 +194,11 @@ private struct EntryPiece: Sendable {
     }
 
     func forEach(preparing state: MemberState, _ body: (Entry, _ isKept: Bool) -> Void) {
+        // A large entry is not copied again.
+        if heads.count == 1, let head = heads.first {
+            let entry = Entry(kind: head.kind, term: head.term, index: head.index, data: data)
+            return body(entry, head.isKept)
+        }
         var (entry, lookAhead) = (Entry(), LookAhead())
         data.withUnsafeBytes { data in
             func bytes(at position: Int) -> UnsafeRawBufferPointer {

@@ -61,7 +61,7 @@ struct StartMemory {
         let source = configuration.memoryBytesMax == nil ? "the cgroup" : "--max-memory-bytes"
         let estimate = try? MemoryEstimate(
             dataDirectory: path, walPath: configuration.walPath, holdsLog: holdsLog,
-            storage: storage)
+            within: configuration.recoveryOptions.memory, storage: storage)
         let need = estimate.map { " \(MemoryNeed($0, limitBytes: limit))." } ?? ""
         let advice =
             Etcd3DataDirectory(configuration)?.isUntouched == true

@@ -34,6 +34,7 @@ public struct LogReader<IO: FileStorage> {
     private let directory: String
     /// Whether a server may be writing to the log.
     private let isLive: Bool
+    private let memory: MemoryCeiling
     private var replay: LogReplay
     private var report = RecoveryReport()
     private var closed: [WALSegmentName] = []
@@ -69,10 +70,11 @@ public struct LogReader<IO: FileStorage> {
     static func readWithTail(
         _ directory: String, storage: IO, from snapshot: WALSnapshotRecord,
         expecting expected: WALMetadata?, keepsEntries: Bool = true, isLive: Bool = false,
+        within memory: MemoryCeiling = .unlimited,
         progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> (log: RecoveredLog, tail: Tail) {
         var reader = LogReader(
-            storage: storage, directory: directory, isLive: isLive,
+            storage: storage, directory: directory, isLive: isLive, memory: memory,
             replay: LogReplay(from: snapshot, keepsEntries: keepsEntries))
         let segments = try reader.segmentsToRead()
         if let progress {
@@ -91,7 +93,7 @@ public struct LogReader<IO: FileStorage> {
         if !keepsEntries {
             log.storedEntries = StoredEntries(
                 directory: directory, segments: Array(segments), positions: reader.replay.positions,
-                isLive: isLive)
+                isLive: isLive, memory: memory)
         }
         return (log, tail)
     }
@@ -154,9 +156,10 @@ public struct LogReader<IO: FileStorage> {
         _ name: WALSegmentName, rolling: CRC32C?, isLast: Bool
     ) throws(WALError) -> Tail {
         let path = "\(directory)/\(name)"
-        let open = { [storage, progress] () throws(StorageError) in
+        let open = { [storage, memory, progress] () throws(StorageError) in
             try SegmentWindow(
-                try storage.open(path, for: .reading), progress: progress.map { $0.add })
+                try storage.open(path, for: .reading), within: memory,
+                progress: progress.map { $0.add })
         }
         let reopen = isLive ? open : nil
         let (scanner, verdict) = try WAL<IO>.rethrowing(path) { () throws(StorageError) in

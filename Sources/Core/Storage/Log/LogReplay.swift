@@ -1,4 +1,4 @@
-internal import ProtoWire
+package import ProtoWire
 package import RaftModel
 
 /// Checks the order of a log's records, and builds the state that they describe. It does no I/O.
@@ -236,7 +236,7 @@ package struct EntryView {
     package private(set) var data = UnsafeRawBufferPointer(start: nil, count: 0)
 
     /// Accepts exactly what `Entry.decode` accepts.
-    init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {
+    package init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(bytes)
         while let field = try reader.nextField() {
             switch field.number {

@@ -95,6 +95,8 @@ struct SegmentScanner {
         guard case .short(let size?) = outcome, size <= window.sizeBytes - offset else {
             return outcome
         }
+        // A length after the last batch can be old data, which must not refuse a start.
+        if isInsideBatch || !isCovered { try window.requireRoom(for: size) }
         return WALFrame.read(try window.bytes(at: offset, wanted: size))
     }
 

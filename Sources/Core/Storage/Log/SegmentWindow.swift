@@ -14,6 +14,7 @@ final class SegmentWindow {
     /// If false, the buffer grows only for a record, and a larger batch is read twice. A running
     /// member reads that way, because it may be at its memory limit.
     private let holdsBatches: Bool
+    private let ceiling: MemoryCeiling
     /// Receives the number of bytes of each read.
     private let progress: ((Int) -> Void)?
     private var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
@@ -21,10 +22,12 @@ final class SegmentWindow {
     private var count = 0
 
     init(
-        _ file: any StorageFile, holdsBatches: Bool = true, progress: ((Int) -> Void)? = nil
+        _ file: any StorageFile, holdsBatches: Bool = true,
+        within ceiling: MemoryCeiling = .unlimited, progress: ((Int) -> Void)? = nil
     ) throws(StorageError) {
         self.file = file
         self.holdsBatches = holdsBatches
+        self.ceiling = ceiling
         self.progress = progress
         sizeBytes = try file.sizeBytes()
         try resize(to: min(Self.chunkBytes, max(sizeBytes, WALFormat.pageBytes)))
@@ -40,6 +43,16 @@ final class SegmentWindow {
         memory = UnsafeMutableRawBufferPointer(start: base, count: bytes)
     }
 
+    private static func capacity(for bytes: Int) -> Int { bytes + bytes / 8 }
+
+    /// Throws `ENOMEM` if a record of `bytes` would exceed the ceiling.
+    func requireRoom(for bytes: Int) throws(StorageError) {
+        guard bytes > memory.count else { return }
+        do { try ceiling.requireStep(Self.capacity(for: bytes) - memory.count) } catch {
+            throw StorageError(.read, file.path, code: ENOMEM)
+        }
+    }
+
     /// Returns the buffered bytes from `offset` on: at least `wanted`, fewer only at the end.
     func bytes(at offset: Int, wanted: Int) throws(StorageError) -> UnsafeRawBufferPointer {
         precondition(offset >= 0 && offset <= sizeBytes && wanted >= 0)
@@ -53,8 +66,8 @@ final class SegmentWindow {
     /// Returns the crc of a batch within the file, without the bytes of `marker` near its start.
     func crc(ofBatch batch: Range<Int>, without marker: Range<Int>) throws(StorageError) -> UInt32 {
         var (crc, from) = (CRC32C(), marker.upperBound)
-        let wanted = holdsBatches ? batch.count : min(batch.count, memory.count)
-        let head = try bytes(at: batch.lowerBound, wanted: wanted)
+        let isHeld = batch.count <= memory.count || (holdsBatches && ceiling.canSpare(batch.count))
+        let head = try bytes(at: batch.lowerBound, wanted: isHeld ? batch.count : memory.count)
         crc.update(
             UnsafeRawBufferPointer(rebasing: head[..<(marker.lowerBound - batch.lowerBound)]))
         while from < batch.upperBound {
@@ -68,7 +81,7 @@ final class SegmentWindow {
     private func move(to offset: Int, needed: Int) throws(StorageError) {
         // Bytes that were read already stay in the buffer.
         let kept = offset >= start && offset < start + count ? start + count - offset : 0
-        if needed > memory.count { try resize(to: needed + needed / 8) }
+        if needed > memory.count { try resize(to: Self.capacity(for: needed)) }
         if kept > 0 {
             let source = memory[(offset - start)..<count]
             UnsafeMutableRawBufferPointer(rebasing: memory[..<kept])

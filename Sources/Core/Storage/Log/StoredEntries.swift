@@ -25,12 +25,15 @@ package struct StoredEntries: Sendable {
     let positions: EntryPositions
     /// Whether a server may be writing to the log.
     let isLive: Bool
+    let memory: MemoryCeiling
 
     /// The size of all entry records that `read` passes, valid or not.
     package var sizeBytes: Int { positions.recordBytes }
+    /// The size of the largest of them.
+    package var recordBytesMax: Int { positions.recordBytesMax }
 
     /// Verifies the segments again, and visits the entries after the snapshot in order. Takes
-    /// memory for one batch.
+    /// memory for one batch, or near the ceiling for one record.
     package func read(
         from storage: some FileStorage, _ visit: @escaping (Visited) -> Void
     ) throws(WALError) {
@@ -40,7 +43,7 @@ package struct StoredEntries: Sendable {
             let path = "\(directory)/\(name)"
             let end: SegmentEnd
             let open = { () throws(StorageError) in
-                try SegmentWindow(try storage.open(path, for: .reading))
+                try SegmentWindow(try storage.open(path, for: .reading), within: memory)
             }
             do throws(StorageError) {
                 var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
@@ -72,12 +75,14 @@ struct EntryPositions: Sendable {
     /// The index of the last valid entry, or 0.
     private(set) var lastIndex: UInt64 = 0
     private(set) var recordBytes = 0
+    private(set) var recordBytesMax = 0
     private var recordCount: UInt64 = 0
 
     /// Counts an entry record.
     mutating func count(bytes: Int) {
         recordCount += 1
         recordBytes += bytes
+        recordBytesMax = max(recordBytesMax, bytes)
     }
 
     /// The record that was counted last replaces the entries from `index` on.

@@ -1,6 +1,6 @@
 import Glibc
 import RaftModel
-import StorageIO
+package import StorageIO
 
 extension WAL {
     /// Locks the log in `directory`, reads it with `LogReader`, and opens it for appending.
@@ -15,7 +15,7 @@ extension WAL {
     ) throws(WALError) -> (wal: WAL, log: RecoveredLog) {
         let verified = try verify(
             try lock(directory, storage), in: directory, storage: storage, from: snapshot,
-            expecting: expected, keepsEntries: true, progress: progress)
+            expecting: expected, keepsEntries: true, within: .unlimited, progress: progress)
         return try open(verified, in: directory, storage: storage, options: options)
     }
 
@@ -43,7 +43,8 @@ extension WAL {
     /// - Parameter keepsEntries: if false, the log has `storedEntries` in place of `entries`.
     package static func verify(
         in directory: DataDirectory<IO>, from snapshot: WALSnapshotRecord,
-        keepsEntries: Bool = true, progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
+        keepsEntries: Bool = true, within memory: MemoryCeiling = .unlimited,
+        progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)? = nil
     ) throws(WALError) -> Verified {
         var locked = directory.logLock.segment
         if locked == nil, !directory.locks.isEmpty {
@@ -51,7 +52,7 @@ extension WAL {
         }
         return try verify(
             locked, in: directory.walPath, storage: directory.storage, from: snapshot,
-            expecting: nil, keepsEntries: keepsEntries, progress: progress)
+            expecting: nil, keepsEntries: keepsEntries, within: memory, progress: progress)
     }
 
     /// The second half of `recover`.
@@ -69,11 +70,11 @@ extension WAL {
     private static func verify(
         _ locked: LockedSegment<IO>?, in directory: String, storage: IO,
         from snapshot: WALSnapshotRecord, expecting expected: WALMetadata?, keepsEntries: Bool,
-        progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)?
+        within memory: MemoryCeiling, progress: ((_ bytesRead: Int, _ bytesTotal: Int) -> Void)?
     ) throws(WALError) -> Verified {
         let (log, tail) = try LogReader<IO>.readWithTail(
             directory, storage: storage, from: snapshot, expecting: expected,
-            keepsEntries: keepsEntries, isLive: locked == nil, progress: progress)
+            keepsEntries: keepsEntries, isLive: locked == nil, within: memory, progress: progress)
         return Verified(locked: locked, log: log, tail: tail)
     }
 
