@@ -48,7 +48,7 @@ import Testing
         func reports(_ text: String) throws -> Bool {
             try cluster.client(0).request("GET", "/v2/status").text.contains(text)
         }
-        try waitUntil("the history's name") { try reports(#""history":{"name":""#) }
+        try kvctl.expect("kvctl set /a early -e 127.0.0.1:\(new)", "")
         cluster.members[0]?.stop(SIGTERM)
         cluster.killNine(0)
         try waitUntil("a later write") { try kvctl.run("kvctl set /a late").status == 0 }
@@ -68,6 +68,19 @@ import Testing
         }
         for member in [1, 2] { cluster.killNine(member) }
         try waitUntil("the end of the report") { try !reports(warning) }
+    }
+
+    @Test func aLostMemberIsReportedBeforeItHasLaterWrites() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: MemberSetup.fastTiming)
+        cluster.killNine(2)
+        try waitUntil("a later write") { try kvctl.run("kvctl set /a late").status == 0 }
+        for member in [0, 1] { cluster.killNine(member) }
+        try kvctl.expect("kvctl recover \(cluster.folder.path("m1.etcd")) -y >said", "")
+        try cluster.startAndWait(0)
+        cluster.killNine(0)
+        try cluster.startAndWait(0)
+        try cluster.start(2)
+        try cluster.members[0]?.waitForLog("of the cluster from before the recovery is running")
     }
 
     @Test func aLogInAnotherDirectoryIsReplacedThere() throws {

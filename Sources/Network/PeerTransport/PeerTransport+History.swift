@@ -16,9 +16,9 @@ extension PeerTransport {
     /// A recovered cluster has a new id, so the members that it has replaced are never judged.
     func reportOtherCluster(in headers: HTTPHeaders) {
         guard headers.first(name: PeerHeader.cluster) != "\(configuration.cluster)",
-            let claim = headers.historyClaim
+            let caller = PeerCaller(headers).member
         else { return }
-        delegate?.refused(otherCluster: claim)
+        delegate?.refused(ofOtherCluster: caller)
     }
 
     /// Whether the response to a request for a stream comes from another history.

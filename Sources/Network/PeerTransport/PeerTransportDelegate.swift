@@ -43,8 +43,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict?
     /// Whether a removal counts although the peer that reports it has another history.
     func acceptsRemoval(by claim: HistoryClaim) -> Bool
-    /// A kvd with another cluster id has called.
-    func refused(otherCluster claim: HistoryClaim)
+    /// A member with another cluster id has called.
+    func refused(ofOtherCluster caller: MemberID)
     /// For `GET /members`.
     var members: [Member] { get }
     /// For `GET /version`; nil until the cluster has agreed on one.
@@ -73,7 +73,7 @@ extension PeerTransportDelegate {
     }
 
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
-    package func refused(otherCluster claim: HistoryClaim) {}
+    package func refused(ofOtherCluster caller: MemberID) {}
 
     package var historyClaim: HistoryClaim? { nil }
     package var status: [UInt8] { [] }

@@ -177,7 +177,7 @@ extension RunningMember: PeerTransportDelegate {
     }
 
     func acceptsRemoval(by claim: HistoryClaim) -> Bool { driver.acceptsRemoval(by: claim) }
-    func refused(otherCluster claim: HistoryClaim) { driver.refused(otherCluster: claim) }
+    func refused(ofOtherCluster caller: MemberID) { driver.refused(ofOtherCluster: caller) }
 
     var historyClaim: HistoryClaim? { driver.historyClaim }
     var members: [Member] { engine.membership.listed }

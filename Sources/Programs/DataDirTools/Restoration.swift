@@ -67,6 +67,8 @@ package struct Restoration {
     /// If set, the source's state must be in this past.
     var lineage: Lineage?
     var origin = ClusterHistory.Origin.restored
+    /// See `ClusterHistory.lost`.
+    var lost: [MemberID] = []
 
     package init() {}
 
@@ -118,6 +120,7 @@ package struct Restoration {
         image.v3 = view.isOn && !dropsV3 ? V3View(keys: view.keys, users: view.users) : .off
         image.history = state.forkHistory(origin)
         image.history.founders = members.map(\.id)
+        image.history.lost = lost
         return Start(source: state, image: image, notes: notes)
     }
 

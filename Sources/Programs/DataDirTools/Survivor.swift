@@ -100,8 +100,9 @@ package struct Survivor {
     ///
     /// - Parameter now: Unix nanoseconds, which make the new ids differ from all earlier ones.
     package func replace(
-        _ dataDirectory: String, wal: String?, as own: Member, revisionBump: Int64, now: Int64,
-        logOptions: WALOptions = WALOptions(), storage: some FileStorage = PosixStorage()
+        _ dataDirectory: String, wal: String?, as own: Member, lost: [MemberID] = [],
+        revisionBump: Int64, now: Int64, logOptions: WALOptions = WALOptions(),
+        storage: some FileStorage = PosixStorage()
     ) throws(DumpError) -> String {
         let stamp = RestorePoint.seconds(now).filter { $0 != "-" && $0 != ":" }
         let (new, old) = ("\(dataDirectory)/.recovered-\(stamp)", "before-recovery-\(stamp)")
@@ -110,7 +111,7 @@ package struct Survivor {
         (restoration.target, restoration.name) = (new, own.name)
         restoration.initialCluster = own.peerURLs.map { "\(own.name)=\($0)" }.joined(separator: ",")
         (restoration.token, restoration.origin) = ("recovered-\(now)", .recovered)
-        restoration.logOptions = logOptions
+        (restoration.lost, restoration.logOptions) = (lost, logOptions)
         let start = try restoration.start(from: state).raised(by: state.v3.isOn ? revisionBump : 0)
         _ = try restoration.write(start, storage, Progress(nil))
         try DumpError.catching { () throws(StorageError) in

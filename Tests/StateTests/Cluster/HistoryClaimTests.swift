@@ -39,18 +39,11 @@ import Testing
         return a.agrees(with: b)
     }
 
-    @Test func onlyARecoverysSourceWithLaterEntriesIsAFormerMember() {
-        func isFormer(name: UInt64, index: UInt64, of history: ClusterHistory) -> Bool {
-            var claim = settled(2, named(new, name), tags: [:])
-            claim.marks.end = (index, 3)
-            return FormerMember(claim, of: history) != nil
-        }
-        let recovered = named(new, 1).child(.recovered, index: 9, revision: 4)
-        #expect(isFormer(name: 1, index: 10, of: recovered))
-        #expect(!isFormer(name: 1, index: 9, of: recovered))
-        #expect(!isFormer(name: 2, index: 10, of: recovered))
-        #expect(!isFormer(name: 1, index: 10, of: restored()))
-        #expect(!isFormer(name: 0, index: 10, of: new.child(.recovered, index: 9, revision: 4)))
+    @Test func onlyAMemberThatWasCountedAsLostIsAFormerMember() {
+        var recovered = new.child(.recovered, index: 9, revision: 4)
+        recovered.lost = [MemberID(2)]
+        #expect(FormerMember(MemberID(2), of: recovered) != nil)
+        #expect(FormerMember(MemberID(3), of: recovered) == nil)
     }
 
     @Test func membersOfOneRestoreAgreeWheneverTheyStart() {
@@ -193,6 +186,7 @@ import Testing
             #expect(HistoryClaim(text: claim.text + ".1") == nil)
             claim.outlived = Set(tags.map { MemberID($0.0) })
             claim.history.startV3Hash = random.next() % 2
+            claim.history.lost = tags.map { MemberID($0.1) }
             #expect(HistoryClaim(text: claim.text) == claim)
         }
     }

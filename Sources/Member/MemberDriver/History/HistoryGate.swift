@@ -103,9 +103,9 @@ struct HistoryGate {
         return found
     }
 
-    /// Takes the claim of a caller with another cluster id. Returns a former member that is news.
-    mutating func notice(_ other: HistoryClaim, now: Int64) -> FormerMember? {
-        guard let member = FormerMember(other, of: claim.history) else { return nil }
+    /// Takes a caller with another cluster id. Returns a former member that is news.
+    mutating func notice(_ caller: MemberID, now: Int64) -> FormerMember? {
+        guard let member = FormerMember(caller, of: claim.history) else { return nil }
         defer { former = (member, now) }
         return former == nil ? member : nil
     }

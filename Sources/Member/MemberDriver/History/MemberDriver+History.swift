@@ -42,8 +42,8 @@ extension MemberDriver {
         return conflict
     }
 
-    package func refused(otherCluster claim: HistoryClaim) {
-        guard let former = gate.notice(claim, now: io.clocks.monotonic) else { return }
+    package func refused(ofOtherCluster caller: MemberID) {
+        guard let former = gate.notice(caller, now: io.clocks.monotonic) else { return }
         log.error("\(former). To fix it, \(FormerMember.help)")
     }
 

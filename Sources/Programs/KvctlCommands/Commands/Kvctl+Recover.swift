@@ -97,7 +97,7 @@ extension Kvctl {
             let question = "Make \(member.name) the only member of a new cluster?"
             guard try confirmation.ask(question) else { return }
             let kept = try best.replace(
-                dataDir, wal: walDir, as: member, revisionBump: raise,
+                dataDir, wal: walDir, as: member, lost: search.absent, revisionBump: raise,
                 now: Console.unixNanoseconds)
             let steps = report.nextSteps(from: member, access: connection.accessWords)
             Console.print("The old files are in \(kept).\n\n\(steps)")

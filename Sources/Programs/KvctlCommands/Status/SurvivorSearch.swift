@@ -10,6 +10,8 @@ import Sockets
 /// none of its client and peer URLs accepts a connection.
 struct SurvivorSearch {
     private(set) var running: [SurvivorRow] = []
+    /// All others.
+    private(set) var absent: [MemberID] = []
     /// The members that may run although they give no status, each with the evidence.
     private(set) var doubts: [MemberID: String] = [:]
     /// The members whose hosts do not respond at all.
@@ -32,6 +34,7 @@ struct SurvivorSearch {
         }
         let findings = await probes
         for member in members where !isRunning(member.id) {
+            absent.append(member.id)
             for url in member.clientURLs + member.peerURLs where doubts[member.id] == nil {
                 switch findings[url] ?? .untried("it is not a URL") {
                 case .closed: break

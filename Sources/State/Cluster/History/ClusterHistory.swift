@@ -71,6 +71,8 @@ package struct ClusterHistory: Equatable, Sendable {
     /// The ancestor whose other members a forced cluster has removed. A flag that is forgotten
     /// forces again at each start, so this need not be the parent.
     package var dissolved: Name?
+    /// The parent's members that gave no answer to a recovery. Each of its quorums includes one.
+    package var lost: [MemberID] = []
 
     package static let inherited = ClusterHistory(origin: .inherited)
 
@@ -111,26 +113,27 @@ package struct ClusterHistory: Equatable, Sendable {
 // MARK: - Formats
 
 extension ClusterHistory {
-    private static let foundersMax = 256
+    private static let membersMax = 256
 
     /// The form in snapshots and, as `text`, in entries, notes and headers. Readers ignore further
     /// numbers.
     ///
     ///     name origin parent index revision generation startHash isByOtherTool n founder…
-    ///     [dissolved [startV3Hash]]
+    ///     [dissolved [startV3Hash [m lost…]]]
     package var numbers: [UInt64] {
-        let listed = founders.prefix(Self.foundersMax).map(\.rawValue)
-        var optional = [dissolved?.rawValue ?? 0, startV3Hash]
+        let listed = founders.prefix(Self.membersMax).map(\.rawValue)
+        let lost = lost.prefix(Self.membersMax).map(\.rawValue)
+        var optional = [dissolved?.rawValue ?? 0, startV3Hash, UInt64(lost.count)]
         while optional.last == 0 { optional.removeLast() }
         return [
             name?.rawValue ?? 0, origin.rawValue, fork.parent?.rawValue ?? 0, fork.index,
             fork.revision, generation, startHash, isByOtherTool ? 1 : 0, UInt64(listed.count),
-        ] + listed + optional
+        ] + listed + optional + lost
     }
 
     package init?(numbers: [UInt64]) {
         guard numbers.count >= 9, let origin = Origin(rawValue: numbers[1]),
-            numbers[8] <= min(numbers.count - 9, Self.foundersMax)
+            numbers[8] <= min(numbers.count - 9, Self.membersMax)
         else { return nil }
         self.init(origin: origin)
         (name, generation, startHash) = (Name(numbers[0]), numbers[5], numbers[6])
@@ -139,6 +142,9 @@ extension ClusterHistory {
         founders = numbers[9...].prefix(Int(numbers[8])).map { MemberID($0) }
         dissolved = numbers.dropFirst(9 + founders.count).first.flatMap { Name($0) }
         startV3Hash = numbers.dropFirst(10 + founders.count).first ?? 0
+        let rest = numbers.dropFirst(11 + founders.count)
+        let lostCount = min(Int(clamping: rest.first ?? 0), Self.membersMax)
+        lost = rest.dropFirst().prefix(lostCount).map { MemberID($0) }
     }
 
     /// The `numbers` in hex, separated by dots.

@@ -1,23 +1,20 @@
-import RaftModel
+package import RaftModel
 
-/// A running member of the cluster that `kvctl recover` has replaced, with entries that the
-/// recovery lacks. That tool cannot tell a dead host from one behind a network partition.
+/// A member that runs although `kvctl recover` has counted it as lost. That tool cannot tell a dead
+/// host from one behind a network partition.
 package struct FormerMember: Sendable, CustomStringConvertible {
     private let id: MemberID
-    private let forkIndex: UInt64
 
-    /// Returns nil unless `claim` has applied the parent of `history` beyond the recovery.
-    package init?(_ claim: HistoryClaim, of history: ClusterHistory) {
-        guard history.origin == .recovered, let parent = history.fork.parent,
-            claim.history.name == parent, claim.marks.end.index > history.fork.index
-        else { return nil }
-        (id, forkIndex) = (claim.member, history.fork.index)
+    /// Returns nil unless the recovery that began `history` has counted the caller as lost.
+    package init?(_ id: MemberID, of history: ClusterHistory) {
+        guard history.lost.contains(id) else { return nil }
+        self.id = id
     }
 
     package var description: String {
         """
-        member \(id) of the cluster from before the recovery is running, and has entries after \
-        index \(forkIndex) that this cluster lacks. Clients may be writing to both
+        member \(id) of the cluster from before the recovery is running. It may have writes that \
+        this cluster lacks, and clients may be writing to both
         """
     }
 
