@@ -7,8 +7,8 @@ package struct MemoryShortage: Error, CustomStringConvertible {
     package var description: String { "the data do not fit into the memory limit" }
 }
 
-/// Gets the size of each piece that a load has read, and ends the load by throwing.
-package typealias LoadProgress = (_ bytes: Int) throws(MemoryShortage) -> Void
+/// Gets the size of each piece that a load has read.
+package typealias LoadProgress = (_ bytes: Int) -> Void
 
 /// Ends a load before the kernel would kill the process. It measures the resident size, so no
 /// estimate can refuse data that fit.
@@ -64,13 +64,19 @@ package final class MemoryCeiling: Sendable {
             min((room - bytes) / Self.growthMax, Self.unmeasuredBytesMax), ordering: .relaxed)
     }
 
-    /// Throws unless one step of a load can take `bytes`, which may reach into the margin.
+    /// Throws unless one step of a load can take `bytes`, which may reach into the margin. It is
+    /// called before a value is copied, and leaves small ones to `advance`.
     package func requireStep(_ bytes: Int) throws(MemoryShortage) {
-        try require(max(0, bytes - Self.pieceBytes))
+        if bytes > Self.pieceBytes / 4 { try require(max(0, bytes - Self.pieceBytes)) }
     }
 
-    /// A `LoadProgress` that measures more often as the room shrinks.
+    /// Takes the size of each piece that a load has read. Measures more often as the room shrinks.
     package func advance(_ bytes: Int) throws(MemoryShortage) {
         if allowedBytes.subtract(bytes, ordering: .relaxed).newValue < 0 { try require() }
+    }
+
+    /// Whether a load can keep a copy of the piece that it has read.
+    package func admitsCopy(of bytes: Int) -> Bool {
+        (try? requireStep(bytes)) != nil && (try? advance(bytes)) != nil
     }
 }

@@ -86,6 +86,21 @@ package struct JSONPull {
 
     // MARK: Strings
 
+    /// The size of the next string, if each escape counts as one byte.
+    package var stringBytesMin: Int {
+        let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
+        var (ahead, count) = (scanner, 0)
+        ahead.skipSpace()
+        guard ahead.skip(quote) else { return 0 }
+        while true {
+            count += ahead.skip { $0 != quote && $0 != backslash }.count
+            guard ahead.skip(backslash), let letter = ahead.next else { return count }
+            let escapeBytes = letter == UInt8(ascii: "u") ? 5 : 1
+            ahead.offset = min(ahead.offset + escapeBytes, ahead.bytes.count)
+            count += 1
+        }
+    }
+
     /// Reads a string into `text`, and decodes its escapes.
     package mutating func string(into text: inout [UInt8]) {
         text.removeAll(keepingCapacity: true)

@@ -136,9 +136,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     func contents(of database: IncomingDatabase<Disk>, within memory: MemoryCeiling)
         throws -> DatabaseContents
     {
-        try DatabaseContents(database.path, storage: directory.storage) {
-            _, _ throws(MemoryShortage) in try memory.require()
-        }
+        try DatabaseContents(database.path, storage: directory.storage, within: memory)
     }
 
     private func readEtcdSnapshot(
@@ -146,7 +144,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     ) throws -> StateImage {
         do {
             var image = try snapshot.data.withUnsafeBytes {
-                try EtcdSnapshot.decodeStore($0, snapshot.metadata, progress: memory.advance)
+                try EtcdSnapshot.decodeStore($0, snapshot.metadata, within: memory)
             }
             guard let (database, release) = v3 else { return image }
             let contents = try contents(of: database, within: memory)

@@ -62,7 +62,10 @@ package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
     private static func memoryBytesMax(of reader: SnapshotReader<Disk>) -> Int {
         let header = reader.header
         let itemCount = Double(header.nodeCount) + Double(header.eventCount)
-        let bytes = Double(reader.stateBytes) * (header.hasV3 ? 14 : 1.25) + itemCount * 256
+        // The decoder gathers a part before it copies it, and an event can have two large values.
+        let partBytes = Double(min(reader.stateBytes, 20 << 20))
+        let bytes =
+            Double(reader.stateBytes) * (header.hasV3 ? 14 : 1.25) + itemCount * 256 + partBytes
         return Int(exactly: bytes.rounded()) ?? .max
     }
 

@@ -41,7 +41,7 @@ extension MemberDriver {
         reload(metadata, of: message) { memory in
             let loaded: LoadedSnapshot
             do throws(SnapshotLoadError) {
-                loaded = try LoadedSnapshot.read(path, storage: storage, progress: memory.advance)
+                loaded = try LoadedSnapshot.read(path, storage: storage, within: memory)
             } catch {
                 defer { if isOnlyLeaders { try? storage.remove(path) } }
                 guard case .memoryShortage = error else { throw error }

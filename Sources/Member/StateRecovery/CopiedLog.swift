@@ -29,17 +29,19 @@ package struct CopiedLog {
     ///   - snapshot: the newest intact snapshot in the dir, or `.none`.
     ///   - cluster: the cluster in that snapshot's header; nil if it has no header.
     ///   - mark: must be read before the log, because the member may be running.
-    ///   - progress: is called with the size of each record. The result is nil if it throws.
+    ///   - progress: is called with the size of each record.
+    ///   - admits: is asked before each record is kept. The result is nil if it refuses one.
     package static func read(
         _ directory: String, storage: some FileStorage, after snapshot: WALSnapshotRecord,
-        of cluster: ClusterID?, mark: CommitMarkContents?, progress: LoadProgress = { _ in }
+        of cluster: ClusterID?, mark: CommitMarkContents?, progress: LoadProgress = { _ in },
+        admits: (_ bytes: Int) -> Bool = { _ in true }
     ) throws(WALError) -> CopiedLog? {
         var replay = LogReplay(from: snapshot)
         let scan = try LogScan.run(
             directory, storage: storage, from: snapshot.index, endsAtDamage: true
         ) { record in
-            do { try progress(record.frameBytes) } catch { return false }
-            return replay.take(record.type, record.data) == nil
+            progress(record.frameBytes)
+            return admits(record.frameBytes) && replay.take(record.type, record.data) == nil
         }
         guard scan.isReadable(after: snapshot), let metadata = replay.metadata,
             (cluster ?? metadata.clusterID) == metadata.clusterID
@@ -59,11 +61,11 @@ package struct CopiedLog {
         let copy = try RecoveryError.log { () throws(WALError) in
             try read(
                 directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
-                mark: mark
-            ) { bytes throws(MemoryShortage) in
-                fits = (try? memory.advance(bytes)) != nil
-                if !fits { throw MemoryShortage() }
-            }
+                mark: mark,
+                admits: {
+                    fits = memory.admitsCopy(of: $0)
+                    return fits
+                })
         }
         guard fits else { throw .memoryShortage }
         return copy

@@ -1,6 +1,6 @@
 import Cluster
 package import EtcdFiles
-import Platform
+package import Platform
 import RaftModel
 package import StateMachine
 import Storage
@@ -85,11 +85,13 @@ package struct EtcdImport {
     ///
     /// - Parameter progress: see `DatabaseContents.init`.
     package func load(
-        into state: MemberState, storage: some FileStorage, progress: DatabaseContents.Progress
+        into state: MemberState, storage: some FileStorage,
+        within memory: MemoryCeiling = .unlimited, progress: DatabaseContents.Progress
     ) throws(RecoveryError) {
         let contents: DatabaseContents
         do throws(EtcdDatabaseError) {
-            contents = try DatabaseContents(databasePath, storage: storage, progress: progress)
+            contents = try DatabaseContents(
+                databasePath, storage: storage, within: memory, progress: progress)
         } catch {
             if case .memoryShortage = error { throw .memoryShortage }
             throw Self.refusal("\(error)", databasePath)

@@ -39,21 +39,23 @@ package struct LoadedSnapshot: Sendable {
     ///
     /// - Parameter progress: called with the size of each piece of the state that was read.
     package static func read<IO: FileStorage>(
-        _ path: String, storage: IO, progress: LoadProgress = { _ in }
+        _ path: String, storage: IO, within memory: MemoryCeiling = .unlimited,
+        progress: LoadProgress = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        guard !path.hasSuffix(".snap") else { return try readEtcd(path, storage, progress) }
+        if path.hasSuffix(".snap") { return try readEtcd(path, storage, memory, progress) }
         let reader: SnapshotReader<IO>
         do throws(SnapshotError) { reader = try SnapshotReader(path, storage: storage) } catch {
             throw SnapshotLoadError(error)
         }
         try checkName(path, reader.header)
         return LoadedSnapshot(
-            image: try StateImage.read(reader, progress: progress),
+            image: try StateImage.read(reader, within: memory, progress: progress),
             header: reader.header, fileBytes: reader.fileBytes, stateBytes: reader.stateBytes)
     }
 
     private static func readEtcd(
-        _ path: String, _ storage: some FileStorage, _ progress: LoadProgress
+        _ path: String, _ storage: some FileStorage, _ memory: MemoryCeiling,
+        _ progress: LoadProgress
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
         // `readAll` would hold the file twice.
         var bytes: [UInt8]
@@ -67,8 +69,8 @@ package struct LoadedSnapshot: Sendable {
         }
         do throws(EtcdSnapshotError) {
             return LoadedSnapshot(
-                image: try EtcdSnapshot.decode(bytes, progress: progress), header: nil,
-                fileBytes: bytes.count, stateBytes: bytes.count)
+                image: try EtcdSnapshot.decode(bytes, within: memory, progress: progress),
+                header: nil, fileBytes: bytes.count, stateBytes: bytes.count)
         } catch {
             guard error.code != .memoryShortage else { throw .memoryShortage }
             throw .damaged("\(path): \(error). Use another snapshot or a backup.")
@@ -120,9 +122,7 @@ extension SnapshotDirectory {
             do { try memory.require(fileBytes(of: name)) } catch { throw .memoryShortage }
         }
         var (pace, loadedBytes) = (ProgressPace(), 0)
-        return try LoadedSnapshot.read(path(of: name), storage: storage) {
-            bytes throws(MemoryShortage) in
-            try memory.advance(bytes)
+        return try LoadedSnapshot.read(path(of: name), storage: storage, within: memory) { bytes in
             loadedBytes += bytes
             if pace.isDue() { report(loadedBytes) }
         }
@@ -170,13 +170,14 @@ extension StateImage {
     /// - Parameter earlier: a state whose keys are used in place of equal new ones.
     package static func read(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView? = nil,
-        progress: LoadProgress = { _ in }
+        within memory: MemoryCeiling = .unlimited, progress: LoadProgress = { _ in }
     ) throws(SnapshotLoadError) -> StateImage {
         let threadCount = StateLoad.threadCount(
             stateBytes: reader.stateBytes, processorCount: Processors.usableCount)
         let image = try MainHeap.run(named: "kvd-build") { () throws(SnapshotLoadError) in
             try StateLoad.run(
-                reader, sharing: earlier, threadCount: threadCount, progress: progress)
+                reader, sharing: earlier, threadCount: threadCount, within: memory,
+                progress: progress)
         }
         try check(image, reader.header, reader.path)
         return image

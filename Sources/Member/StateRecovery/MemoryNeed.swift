@@ -9,8 +9,6 @@ package import StorageIO
 package struct MemoryNeed: Sendable, CustomStringConvertible {
     /// An empty member, and the buffers of a load.
     private static let memberBytes = 14 << 20
-    /// The largest entry that those buffers allow for.
-    fileprivate static let bufferBytes = 1 << 20
     /// `--max-memory-bytes` takes no less.
     private static let limitBytesMin = 32 << 20
 
@@ -62,24 +60,23 @@ extension MemoryEstimate {
                 snapPath: directory.snapPath, walPath: walPath, after: base, storage: storage),
             source.fate == .imported
         {
-            skipsThrough = try addEtcdDatabase(source.databasePath, storage: storage)
+            skipsThrough = try addEtcdDatabase(
+                source.databasePath, within: memory, storage: storage)
         }
-        var (logBytes, recordBytesMax) = (0, 0)
+        var logBytes = 0
         _ = try LogScan.run(walPath, storage: storage, from: base.index) { record in
             guard record.isIntact, record.type == .entry, let view = try? EntryView(record.data),
                 view.index > base.index
             else { return true }
             let bytes = record.frameBytes
             logBytes += bytes + MemoryLayout<Entry>.stride
-            let isLarge = bytes > MemoryNeed.bufferBytes
-            if isLarge { recordBytesMax = max(recordBytesMax, bytes) }
+            addBuffers(forRecord: bytes)
             // Decoding copies a value twice. An entry that is too large for that counts whole.
-            if isLarge, (try? memory.requireStep(2 * bytes)) == nil {
+            if (try? memory.requireStep(2 * bytes)) == nil {
                 add(bytes: bytes)
             } else if let entry = try? Entry.decode(record.data) {
                 add(entry, skipsThrough: skipsThrough)
             }
-            add(bytes: 0, temporaryBytes: StreamedReplay.copyCount * recordBytesMax)
             return true
         }
         if holdsLog { add(bytes: 0, temporaryBytes: logBytes) }

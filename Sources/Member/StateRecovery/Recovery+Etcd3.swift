@@ -29,9 +29,7 @@ extension EtcdImport {
         try source.checkIsOwn(directory)
         logger.notice("importing the v3 data of \(source.databasePath)")
         var pace = ProgressPace()
-        try source.load(into: state, storage: directory.storage) {
-            read, total throws(MemoryShortage) in
-            try memory.require()
+        try source.load(into: state, storage: directory.storage, within: memory) { read, total in
             if pace.isDue() { logger.info("importing: \(read >> 20) of up to \(total >> 20) MB") }
         }
         return true

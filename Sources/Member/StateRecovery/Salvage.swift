@@ -110,7 +110,7 @@ struct Salvage<IO: FileStorage> {
         var log = CommittedLog(after: snapshot)
         var fits = true
         try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
-            fits = (try? options.memory.advance(record.frameBytes)) != nil
+            fits = options.memory.admitsCopy(of: record.frameBytes)
             return fits && log.take(record) == nil
         }
         guard fits else { throw .memoryShortage }

@@ -21,6 +21,7 @@ struct StateLoad: ~Copyable {
     /// The owner cannot keep more threads busy.
     private static let threadCountMax = 15
 
+    private let memory: MemoryCeiling
     private let prefaulter: HeapPrefaulter?
     private var decompressions: JobQueue<BlockDecompression>
     /// Blocks that were decoded. The decoder's jobs still hold some of them.
@@ -36,10 +37,10 @@ struct StateLoad: ~Copyable {
     /// See `LoadedSnapshot.read` for `progress`.
     static func run(
         _ reader: SnapshotReader<some FileStorage>, sharing earlier: ReadView?, threadCount: Int,
-        progress: LoadProgress
+        within memory: MemoryCeiling = .unlimited, progress: LoadProgress
     ) throws(SnapshotLoadError) -> StateImage {
         let pool = WorkerPool(named: "kvd-load", threadCount: threadCount)
-        var load = StateLoad(reader, pool, sharing: earlier)
+        var load = StateLoad(reader, pool, sharing: earlier, within: memory)
         try ReadAhead.run(inputBytes: reader.stateBytes, blank: StoredBlock()) {
             deliver throws(SnapshotLoadError) in
             var block = StoredBlock()
@@ -58,8 +59,10 @@ struct StateLoad: ~Copyable {
     }
 
     private init(
-        _ reader: SnapshotReader<some FileStorage>, _ pool: WorkerPool, sharing earlier: ReadView?
+        _ reader: SnapshotReader<some FileStorage>, _ pool: WorkerPool, sharing earlier: ReadView?,
+        within memory: MemoryCeiling
     ) {
+        self.memory = memory
         prefaulter = HeapPrefaulter(inputBytes: reader.stateBytes, on: pool)
         decompressions = JobQueue(on: pool) { $0.run() }
         decoder = StateDecoder(sharing: earlier, pool: pool)
@@ -88,7 +91,13 @@ struct StateLoad: ~Copyable {
         }
         used.append(block)
         stateBytes += bytes.count
-        do { try progress(bytes.count) } catch { throw .memoryShortage }
+        progress(bytes.count)
+        do {
+            try memory.advance(bytes.count)
+            try memory.requireStep(decoder.pendingBytes)
+        } catch {
+            throw .memoryShortage
+        }
     }
 
     private consuming func finish(

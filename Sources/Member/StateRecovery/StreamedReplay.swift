@@ -24,7 +24,7 @@ package struct KeptTail: Sendable {
 /// An entry after the saved commit index can still be replaced by a leader, so it is never applied.
 final class StreamedReplay {
     /// The copies of a value while it is applied: in the entry, its command and the store.
-    static let copyCount = 3
+    private static let copyCount = 3
 
     private(set) var replayed: ReplayedLog
     /// The entries after `replayed.end`.
@@ -118,9 +118,7 @@ final class StreamedReplay {
 
     /// A short entry can delete all keys, and each deletion takes memory.
     private func fits(_ entry: Entry) -> Bool {
-        if entry.data.count > EntryPiece.fullBytes,
-            (try? memory.requireStep((Self.copyCount - 1) * entry.data.count)) == nil
-        {
+        do { try memory.requireStep((Self.copyCount - 1) * entry.data.count) } catch {
             return false
         }
         let bytes = state.deletionBytes(of: entry)

@@ -17,15 +17,16 @@ package import RaftModel
 package enum EtcdSnapshot {
     /// Reads a whole `.snap` file.
     package static func decode(
-        _ file: [UInt8], progress: LoadProgress = { _ in }
+        _ file: [UInt8], within memory: MemoryCeiling = .unlimited,
+        progress: LoadProgress = { _ in }
     ) throws(EtcdSnapshotError) -> StateImage {
         try file.withUnsafeBufferPointer { bytes throws(EtcdSnapshotError) in
-            try decode(UnsafeRawBufferPointer(bytes), progress)
+            try decode(UnsafeRawBufferPointer(bytes), memory, progress)
         }
     }
 
     private static func decode(
-        _ file: UnsafeRawBufferPointer, _ progress: LoadProgress
+        _ file: UnsafeRawBufferPointer, _ memory: MemoryCeiling, _ progress: LoadProgress
     ) throws(EtcdSnapshotError) -> StateImage {
         let (crc, data) = try parts(file)
         let found = CRC32C.of(data)
@@ -33,7 +34,7 @@ package enum EtcdSnapshot {
             throw EtcdSnapshotError(.checksum(expected: crc, found: found))
         }
         let (json, metadata) = try content(data)
-        return try decodeStore(json, metadata, progress: progress)
+        return try decodeStore(json, metadata, within: memory, progress: progress)
     }
 
     /// Reads a `Snapshot` without a copy of its data, which can be a large part of the memory.
@@ -80,13 +81,13 @@ package enum EtcdSnapshot {
     /// Reads only the store's JSON.
     package static func decodeStore(
         _ json: UnsafeRawBufferPointer, _ metadata: SnapshotMetadata,
-        progress: LoadProgress = { _ in }
+        within memory: MemoryCeiling = .unlimited, progress: LoadProgress = { _ in }
     ) throws(EtcdSnapshotError) -> StateImage {
         // Leaves room for later terms and indices.
         guard max(metadata.term, metadata.index) <= UInt64(Int64.max) else {
             throw EtcdSnapshotError(.notASnapshot)
         }
-        var reader = EtcdStoreReader(json)
+        var reader = EtcdStoreReader(json, within: memory)
         let store = try reader.read(progress)
         return StateImage(
             store: store, term: metadata.term, index: metadata.index,

@@ -13,8 +13,12 @@ struct EtcdStoreReader: ~Copyable {
     private var name: [UInt8] = []
     private var text: [UInt8] = []
     private var reportedOffset = 0
+    private let memory: MemoryCeiling
 
-    init(_ bytes: UnsafeRawBufferPointer) { json = JSONPull(bytes) }
+    init(_ bytes: UnsafeRawBufferPointer, within memory: MemoryCeiling) {
+        json = JSONPull(bytes)
+        self.memory = memory
+    }
 
     /// An event of the history, kept until the tree and the store's index are known.
     private struct PastEvent {
@@ -65,10 +69,25 @@ struct EtcdStoreReader: ~Copyable {
     }
 
     private mutating func report(to progress: LoadProgress) throws(EtcdSnapshotError) {
-        let offset = json.offset
-        do { try progress(offset - exchange(&reportedOffset, with: offset)) } catch {
-            throw EtcdSnapshotError(.memoryShortage)
+        let bytes = json.offset - reportedOffset
+        reportedOffset += bytes
+        progress(bytes)
+        do { try memory.advance(bytes) } catch { throw EtcdSnapshotError(.memoryShortage) }
+    }
+
+    /// Reads a value into `buffer`, if the memory has room for it and for the image's copy.
+    private mutating func readValue(reusing buffer: consuming [UInt8] = [])
+        throws(EtcdSnapshotError) -> [UInt8]
+    {
+        if memory.isLimited {
+            let count = json.stringBytesMin
+            do { try memory.requireStep(count > buffer.capacity ? 2 * count : count) } catch {
+                throw EtcdSnapshotError(.memoryShortage)
+            }
+            buffer.reserveCapacity(count)
         }
+        json.string(into: &buffer)
+        return buffer
     }
 
     // MARK: The tree
@@ -109,7 +128,7 @@ struct EtcdStoreReader: ~Copyable {
             case "CreatedIndex": head.createdIndex = json.unsigned()
             case "ModifiedIndex": head.modifiedIndex = json.unsigned()
             case "ExpireTime": head.expiration = try readTime()
-            case "Value": json.string(into: &text)
+            case "Value": text = try readValue(reusing: exchange(&text, with: []))
             case "Children":
                 if json.takeNull() { continue }
                 json.expect("{", "children")
@@ -228,7 +247,7 @@ struct EtcdStoreReader: ~Copyable {
             switch String(decoding: name, as: UTF8.self) {
             case "key": json.string(into: &node.key)
             case "value":
-                json.string(into: &node.value)
+                node.value = try readValue()
                 node.hasValue = true
             case "dir": node.isDirectory = json.bool()
             case "expiration": node.expiration = json.takeNull() ? 0 : try readTime()
@@ -261,8 +280,10 @@ struct EtcdStoreReader: ~Copyable {
             // Each event is freed when the image has its copy.
             events = usableEvents().reversed()
             while let event = events.popLast() {
+                let bytes = event.node.value.count + (event.previous?.value.count ?? 0)
+                guard memory.admitsCopy(of: bytes) else { throw MemoryShortage() }
                 try Self.add(event, to: &builder)
-                try progress(event.node.value.count + (event.previous?.value.count ?? 0))
+                progress(bytes)
             }
             return try builder.finish(currentIndex: currentIndex, statistics: statistics)
         } catch let error as StoreImageError {

@@ -11,18 +11,19 @@ extension MemoryEstimate {
     /// Adds the records of etcd 3's database, and returns its consistent index.
     @discardableResult
     package mutating func addEtcdDatabase(
-        _ path: String, storage: some FileStorage
+        _ path: String, within memory: MemoryCeiling = .unlimited, storage: some FileStorage
     ) throws -> UInt64 {
         let file = try storage.open(path, for: .reading)
         guard try file.sizeBytes() > 0 else { return 0 }
         // The commits of a running etcd change too little to matter.
-        let database = try BoltFile(file)
+        let database = try BoltFile(file, within: memory)
         let settings = try DatabaseSettings(database)
         try database.forEach(in: DatabaseFormat.leases) { _, _ in
             addLease()
             return true
         }
-        try database.forEach(in: DatabaseFormat.keys) { key, value in
+        try database.forEach(in: DatabaseFormat.keys) { key, value throws(EtcdDatabaseError) in
+            try database.requireMemory(value.count)
             if let revision = StoredRevision.decode(key), let kv = try? KeyValue.decode(value) {
                 add(
                     kv, at: revision.main, isDeletion: revision.isDeletion,

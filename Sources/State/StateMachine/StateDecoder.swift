@@ -54,6 +54,9 @@ package struct StateDecoder: ~Copyable {
         return decoder
     }
 
+    /// The size of the incomplete part. The next `append` may copy it.
+    package var pendingBytes: Int { leftover.count }
+
     /// Decodes the next bytes of the stream.
     ///
     /// - Parameter owner: an object that keeps `bytes` valid. The decoder holds it for as long as

@@ -22,6 +22,10 @@ import TextFormats
             let json = Array(JSONText.quoted(text).utf8)
             #expect(try JSONValue(parsing: json) == .string(text))
             #expect(pulled(json).text == Array(text.utf8))
+            let count = json.withUnsafeBytes { JSONPull($0).stringBytesMin }
+            #expect((text.unicodeScalars.count...text.utf8.count).contains(count))
+            let cut = json.prefix(random.below(json.count))
+            #expect(cut.withUnsafeBytes { JSONPull($0).stringBytesMin } <= count)
         }
     }
 

@@ -1,3 +1,4 @@
+import EtcdFiles
 import Glibc
 import Platform
 import RaftModel
@@ -46,6 +47,25 @@ import V2Store
         #expect(loaded.contentHash == image.contentHash)
         #expect(StateEncoder.bytes(loaded) == StateEncoder.bytes(image))
         #expect(reportedBytes == file.stateBytes)
+    }
+
+    @Test(arguments: [false, true])
+    func aLargeValueNeedsRoomBeforeItIsCopied(isEtcds: Bool) throws {
+        let (state, value) = (MemberState(), [UInt8](repeating: 0x61, count: 3 << 20))
+        let request = Request(method: .put, path: Array("/1/a".utf8), value: value)
+        _ = state.apply(Entry(term: 1, index: 1, data: request.encoded()), monotonic: 0, wall: 0)
+        let (image, path) = (state.image(), isEtcds ? "/large.snap" : "/large")
+        let header = SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0)
+        var stream = SnapshotStream(image, header, pieceBytes: .max)
+        let bytes = isEtcds ? EtcdSnapshot.encode(image) : try stream.next() ?? []
+        try storage.open(path, for: .creating).write(bytes, at: 0)
+        func load(roomBytes: Int) throws -> StateImage {
+            let memory = MemoryCeiling(bytesMax: roomBytes) { 0 }
+            return try LoadedSnapshot.read(path, storage: storage, within: memory).image
+        }
+        #expect(try load(roomBytes: 4 << 20).contentHash == image.contentHash)
+        let error = #expect(throws: SnapshotLoadError.self) { try load(roomBytes: 100_000) }
+        #expect(error?.description == MemoryShortage().description)
     }
 
     @Test(arguments: [0, 3])

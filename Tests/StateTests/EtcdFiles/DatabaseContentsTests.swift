@@ -44,6 +44,16 @@ import V3Store
         #expect(found.keys.alarms == keys.alarms && found.keys.compactRevision == 4)
     }
 
+    @Test func aLargePageNeedsRoomBeforeItIsRead() throws {
+        let put = PutRequest(key: [1], value: [UInt8](repeating: 7, count: 3 << 20))
+        storage.replaceContents(of: "/db", with: Self.file(try store([.put(put)])))
+        func load(roomBytes: Int) throws -> DatabaseContents {
+            try DatabaseContents("/db", storage: storage, within: .init(bytesMax: roomBytes) { 0 })
+        }
+        #expect(try load(roomBytes: 4 << 20).keys.keyCount == 1)
+        #expect(throws: EtcdDatabaseError.self) { try load(roomBytes: 100_000) }
+    }
+
     @Test func aNewStoreHasNoData() throws {
         #expect(try read(Self.file(RevisionView())).keys.revision == 1)
         #expect(try !EtcdDatabase("/db", storage: storage).hasV3Data)

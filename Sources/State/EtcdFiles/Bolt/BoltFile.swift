@@ -18,6 +18,7 @@ struct BoltFile<File: StorageFile> {
     }
 
     private let file: File
+    private let memory: MemoryCeiling
     private let meta: BoltMeta
     /// The size of the pages in use.
     let usedBytes: Int
@@ -26,8 +27,8 @@ struct BoltFile<File: StorageFile> {
     private static var depthMax: Int { 32 }
     private static var bucketsMax: Int { 1000 }
 
-    init(_ file: File) throws(EtcdDatabaseError) {
-        self.file = file
+    init(_ file: File, within memory: MemoryCeiling = .unlimited) throws(EtcdDatabaseError) {
+        (self.file, self.memory) = (file, memory)
         meta = try Self.newestMeta(of: file)
         let sizeBytes = try EtcdDatabaseError.disk { () throws(StorageError) in
             try file.sizeBytes()
@@ -62,6 +63,11 @@ struct BoltFile<File: StorageFile> {
     }
 
     func damage(_ problem: String) -> EtcdDatabaseError { .damaged(file: file.path, problem) }
+
+    /// Throws unless a page or a copy of `bytes` fits.
+    func requireMemory(_ bytes: Int) throws(EtcdDatabaseError) {
+        do { try memory.requireStep(bytes) } catch { throw .memoryShortage }
+    }
 
     /// Visits a bucket's records in the order of their keys. A missing bucket has none.
     func forEach(
@@ -126,6 +132,7 @@ struct BoltFile<File: StorageFile> {
             throw malformed(id, "is part of a cycle")
         }
         if count > 1 {
+            try requireMemory(Int(count) * meta.pageBytes)
             page.deallocate()
             page = .allocate(byteCount: Int(count) * meta.pageBytes, alignment: 8)
             try read(id, into: page)

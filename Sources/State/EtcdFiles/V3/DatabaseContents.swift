@@ -1,5 +1,5 @@
 package import Cluster
-import Platform
+package import Platform
 package import RaftModel
 package import StorageIO
 import V3Model
@@ -35,7 +35,8 @@ package struct DatabaseContents: Sendable {
     ///
     /// - Parameter progress: is called every `stepBytes`.
     package init(
-        _ path: String, storage: some FileStorage, progress: Progress = { _, _ in }
+        _ path: String, storage: some FileStorage, within memory: MemoryCeiling = .unlimited,
+        progress: Progress = { _, _ in }
     ) throws(EtcdDatabaseError) {
         let (file, sizeBytes) = try EtcdDatabaseError.disk { () throws(StorageError) in
             let file = try storage.open(path, for: .reading)
@@ -43,8 +44,12 @@ package struct DatabaseContents: Sendable {
         }
         guard sizeBytes > 0 else { return }
         let hasChecksum = try Self.verifyChecksum(of: file, sizeBytes: sizeBytes)
-        self = try BoltFile.readConsistently(file) { database throws(EtcdDatabaseError) in
-            try DatabaseContents(database, progress)
+        self = try BoltFile.readConsistently(file, within: memory) {
+            database throws(EtcdDatabaseError) in
+            try DatabaseContents(database) { read, total throws(MemoryShortage) in
+                try memory.require()
+                try progress(read, total)
+            }
         }
         (self.hasChecksum, fileBytes) = (hasChecksum, sizeBytes)
     }
@@ -95,6 +100,7 @@ package struct DatabaseContents: Sendable {
     ) throws(EtcdDatabaseError) {
         var (last, readBytes, askedBytes) = (Int64(0), 0, 0)
         try database.forEach(in: DatabaseFormat.keys) { key, value throws(EtcdDatabaseError) in
+            try database.requireMemory(value.count)
             guard let revision = StoredRevision.decode(key), let kv = try? KeyValue.decode(value)
             else { throw database.damage("the record after revision \(last) is unreadable") }
             last = revision.main

@@ -32,10 +32,11 @@ extension BoltFile {
 
     /// Passes the file to `body`, and again if a running etcd has committed meanwhile.
     static func readConsistently<Value>(
-        _ file: File, _ body: (BoltFile) throws(EtcdDatabaseError) -> Value
+        _ file: File, within memory: MemoryCeiling = .unlimited,
+        _ body: (BoltFile) throws(EtcdDatabaseError) -> Value
     ) throws(EtcdDatabaseError) -> Value {
         for _ in 0..<attemptsMax {
-            let database = try BoltFile(file)
+            let database = try BoltFile(file, within: memory)
             let result = Result { () throws(EtcdDatabaseError) in try body(database) }
             if case .failure(.memoryShortage) = result { throw .memoryShortage }
             if !database.hasChanged { return try result.get() }

@@ -12,6 +12,8 @@ package struct MemoryEstimate: Sendable {
     private static let leafBytes = 76
     private static let nodeBytes = 112
     private static let marksMax = 4096
+    /// The buffers of any load hold a record of this size.
+    private static let smallRecordBytes = 1 << 20
 
     /// The most that the state takes at any time of its load.
     package private(set) var peakBytes = 0
@@ -19,6 +21,7 @@ package struct MemoryEstimate: Sendable {
     private var v3 = KeySample()
     /// The memory that no later entry is known to free.
     private var otherBytes = 0
+    private var bufferBytes = 0
     /// All versions and changes of v3, and the part of them that compactions have freed.
     private var (writtenBytes, freedBytes) = (0, 0)
     private var revision: Int64 = 1
@@ -47,6 +50,11 @@ package struct MemoryEstimate: Sendable {
         notePeak(adding: temporaryBytes)
     }
 
+    /// A replay copies a large value three times, and a page of etcd's can hold four.
+    package mutating func addBuffers(forRecord bytes: Int) {
+        if bytes > Self.smallRecordBytes { bufferBytes = max(bufferBytes, 4 * bytes) }
+    }
+
     package mutating func addLease() { add(bytes: MemoryCost.lease) }
 
     package mutating func add(
@@ -55,6 +63,7 @@ package struct MemoryEstimate: Sendable {
         advance(to: main)
         kv.withFields {
             if isDeletion { return delete($0.key) }
+            addBuffers(forRecord: $0.value.count)
             put($0.key, valueBytes: $0.value.count, lease: $0.lease)
         }
         if main < compactRevision { freedBytes = writtenBytes - v3.totalBytes }
@@ -64,6 +73,7 @@ package struct MemoryEstimate: Sendable {
     mutating func addNode(_ path: [UInt8], valueBytes: Int, expiration: Int64) {
         let nameBytes = path.count - (path.lastIndex(of: UInt8(ascii: "/")) ?? 0)
         let bytes = Self.nodeBytes + nameBytes + valueBytes
+        addBuffers(forRecord: valueBytes)
         path.withUnsafeBytes { v2.set($0, bytes: bytes, tag: expiration) }
         notePeak()
     }
@@ -81,7 +91,7 @@ package struct MemoryEstimate: Sendable {
 
     private mutating func notePeak(adding bytes: Int = 0) {
         let historyBytes = max(0, writtenBytes - freedBytes - v3.totalBytes)
-        peakBytes = max(peakBytes, compactedBytes + historyBytes + bytes)
+        peakBytes = max(peakBytes, compactedBytes + historyBytes + bufferBytes + bytes)
     }
 
     // MARK: Entries
