@@ -20,6 +20,8 @@ struct StateLoad: ~Copyable {
     private static let bytesPerThreadMin = 32 << 20
     /// The owner cannot keep more threads busy.
     private static let threadCountMax = 15
+    /// Even in the smallest keys, so many bytes fit into the room that `canSpare` has found.
+    private static let unmeasuredBytes = 2 << 20
 
     private let memory: MemoryCeiling
     private let prefaulter: HeapPrefaulter?
@@ -28,6 +30,8 @@ struct StateLoad: ~Copyable {
     private var used: [BlockDecompression] = []
     private var decoder: StateDecoder
     private var stateBytes = 0
+    /// Pages that are mapped ahead count against the limit, too.
+    private var (mapsAhead, nextMeasurement) = (false, 0)
 
     /// Returns how many threads should help the owner.
     static func threadCount(stateBytes: Int, processorCount: Int) -> Int {
@@ -85,7 +89,10 @@ struct StateLoad: ~Copyable {
         do throws(SnapshotError) { bytes = try block.output() } catch {
             throw SnapshotLoadError(error)
         }
-        prefaulter?.advance()
+        if stateBytes >= nextMeasurement {
+            (mapsAhead, nextMeasurement) = (memory.canSpare(), stateBytes + Self.unmeasuredBytes)
+        }
+        if mapsAhead { prefaulter?.advance() }
         do throws(StateError) { try decoder.append(bytes, keptBy: block) } catch {
             throw SnapshotLoadError(error, in: block.path)
         }
