@@ -1,3 +1,4 @@
+import Glibc
 package import Platform
 package import RaftModel
 package import Storage
@@ -30,18 +31,21 @@ package struct CopiedLog {
     ///   - cluster: the cluster in that snapshot's header; nil if it has no header.
     ///   - mark: must be read before the log, because the member may be running.
     ///   - progress: is called with the size of each record.
-    ///   - admits: is asked before each record is kept. The result is nil if it refuses one.
     package static func read(
         _ directory: String, storage: some FileStorage, after snapshot: WALSnapshotRecord,
-        of cluster: ClusterID?, mark: CommitMarkContents?, progress: LoadProgress = { _ in },
-        admits: (_ bytes: Int) -> Bool = { _ in true }
+        of cluster: ClusterID?, mark: CommitMarkContents?,
+        within memory: MemoryCeiling = .unlimited, progress: LoadProgress = { _ in }
     ) throws(WALError) -> CopiedLog? {
-        var replay = LogReplay(from: snapshot)
+        var (replay, fits) = (LogReplay(from: snapshot), true)
         let scan = try LogScan.run(
-            directory, storage: storage, from: snapshot.index, endsAtDamage: true
+            directory, storage: storage, from: snapshot.index, endsAtDamage: true, within: memory
         ) { record in
             progress(record.frameBytes)
-            return admits(record.frameBytes) && replay.take(record.type, record.data) == nil
+            fits = memory.admitsCopy(of: record.frameBytes)
+            return fits && replay.take(record.type, record.data) == nil
+        }
+        guard fits else {
+            throw WALError(.storage(StorageError(.read, directory, code: ENOMEM)), file: directory)
         }
         guard scan.isReadable(after: snapshot), let metadata = replay.metadata,
             (cluster ?? metadata.clusterID) == metadata.clusterID
@@ -57,18 +61,11 @@ package struct CopiedLog {
         _ directory: DataDirectory<some FileStorage>, after snapshot: WALSnapshotRecord,
         of cluster: ClusterID?, mark: CommitMarkContents?, within memory: MemoryCeiling
     ) throws(RecoveryError) -> CopiedLog? {
-        var fits = true
-        let copy = try RecoveryError.log { () throws(WALError) in
+        try RecoveryError.log(within: memory) { () throws(WALError) in
             try read(
                 directory.walPath, storage: directory.storage, after: snapshot, of: cluster,
-                mark: mark,
-                admits: {
-                    fits = memory.admitsCopy(of: $0)
-                    return fits
-                })
+                mark: mark, within: memory)
         }
-        guard fits else { throw .memoryShortage }
-        return copy
     }
 
     private init(

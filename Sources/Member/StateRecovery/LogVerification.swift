@@ -1,4 +1,3 @@
-import Glibc
 import Logging
 import Platform
 import RaftModel
@@ -21,7 +20,8 @@ final class LogVerification<IO: FileStorage> {
         of directory: DataDirectory<IO>, after snapshot: WALSnapshotRecord, snapshotBytes: Int,
         _ options: Recovery<IO>.Options
     ) {
-        verify = { [memory = options.memory, logger = options.logger] () -> Outcome in
+        let (memory, logger) = (options.memory, options.logger)
+        verify = { () -> Outcome in
             var pace = ProgressPace()
             return Result { () throws(WALError) in
                 try WAL.verify(in: directory, from: snapshot, keepsEntries: false, within: memory) {
@@ -35,7 +35,7 @@ final class LogVerification<IO: FileStorage> {
         thread = WorkerThread(named: "kvd-verify") { [verify, outcome] in
             let result = verify()
             // The snapshot's buffers may have taken the room, so the caller tries again.
-            if case .failure(let error) = result, error.storage?.code == ENOMEM { return }
+            if case .failure(let error) = result, error.isShortage(of: memory) { return }
             outcome.withLock { $0 = result }
         }
     }

@@ -64,7 +64,7 @@ extension MemoryEstimate {
                 source.databasePath, within: memory, storage: storage)
         }
         var logBytes = 0
-        _ = try LogScan.run(walPath, storage: storage, from: base.index) { record in
+        _ = try LogScan.run(walPath, storage: storage, from: base.index, within: memory) { record in
             guard record.isIntact, record.type == .entry, let view = try? EntryView(record.data),
                 view.index > base.index
             else { return true }

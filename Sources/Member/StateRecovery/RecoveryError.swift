@@ -60,7 +60,7 @@ package struct RecoveryError: Error, CustomStringConvertible {
         within memory: MemoryCeiling = .unlimited, _ body: () throws(WALError) -> Result
     ) throws(RecoveryError) -> Result {
         do throws(WALError) { return try body() } catch {
-            if memory.isLimited, error.storage?.code == ENOMEM { throw .memoryShortage }
+            if error.isShortage(of: memory) { throw .memoryShortage }
             throw RecoveryError(error)
         }
     }
@@ -71,5 +71,12 @@ package struct RecoveryError: Error, CustomStringConvertible {
         do throws(StorageError) { return try body() } catch {
             throw RecoveryError("etcdmain", "\(error)", storage: error)
         }
+    }
+}
+
+extension WALError {
+    /// Whether a record was too large for the room below `memory`.
+    func isShortage(of memory: MemoryCeiling) -> Bool {
+        memory.isLimited && storage?.code == ENOMEM
     }
 }

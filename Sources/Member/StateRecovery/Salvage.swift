@@ -52,13 +52,14 @@ struct Salvage<IO: FileStorage> {
 
     private static func scan(
         _ directory: DataDirectory<IO>, from index: UInt64? = nil, endsAtDamage: Bool = false,
-        _ visit: (LogRecord) -> Bool
+        within memory: MemoryCeiling = .unlimited, _ visit: (LogRecord) -> Bool
     ) throws(RecoveryError) {
         do throws(WALError) {
             _ = try LogScan.run(
                 directory.walPath, storage: directory.storage, from: index,
-                endsAtDamage: endsAtDamage, visit)
+                endsAtDamage: endsAtDamage, within: memory, visit)
         } catch {
+            if error.isShortage(of: memory) { throw .memoryShortage }
             throw RecoveryError("etcdserver", "--rejoin: \(error)", storage: error.storage)
         }
     }
@@ -109,7 +110,8 @@ struct Salvage<IO: FileStorage> {
     ) throws(RecoveryError) -> ([Entry], commit: UInt64) {
         var log = CommittedLog(after: snapshot)
         var fits = true
-        try Self.scan(directory, from: snapshot.index, endsAtDamage: true) { record in
+        try Self.scan(directory, from: snapshot.index, endsAtDamage: true, within: options.memory) {
+            record in
             fits = options.memory.admitsCopy(of: record.frameBytes)
             return fits && log.take(record) == nil
         }

@@ -13,6 +13,7 @@ package struct LogScan<IO: FileStorage> {
     private var summary = LogScanSummary()
     private var rolling: CRC32C?
     private let endsAtDamage: Bool
+    private let memory: MemoryCeiling
 
     /// Visits the records in order, until `visit` returns false. Throws if the log cannot be read.
     /// Damage is in the summary.
@@ -24,13 +25,13 @@ package struct LogScan<IO: FileStorage> {
     ///     continue the log even if entries between them are lost.
     package static func run(
         _ directory: String, storage: IO, from index: UInt64? = nil, endsAtDamage: Bool = false,
-        _ visit: (LogRecord) -> Bool
+        within memory: MemoryCeiling = .unlimited, _ visit: (LogRecord) -> Bool
     ) throws(WALError) -> LogScanSummary {
         // `withoutActuallyEscaping` loses the type of errors, so it returns a `Result`.
         let outcome = withoutActuallyEscaping(visit) { visit -> Result<LogScanSummary, WALError> in
             var scan = LogScan(
                 directory: directory, storage: storage, replay: ScanReplay(visit: visit),
-                endsAtDamage: endsAtDamage)
+                endsAtDamage: endsAtDamage, memory: memory)
             do throws(WALError) { return .success(try scan.readAll(from: index)) } catch {
                 return .failure(error)
             }
@@ -38,11 +39,15 @@ package struct LogScan<IO: FileStorage> {
         return try outcome.get()
     }
 
-    private init(directory: String, storage: IO, replay: ScanReplay, endsAtDamage: Bool) {
+    private init(
+        directory: String, storage: IO, replay: ScanReplay, endsAtDamage: Bool,
+        memory: MemoryCeiling
+    ) {
         self.directory = directory
         self.storage = storage
         self.replay = replay
         self.endsAtDamage = endsAtDamage
+        self.memory = memory
     }
 
     private var isOver: Bool { replay.isDone || endsAtDamage && !summary.damage.isEmpty }
@@ -115,8 +120,9 @@ package struct LogScan<IO: FileStorage> {
     private mutating func scan(
         _ path: String, _ name: WALSegmentName, isLast: Bool
     ) throws(StorageError) -> SegmentScanner {
-        let open = { [storage] () throws(StorageError) in
-            try SegmentWindow(try storage.open(path, for: .reading), holdsBatches: false)
+        let open = { [storage, memory] () throws(StorageError) in
+            try SegmentWindow(
+                try storage.open(path, for: .reading), holdsBatches: false, within: memory)
         }
         var scanner = SegmentScanner(try open(), sequence: name.sequence, rolling: rolling)
         while true {
