@@ -42,32 +42,51 @@ import Testing
         try kvctl.expect("kvctl get --api 3 /a -e 127.0.0.1:\(cluster.clientPorts[1])", "late\n")
     }
 
-    @Test func oldMembersWithLaterWritesAreReportedAndKeepThem() throws {
+    /// - Parameter haveLeader: whether they serve before they reach the recovered member, as behind
+    ///   a network partition.
+    @Test(arguments: [false, true])
+    func oldMembersAreFencedAndKeepTheirLaterWrites(haveLeader: Bool) throws {
         let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: MemberSetup.fastTiming)
-        let (new, old) = (cluster.clientPorts[0], cluster.clientPorts[1])
-        func reports(_ text: String) throws -> Bool {
-            try cluster.client(0).request("GET", "/v2/status").text.contains(text)
+        let endpoints = cluster.clientPorts.map { "-e 127.0.0.1:\($0)" }
+        func startOldCluster() throws {
+            for member in [1, 2] { try cluster.start(member) }
+            try waitUntil("a write") { try kvctl.run("kvctl set /b x \(endpoints[1])").status == 0 }
         }
-        try kvctl.expect("kvctl set /a early -e 127.0.0.1:\(new)", "")
+        func requireStatus(of member: Int, _ text: String) throws {
+            try waitUntil("the report of kvctl status") {
+                let result = try kvctl.run("kvctl status \(endpoints[member])")
+                return result.status == 1 && result.output.contains(text)
+            }
+        }
+        try waitUntil("the history's name") {
+            try cluster.client(0).request("GET", "/v2/status").text.contains(#"history":{"name":""#)
+        }
         cluster.members[0]?.stop(SIGTERM)
         cluster.killNine(0)
         try waitUntil("a later write") { try kvctl.run("kvctl set /a late").status == 0 }
         for member in [1, 2] { cluster.killNine(member) }
         try kvctl.expect("kvctl recover \(cluster.folder.path("m1.etcd")) -y >said", "")
+        if haveLeader { try startOldCluster() }
         try cluster.startAndWait(0)
+        for member in [1, 2] where !haveLeader { try cluster.start(member) }
 
-        let warning = "of the cluster from before the recovery is running"
-        for member in [1, 2] { try cluster.start(member) }
-        try cluster.members[0]?.waitForLog(warning)
-        try waitUntil("the report of kvctl status") {
-            let result = try kvctl.run("kvctl status -e 127.0.0.1:\(new)")
-            return result.status == 1 && result.output.contains(warning)
+        for member in [1, 2] { try cluster.members[member]?.waitForLog("this member is fenced") }
+        try requireStatus(of: 0, "of the cluster from before the recovery is running")
+        try requireStatus(of: 1, "is fenced")
+        try kvctl.expect("kvctl set /a new \(endpoints[0])", "")
+        cluster.killNine(0)
+        for member in [1, 2] {
+            let client = try cluster.client(member)
+            try waitUntil("the leader's end") {
+                try client.request("GET", "/metrics").text.contains("etcd_server_has_leader 0")
+            }
+            #expect(try client.request("GET", "/v2/keys/a").text.contains("fenced"))
+            #expect(try client.request("PUT", "/v2/keys/a?value=x").text.contains("fenced"))
         }
-        try waitUntil("the later write in the old cluster") {
-            try kvctl.run("kvctl get /a -e 127.0.0.1:\(old)").output == "late\n"
-        }
+
         for member in [1, 2] { cluster.killNine(member) }
-        try waitUntil("the end of the report") { try !reports(warning) }
+        try startOldCluster()
+        try kvctl.expect("kvctl get /a \(endpoints[1])", "late\n")
     }
 
     @Test func aLostMemberIsReportedBeforeItHasLaterWrites() throws {
@@ -80,7 +99,12 @@ import Testing
         cluster.killNine(0)
         try cluster.startAndWait(0)
         try cluster.start(2)
-        try cluster.members[0]?.waitForLog("of the cluster from before the recovery is running")
+        let warning = "of the cluster from before the recovery is running"
+        try cluster.members[0]?.waitForLog(warning)
+        cluster.killNine(2)
+        try waitUntil("the end of the report") {
+            try !cluster.client(0).request("GET", "/v2/status").text.contains(warning)
+        }
     }
 
     @Test func aLogInAnotherDirectoryIsReplacedThere() throws {

@@ -17,13 +17,20 @@ struct ProblemFinder {
             + alarmProblems() + clusterProblems() + portProblems()
     }
 
+    private var historyProblem: Problem? {
+        guard let refusal = engine.historyRefusal else { return nil }
+        guard refusal != .fenced else {
+            let text = "this member is fenced, because kvctl recover has replaced its cluster"
+            return Problem("former-cluster", text, help: FormerMember.help)
+        }
+        let text = "this member's history differs from the majority's, so it serves no keys"
+        let help = "stop it, and move its data dir aside, unless it has the data that you want"
+        return Problem("history", text, help: help)
+    }
+
     private func stateProblems() -> [Problem] {
         // The advice for a lost quorum would make a second cluster from the abandoned data.
-        guard !engine.isOutnumbered else {
-            let text = "this member's history differs from the majority's, so it serves no keys"
-            let help = "stop it, and move its data dir aside, unless it has the data that you want"
-            return [Problem("history", text, help: help)]
-        }
+        if let historyProblem { return [historyProblem] }
         var found: [Problem] = []
         if engine.isDiskFull {
             found.append(

@@ -171,7 +171,7 @@ extension Engine {
 
     package var standing: Standing {
         guard !raft.needsStateTransfer, !state.lacksKeys, !raft.isRejoining, isMember,
-            !isOutnumbered
+            historyRefusal == nil
         else { return .behind }
         if catchingUp.isDone(applied: appliedIndex), isListed { return .caughtUp }
         let hasWaited = catchingUp.hasBeenAlone(for: 2 * timeouts.election, now: now)
@@ -197,7 +197,7 @@ extension Engine {
     var refusalOfReads: Refusal? {
         if stopReason != nil { return .stopped }
         if isDamaged { return .stateIsVoid }
-        if isOutnumbered { return .otherHistory }
+        if let historyRefusal { return historyRefusal }
         return isDiskStalled ? .diskStalled : nil
     }
 
@@ -216,7 +216,7 @@ extension Engine {
         // A leader's clients wait, because no other member could take their writes.
         if isDiskStalled, !raft.isLeader { return .diskStalled }
         if isDamaged { return .stateIsVoid }
-        if isOutnumbered { return .otherHistory }
+        if let historyRefusal { return historyRefusal }
         if state.lacksKeys { return .loadingSnapshot }
         guard pendingCount < configuration.pendingMax else {
             return .tooManyRequests(limit: configuration.pendingMax)

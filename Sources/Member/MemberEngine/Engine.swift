@@ -23,8 +23,8 @@ package final class Engine {
     package var isConnected: (MemberID) -> Bool = { _ in true }
     /// Whether this member names the history when it leads. All voters must keep a name.
     package var mayNameHistory = false
-    /// Whether a majority of the voters has another history.
-    package private(set) var isOutnumbered = false
+    /// Set while this member's history is not the one that its cluster continues.
+    package private(set) var historyRefusal: Refusal?
     /// Whether this member belongs to the cluster, as of the last applied entry.
     package private(set) var isMember = false
     package private(set) var counters = PeerCounters()
@@ -622,8 +622,8 @@ extension Engine {
 
     /// A member that its cluster has left behind must not serve keys that clients would take for
     /// the cluster's.
-    package func setIsOutnumbered(_ isSet: Bool) {
-        if !exchange(&isOutnumbered, with: isSet), isSet { refuseReads(.otherHistory) }
+    package func setHistoryRefusal(_ refusal: Refusal?) {
+        if exchange(&historyRefusal, with: refusal) == nil, let refusal { refuseReads(refusal) }
     }
 
     package func setIsKvd(_ member: MemberID, _ isKvd: Bool) { raft.setIsKvd(member, isKvd) }

@@ -49,6 +49,8 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case stateIsVoid
     /// Most members have another history than this one. Nothing was written.
     case otherHistory
+    /// A recovered cluster has replaced this member's. Nothing was written.
+    case fenced
     /// See `Engine.mayLackWrites`.
     case mayLackWrites
     /// A read requested a later index than this member reached in time.
@@ -109,6 +111,11 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
             etcdserver: this member's data dir belongs to a different history than the \
             others', as after a restore; ask another member, and see kvctl status
+            """
+        case .fenced:
+            """
+            etcdserver: this member is fenced, because kvctl recover has replaced its cluster; ask \
+            a member of the recovered cluster, and see kvctl status
             """
         case .mayLackWrites:
             """

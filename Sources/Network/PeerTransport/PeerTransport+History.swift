@@ -21,6 +21,14 @@ extension PeerTransport {
         delegate?.refused(ofOtherCluster: caller)
     }
 
+    /// Only a response is reported, because it comes from the URL of a member.
+    func reportOtherCluster(in head: HTTPResponseHead, at peer: MemberID) {
+        guard head.headers.first(name: PeerHeader.cluster) != "\(configuration.cluster)",
+            let claim = head.headers.historyClaim
+        else { return }
+        delegate?.found(otherCluster: claim.history, at: peer)
+    }
+
     /// Whether the response to a request for a stream comes from another history.
     func isOfOtherHistory(_ head: HTTPResponseHead, from peer: MemberID) -> Bool {
         let claim = head.headers.historyClaim

@@ -45,6 +45,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func acceptsRemoval(by claim: HistoryClaim) -> Bool
     /// A member with another cluster id has called.
     func refused(ofOtherCluster caller: MemberID)
+    /// A kvd with another cluster id has responded at this peer's URL.
+    func found(otherCluster history: ClusterHistory, at peer: MemberID)
     /// For `GET /members`.
     var members: [Member] { get }
     /// For `GET /version`; nil until the cluster has agreed on one.
@@ -74,6 +76,7 @@ extension PeerTransportDelegate {
 
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
     package func refused(ofOtherCluster caller: MemberID) {}
+    package func found(otherCluster history: ClusterHistory, at peer: MemberID) {}
 
     package var historyClaim: HistoryClaim? { nil }
     package var status: [UInt8] { [] }

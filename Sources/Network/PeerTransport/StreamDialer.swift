@@ -110,7 +110,9 @@ final class StreamDialer {
     // MARK: Events of the handler
 
     func isOfOtherHistory(_ head: HTTPResponseHead, attempt: UInt64) -> Bool {
-        dial.isCurrent(attempt) && link.transport.isOfOtherHistory(head, from: link.id)
+        guard dial.isCurrent(attempt) else { return false }
+        link.transport.reportOtherCluster(in: head, at: link.id)
+        return link.transport.isOfOtherHistory(head, from: link.id)
     }
 
     func opened(_ features: PeerFeatures, _ version: SemanticVersion?, attempt: UInt64) {

@@ -178,6 +178,9 @@ extension RunningMember: PeerTransportDelegate {
 
     func acceptsRemoval(by claim: HistoryClaim) -> Bool { driver.acceptsRemoval(by: claim) }
     func refused(ofOtherCluster caller: MemberID) { driver.refused(ofOtherCluster: caller) }
+    func found(otherCluster history: ClusterHistory, at peer: MemberID) {
+        driver.found(otherCluster: history, at: peer)
+    }
 
     var historyClaim: HistoryClaim? { driver.historyClaim }
     var members: [Member] { engine.membership.listed }

@@ -46,6 +46,23 @@ import Testing
         #expect(FormerMember(MemberID(3), of: recovered) == nil)
     }
 
+    @Test func aRecoverySupersedesOnlyTheLostMembersOfItsSource() {
+        func isSuperseded(_ id: UInt64, _ own: ClusterHistory, source: ClusterHistory) -> Bool {
+            var recovered = source.child(.recovered, index: 9, revision: 4)
+            recovered.lost = [MemberID(2)]
+            return settled(id, own, tags: [:]).isSuperseded(by: recovered)
+        }
+        let source = named(new, 1)
+        #expect(isSuperseded(2, source, source: source))
+        #expect(!isSuperseded(3, source, source: source))
+        #expect(isSuperseded(2, .inherited, source: .inherited))
+        #expect(isSuperseded(2, named(.inherited, 1), source: .inherited))
+        for later in [new, named(new, 2), restored(), named(restored(), 2)] {
+            #expect(!isSuperseded(2, later, source: source))
+            #expect(!isSuperseded(2, later, source: .inherited))
+        }
+    }
+
     @Test func membersOfOneRestoreAgreeWheneverTheyStart() {
         let late = fresh(3, restored(), tag: 13)
         #expect(agree(late, fresh(1, restored(), tag: 11)))

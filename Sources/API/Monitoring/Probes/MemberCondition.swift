@@ -17,7 +17,7 @@ struct MemberCondition {
     var isDiskStalled = false
     /// The store differs from the other members' and is being replaced.
     var isDamaged = false
-    var isOutnumbered = false
+    var historyRefusal: Refusal?
     var isLearner = false
     /// The alarms of the v3 API, of any member.
     var alarms: [AlarmType] = []
@@ -50,7 +50,7 @@ struct MemberCondition {
     private var localReadFailure: String? {
         if isDiskStalled { return Refusal.diskStalled.description }
         if isDamaged { return Refusal.stateIsVoid.description }
-        if isOutnumbered { return Refusal.otherHistory.description }
+        if let historyRefusal { return historyRefusal.description }
         return isReadable ? nil : "etcdserver: this member is catching up with the others"
     }
 }
@@ -63,7 +63,7 @@ extension MemberCondition {
             isReadable: engine.isReadable, isDiskFull: engine.isDiskFull,
             isMemoryFull: engine.memory.isFull,
             isDiskStalled: engine.isDiskStalled, isDamaged: engine.isDamaged,
-            isOutnumbered: engine.isOutnumbered, isLearner: engine.isLearner,
+            historyRefusal: engine.historyRefusal, isLearner: engine.isLearner,
             alarms: engine.state.v3.view.keys.alarms.map(\.alarm), readRefusal: readRefusal)
     }
 }

@@ -21,6 +21,8 @@ struct HistoryGate {
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
+    /// Whether a recovered cluster has replaced this one. It stays set while that cluster restarts.
+    var isFenced = false
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 

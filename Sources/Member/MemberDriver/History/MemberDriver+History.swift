@@ -47,6 +47,18 @@ extension MemberDriver {
         log.error("\(former). To fix it, \(FormerMember.help)")
     }
 
+    /// Fences this member if a recovery has counted it as lost. Each quorum of the old cluster
+    /// includes such a member, so that cluster commits nothing more, not even an expiry.
+    package func found(otherCluster history: ClusterHistory, at peer: MemberID) {
+        guard !gate.isFenced, historyClaim.isSuperseded(by: history) else { return }
+        updateHistory { $0.isFenced = true }
+        log.error(
+            """
+            this member is fenced: kvctl recover has replaced its cluster with \(history), which \
+            runs at the URL of member \(peer). To fix it, \(FormerMember.help)
+            """)
+    }
+
     /// Whether a removal by a peer of another history counts. It does if that peer has forced a new
     /// cluster from this one, unless this one has had a leader and a quorum since.
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool {
@@ -113,6 +125,7 @@ extension MemberDriver {
 
     /// Returns the messages that the engine may take now.
     func screen(_ messages: [Message]) -> [Message] {
+        guard !gate.isFenced else { return [] }
         var messages = messages
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages.removeAll { gate.newcomers.hold($0) } }
@@ -143,7 +156,8 @@ extension MemberDriver {
         }
         gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
-        engine.setIsOutnumbered(engine.leader == .none && gate.isOutnumbered(in: membership))
+        let isOutnumbered = engine.leader == .none && gate.isOutnumbered(in: membership)
+        engine.setHistoryRefusal(gate.isFenced ? .fenced : isOutnumbered ? .otherHistory : nil)
         saveHistory()
     }
 

@@ -109,7 +109,7 @@ struct SurvivorReport {
         guard !search.silent.isEmpty else { return nil }
         return "Make sure that these members are down, and not just unreachable from this machine: "
             + "\(search.silent.map(name).sorted().joined(separator: ", ")). If a majority still "
-            + "runs, two clusters will take writes."
+            + "runs, two clusters will take writes until the network is back."
     }
 
     /// A committed entry is in the logs of a majority. So none is missing if the members that were

@@ -14,12 +14,13 @@ package struct FormerMember: Sendable, CustomStringConvertible {
     package var description: String {
         """
         member \(id) of the cluster from before the recovery is running. It may have writes that \
-        this cluster lacks, and clients may be writing to both
+        this cluster lacks
         """
     }
 
     package static let help = """
         stop the old members, and keep their data dirs: kvd-dump wal DIR lists their writes. To \
-        continue with the old cluster instead, stop this one, and keep its data dirs
+        continue with the old cluster instead, stop the recovered one, keep its data dirs, and \
+        restart the old members
         """
 }

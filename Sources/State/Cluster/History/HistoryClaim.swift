@@ -147,6 +147,13 @@ extension HistoryClaim {
         mayRepeatIDs && tags[peer, default: Self.noTag] != Self.noTag
     }
 
+    /// Whether `kvctl recover` began `other` from this history, and counted this member as lost.
+    /// A cluster that was restored or started anew since then has the same ids.
+    package func isSuperseded(by other: ClusterHistory) -> Bool {
+        guard stage == .settled, other.lost.contains(member) else { return false }
+        return other.fork.parent.map { $0 == history.name } ?? (history.origin == .inherited)
+    }
+
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
     package func isSucceeded(by other: HistoryClaim) -> Bool {
         guard other.history.origin == .forced, stage == .settled, !outlived.contains(other.member)
