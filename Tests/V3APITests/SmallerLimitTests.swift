@@ -102,7 +102,28 @@ extension LimitedMemberTests {
         }
         try keys.put("last")
         cluster.killNine(0)
-        _ = try requireRefusals(of: cluster.setups[0])
+        _ = try requireRefusals(of: cluster.setups[0], alsoWith: ["--rejoin"])
+    }
+
+    /// The large write is in a closed segment, which only the scrub reads.
+    @Test func aScrubReadsNoRecordThatExceedsTheLimit() throws {
+        let extra = ["--max-request-bytes=21000000", "--snapshot-count=5", "--max-snapshots=0"]
+        let cluster = try KvdCluster(size: 1, extra: extra).started()
+        let keys = try KeysClient(cluster, 0)
+        for count in [20_000_000] + Array(repeating: 500_000, count: 100) {
+            try keys.put("a", .init(repeating: 1, count: count))
+        }
+        try keys.compact(try keys.put("a"))
+        try waitUntil("a snapshot", within: .seconds(60)) {
+            try keys.put("b")
+            return cluster.lastSnapshotIndex(of: 0) > 150
+        }
+        try keys.fill("k", count: 2400, valueBytes: 10 << 10)
+        cluster.killNine(0)
+        let member = try cluster.setups[0].start(
+            adding: flags(limitMiB: Self.smallMiB) + ["--scrub-interval=1"])
+        try wait(for: "damaged files", in: member)
+        #expect(member.log.contains("the log could not be read again"))
     }
 
     private func fillEtcd(_ cluster: MixedCluster, isV2: Bool) throws {

@@ -23,17 +23,26 @@ package final class MemoryCeiling: Sendable {
 
     private let bytesMax: Int
     private let residentBytes: @Sendable () -> Int?
+    private let onShortage: @Sendable () -> Void
     /// The input that certainly fits, by the last measurement.
     private let allowedBytes = Atomic(0)
 
-    package init(bytesMax: Int, residentBytes: @escaping @Sendable () -> Int?) {
-        (self.bytesMax, self.residentBytes) = (bytesMax, residentBytes)
+    package init(
+        bytesMax: Int, onShortage: @escaping @Sendable () -> Void = {},
+        residentBytes: @escaping @Sendable () -> Int?
+    ) {
+        (self.bytesMax, self.onShortage, self.residentBytes) = (bytesMax, onShortage, residentBytes)
     }
 
-    /// - Parameter limitBytes: nil if this process has no limit.
-    package static func ofProcess(limitBytes: Int?) -> MemoryCeiling {
+    /// - Parameters:
+    ///   - limitBytes: nil if this process has no limit.
+    ///   - onShortage: is called before the error is thrown, on any thread of the load.
+    package static func ofProcess(
+        limitBytes: Int?, onShortage: @escaping @Sendable () -> Void = {}
+    ) -> MemoryCeiling {
         guard let limitBytes else { return unlimited }
-        return MemoryCeiling(bytesMax: limitBytes - marginBytes(of: limitBytes)) {
+        let bytesMax = limitBytes - marginBytes(of: limitBytes)
+        return MemoryCeiling(bytesMax: bytesMax, onShortage: onShortage) {
             ProcessMemory().residentBytes()
         }
     }
@@ -59,7 +68,10 @@ package final class MemoryCeiling: Sendable {
             Heap.trim()
             room = roomBytes()
         }
-        guard room >= bytes else { throw MemoryShortage() }
+        guard room >= bytes else {
+            onShortage()
+            throw MemoryShortage()
+        }
         allowedBytes.store(
             min((room - bytes) / Self.growthMax, Self.unmeasuredBytesMax), ordering: .relaxed)
     }

@@ -54,14 +54,15 @@ package struct EtcdImport {
     /// Returns nil if `snapPath` has no database. Throws if v3 data may be there and cannot be
     /// read.
     package init?(
-        snapPath: String, walPath: String, after base: Base, storage: some FileStorage
+        snapPath: String, walPath: String, after base: Base, storage: some FileStorage,
+        within memory: MemoryCeiling
     ) throws(RecoveryError) {
         guard let (path, found) = try Self.newestDatabase(in: snapPath, base, storage) else {
             return nil
         }
         (databasePath, database, self.base) = (path, try? found.get(), base)
         let index = database?.consistentIndex ?? 0
-        let log = LogSurvey(walPath, after: index, base: base, storage)
+        let log = try LogSurvey(walPath, after: index, base: base, storage, memory)
         (missed, isAdopted, self.walPath) = (log.missed, log.decision == .adopted, walPath)
         let hasData = database?.hasV3Data != false || log.hasV3Writes
         // Only a kvd before 0.3 makes a snapshot without the v3 data, and then releases their log.
@@ -86,7 +87,7 @@ package struct EtcdImport {
     /// - Parameter progress: see `DatabaseContents.init`.
     package func load(
         into state: MemberState, storage: some FileStorage,
-        within memory: MemoryCeiling = .unlimited, progress: DatabaseContents.Progress
+        within memory: MemoryCeiling, progress: DatabaseContents.Progress
     ) throws(RecoveryError) {
         let contents: DatabaseContents
         do throws(EtcdDatabaseError) {
@@ -98,19 +99,23 @@ package struct EtcdImport {
         }
         // A running etcd may have advanced the database since the first look.
         let index = contents.consistentIndex
-        let (keys, doubts) = rewound(contents, storage)
+        let (keys, doubts) = try rewound(contents, storage, memory)
         for doubt in doubts { state.etcdReplay.note(doubt.kind, at: doubt.index) }
         let view = contents.view(after: base.index, keys: keys)
         state.importEtcdData(view, missed: missed.filter { $0.index > index })
     }
 
+    private typealias Rewound = (keys: RevisionView, doubts: [EtcdDoubt])
+
     /// Reads the log before the database's index only if the entries after it leave a doubt.
     private func rewound(
-        _ contents: DatabaseContents, _ storage: some FileStorage
-    ) -> (keys: RevisionView, doubts: [EtcdDoubt]) {
-        func read(from index: UInt64?) -> (keys: RevisionView, doubts: [EtcdDoubt]) {
+        _ contents: DatabaseContents, _ storage: some FileStorage, _ memory: MemoryCeiling
+    ) throws(RecoveryError) -> Rewound {
+        func read(from index: UInt64?) throws(RecoveryError) -> Rewound {
             var rewind = EtcdRewind(databaseIndex: contents.consistentIndex)
-            _ = try? LogScan.run(walPath, storage: storage, from: index) { record in
+            try LogScan.survey(
+                walPath, storage: storage, from: index, decodes: true, within: memory
+            ) { record in
                 guard record.isIntact, record.type == .entry,
                     let entry = try? Entry.decode(record.data)
                 else { return true }
@@ -119,8 +124,8 @@ package struct EtcdImport {
             return rewind.rewind(contents.keys)
         }
         guard contents.mayBeAheadOfIndex else { return (contents.keys, []) }
-        let result = read(from: contents.consistentIndex)
-        return result.doubts.isEmpty ? result : read(from: nil)
+        let result = try read(from: contents.consistentIndex)
+        return result.doubts.isEmpty ? result : try read(from: nil)
     }
 
     /// etcd renames a leader's database to `db` only after the log names its snapshot.
@@ -163,8 +168,7 @@ package struct EtcdImport {
     }
 }
 
-/// Reads the log after etcd's database, up to the entry that decides on its data. The start reports
-/// a log that cannot be read.
+/// Reads the log after etcd's database, up to the entry that decides on its data.
 private struct LogSurvey {
     /// `.adopted`, `.abandoned` or nil.
     private(set) var decision: EtcdLogSign?
@@ -181,10 +185,13 @@ private struct LogSurvey {
     var isWholeUpToDecision: Bool { decision != nil && nextIndex > decisionIndex }
 
     init(
-        _ walPath: String, after index: UInt64, base: EtcdImport.Base, _ storage: some FileStorage
-    ) {
+        _ walPath: String, after index: UInt64, base: EtcdImport.Base, _ storage: some FileStorage,
+        _ memory: MemoryCeiling
+    ) throws(RecoveryError) {
         (firstIndex, nextIndex, self.base) = (index + 1, index + 1, base)
-        _ = try? LogScan.run(walPath, storage: storage, from: index) { take($0) }
+        try LogScan.survey(walPath, storage: storage, from: index, decodes: true, within: memory) {
+            take($0)
+        }
     }
 
     /// Returns whether further records can change the result.

@@ -17,11 +17,13 @@ package struct LoadedSnapshot: Sendable {
 
     /// Reads a database or snapshot of etcd 3.
     package static func readDatabase(
-        _ path: String, storage: some FileStorage, progress: (Int, Int) -> Void
+        _ path: String, storage: some FileStorage, within memory: MemoryCeiling,
+        progress: (Int, Int) -> Void
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
         let contents: DatabaseContents
         do throws(EtcdDatabaseError) {
-            contents = try DatabaseContents(path, storage: storage, progress: progress)
+            contents = try DatabaseContents(
+                path, storage: storage, within: memory, progress: progress)
         } catch {
             guard case .damaged(_, let problem) = error else { throw .unreadable("\(error).") }
             throw .damaged("\(path): \(problem). Use another snapshot or a backup.")
@@ -142,25 +144,6 @@ extension SnapshotDirectory {
     /// Returns 0 for a file that cannot be read. Its load reports why.
     func fileBytes(of name: SnapshotName) -> Int {
         (try? storage.open(path(of: name), for: .reading).sizeBytes()) ?? 0
-    }
-
-    /// Returns the newest snapshot that can be loaded, or nil. Changes no file.
-    ///
-    /// - Parameters:
-    ///   - names: the result of `list`.
-    ///   - willRead: is called with the path of each file that is tried.
-    ///   - progress: see `LoadedSnapshot.read`.
-    package func newestIntact(
-        among names: [SnapshotName], willRead: (String) -> Void = { _ in },
-        progress: (Int) -> Void = { _ in }
-    ) -> (record: WALSnapshotRecord, loaded: LoadedSnapshot)? {
-        for name in names {
-            willRead(path(of: name))
-            let loaded = try? LoadedSnapshot.read(
-                path(of: name), storage: storage, progress: progress)
-            if let loaded { return (WALSnapshotRecord(index: name.index, term: name.term), loaded) }
-        }
-        return nil
     }
 }
 

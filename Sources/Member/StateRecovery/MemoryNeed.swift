@@ -57,7 +57,8 @@ extension MemoryEstimate {
         var (base, hasV3, skipsThrough) = try addNewestSnapshot(in: directory)
         if !hasV3,
             let source = try EtcdImport(
-                snapPath: directory.snapPath, walPath: walPath, after: base, storage: storage),
+                snapPath: directory.snapPath, walPath: walPath, after: base, storage: storage,
+                within: memory),
             source.fate == .imported
         {
             skipsThrough = try addEtcdDatabase(

@@ -1,5 +1,6 @@
 import Cluster
 import Logging
+package import Platform
 import RaftModel
 import StateMachine
 package import Storage
@@ -27,17 +28,22 @@ package struct MixedFiles<IO: FileStorage> {
     }
 
     /// Whether the dir may have files that `settle` takes away. Changes nothing.
-    package static func maySettle(_ dataDirectory: String, walPath: String, storage: IO) -> Bool {
+    package static func maySettle(
+        _ dataDirectory: String, walPath: String, storage: IO, within memory: MemoryCeiling
+    ) -> Bool {
         RunNote(dataDirectory, storage: storage).showsEarlierCopy
-            || RestoredLog(walPath, storage: storage)?.hasOtherSegments == false
+            || (try? RestoredLog(walPath, storage: storage, within: memory))?.hasOtherSegments
+                == false
     }
 
     private var storage: IO { directory.storage }
 
     /// Blocks. Changes nothing in a dir that only its member has written.
     package func settle() throws(RecoveryError) {
-        if let log = RestoredLog(directory.walPath, storage: storage) { try settleRestore(log) }
-        if let end = endOfEtcdsLog { return try settleEtcdsFiles(logEndingAt: end) }
+        if let log = try RestoredLog(directory.walPath, storage: storage, within: options.memory) {
+            try settleRestore(log)
+        }
+        if let end = try endOfEtcdsLog() { return try settleEtcdsFiles(logEndingAt: end) }
         if RunNote(directory.path, storage: storage).showsEarlierCopy { try settleEarlierCopy() }
     }
 
@@ -116,10 +122,10 @@ package struct MixedFiles<IO: FileStorage> {
     // MARK: etcd's files
 
     /// The index of the last entry, or nil if kvd has written to the last segment.
-    private var endOfEtcdsLog: UInt64? {
-        let scan = try? LogScan.run(directory.walPath, storage: storage, from: .max) {
-            $0.marker == nil
-        }
+    private func endOfEtcdsLog() throws(RecoveryError) -> UInt64? {
+        let scan = try LogScan.survey(
+            directory.walPath, storage: storage, from: .max, within: options.memory
+        ) { $0.marker == nil }
         guard let scan, !scan.isCutShort, scan.damage.isEmpty, let last = scan.segments.last,
             last.writer != .kvd
         else { return nil }

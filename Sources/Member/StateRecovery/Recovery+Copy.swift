@@ -1,4 +1,5 @@
 import Logging
+import Platform
 import RaftModel
 import Storage
 import StorageIO
@@ -25,10 +26,12 @@ extension Recovery {
 
     /// `--rejoin` takes the term and the vote from the vote record. In a copy that record can be
     /// older than the log, so this brings it up to date.
-    static func updateVoteRecord(_ directory: DataDirectory<IO>) throws(RecoveryError) {
+    static func updateVoteRecord(
+        _ directory: DataDirectory<IO>, within memory: MemoryCeiling
+    ) throws(RecoveryError) {
         var (owner, saved) = (MemberID?.none, HardState.empty)
-        // `Salvage` reports a log that cannot be read.
-        _ = try? LogScan.run(directory.walPath, storage: directory.storage) { record in
+        try LogScan.survey(directory.walPath, storage: directory.storage, within: memory) {
+            record in
             guard record.isIntact else { return true }
             if record.type == .metadata, owner == nil {
                 owner = try? WALMetadata.decode(record.data).memberID

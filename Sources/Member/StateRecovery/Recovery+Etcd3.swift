@@ -23,7 +23,7 @@ extension EtcdImport {
             let source = try EtcdImport(
                 snapPath: directory.snapPath, walPath: directory.walPath,
                 after: Base(index: state.appliedIndex, isOwn: isSnapshotOwn),
-                storage: directory.storage),
+                storage: directory.storage, within: memory),
             source.fate == .imported
         else { return false }
         try source.checkIsOwn(directory)

@@ -85,9 +85,13 @@ package struct Recovery<IO: FileStorage> {
         firstMembers: (WALMetadata) throws(Failure) -> [Member],
         failure: (RecoveryError) -> Failure
     ) throws(Failure) -> Recovery {
-        let restored = RestoredLog(directory.walPath, storage: directory.storage)
+        let restored: RestoredLog?
         var recovery: Recovery
-        do throws(RecoveryError) { recovery = try read(directory, options) } catch {
+        do throws(RecoveryError) {
+            restored = try RestoredLog(
+                directory.walPath, storage: directory.storage, within: options.memory)
+            recovery = try read(directory, options)
+        } catch {
             throw failure(error)
         }
         let members = recovery.isFounding ? try firstMembers(recovery.log.metadata) : []
@@ -127,7 +131,7 @@ package struct Recovery<IO: FileStorage> {
         // New damage during a rejoin is like the first: each start asks for its goal anew.
         guard options.rejoins, problem.isDamage else { throw problem }
         options.logger.warning("--rejoin: \(problem.description.dropLast(problem.adviceLength))")
-        try updateVoteRecord(directory)
+        try updateVoteRecord(directory, within: options.memory)
         try Salvage.run(directory, options)
         withExtendedLifetime(refused) {}
         return try load(directory, options)

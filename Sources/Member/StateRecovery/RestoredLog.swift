@@ -1,3 +1,4 @@
+import Platform
 import RaftModel
 import Storage
 import StorageIO
@@ -16,10 +17,14 @@ struct RestoredLog {
     let wasStarted: Bool
 
     /// Returns nil for any other log, after its first few records.
-    init?(_ walPath: String, storage: some FileStorage) {
+    init?(
+        _ walPath: String, storage: some FileStorage, within memory: MemoryCeiling
+    ) throws(RecoveryError) {
         var (named, state, hasEntries) = (WALSnapshotRecord.none, HardState.empty, false)
         var stateCount = 0
-        let scan = try? LogScan.run(walPath, storage: storage, endsAtDamage: true) { record in
+        let scan = try LogScan.survey(
+            walPath, storage: storage, endsAtDamage: true, within: memory
+        ) { record in
             guard record.segment.sequence == 0 else { return false }
             switch record.type {
             case .crc, .metadata: break
@@ -46,6 +51,6 @@ struct RestoredLog {
 
 extension LogRecord {
     fileprivate var isByEtcdRestore: Bool {
-        (try? Entry.decode(data)).map { $0.kind == .confChange && $0.term == 1 } ?? false
+        (try? EntryView(data)).map { $0.kind == .confChange && $0.term == 1 } ?? false
     }
 }

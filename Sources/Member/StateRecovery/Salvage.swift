@@ -24,7 +24,7 @@ struct Salvage<IO: FileStorage> {
         _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options
     ) throws(RecoveryError) {
         var found: WALMetadata?
-        try scan(directory) { record in
+        try scan(directory, within: options.memory) { record in
             if record.type == .metadata, record.isIntact {
                 found = try? WALMetadata.decode(record.data)
             }
@@ -52,7 +52,7 @@ struct Salvage<IO: FileStorage> {
 
     private static func scan(
         _ directory: DataDirectory<IO>, from index: UInt64? = nil, endsAtDamage: Bool = false,
-        within memory: MemoryCeiling = .unlimited, _ visit: (LogRecord) -> Bool
+        within memory: MemoryCeiling, _ visit: (LogRecord) -> Bool
     ) throws(RecoveryError) {
         do throws(WALError) {
             _ = try LogScan.run(

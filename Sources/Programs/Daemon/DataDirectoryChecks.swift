@@ -161,7 +161,10 @@ struct DataDirectoryChecks {
         let note = "\(path)/member/\(DataDirectoryNote.rejoining.rawValue)"
         let memory = StartMemory(configuration)
         let rejoins = configuration.rejoins || access(note, F_OK) == 0
-        if rejoins || MixedFiles.maySettle(path, walPath: configuration.walPath, storage: storage) {
+        let isMixed = MixedFiles.maySettle(
+            path, walPath: configuration.walPath, storage: storage,
+            within: configuration.recoveryOptions.memory)
+        if rejoins || isMixed {
             if memory.isExceeded { findings.refuse(memory.refusal) }
             if rejoins { return findings }
             findings.warn(
@@ -178,7 +181,7 @@ struct DataDirectoryChecks {
                     advice: "Start it with --rejoin, or restore the data dir from a backup.")
             }
         } catch {
-            findings.refuse(error.isMemoryShortage ? memory.refusal : "\(error)")
+            findings.refuse(memory.text(of: error))
         }
         return findings
     }

@@ -77,9 +77,10 @@ struct Etcd3DataDirectory {
         let source: EtcdImport?
         do throws(RecoveryError) {
             source = try EtcdImport(
-                snapPath: snapPath, walPath: configuration.walPath, after: base, storage: storage)
+                snapPath: snapPath, walPath: configuration.walPath, after: base, storage: storage,
+                within: configuration.recoveryOptions.memory)
         } catch {
-            findings.refuse("\(error)")
+            findings.refuse(StartMemory(configuration).text(of: error))
             return findings
         }
         guard let source, source.fate != .imported else { return findings }

@@ -19,6 +19,7 @@ final class IntegrityChecker: Sendable {
 
     private let directory: DataDirectory<PosixStorage>
     private let snapshots: SnapshotDirectory<PosixStorage>
+    private let memory: @Sendable () -> MemoryCeiling
     private let worker = SerialWorker(named: "kvd-scrub", .background)
     private let isStopping = Atomic(false)
     private let log = Logger(label: "scrub")
@@ -40,8 +41,11 @@ final class IntegrityChecker: Sendable {
     private static let pieceBytes = 1 << 20
     private static let pauseNanoseconds: Int64 = 60_000_000
 
-    init(_ directory: DataDirectory<PosixStorage>, _ snapshots: SnapshotDirectory<PosixStorage>) {
-        (self.directory, self.snapshots) = (directory, snapshots)
+    init(
+        _ directory: DataDirectory<PosixStorage>, _ snapshots: SnapshotDirectory<PosixStorage>,
+        within memory: @escaping @Sendable () -> MemoryCeiling
+    ) {
+        (self.directory, self.snapshots, self.memory) = (directory, snapshots, memory)
     }
 
     /// Begins a round on the checker's thread. `found` is called there for each damage.
@@ -108,7 +112,9 @@ final class IntegrityChecker: Sendable {
     private func scrubLog(_ bytes: inout Int, _ found: (Finding) -> Void) {
         var isGoingOn = true
         do throws(WALError) {
-            let summary = try LogScan.run(directory.walPath, storage: directory.storage) { record in
+            let summary = try LogScan.run(
+                directory.walPath, storage: directory.storage, within: memory()
+            ) { record in
                 isGoingOn = pace(&bytes, record.frameBytes)
                 return isGoingOn
             }

@@ -264,9 +264,8 @@ final class Server: Sendable {
             electionTimeout: configuration.electionTimeout)
         transport.tls = security.transport
         transport.mode = configuration.mode.record
-        transport.memoryRoomBytes = { [flag = configuration.memoryBytesMax] in
-            MemoryCeiling.ofProcess(limitBytes: flag ?? ControlGroup().memoryLimit()).roomBytes()
-        }
+        let ceiling = configuration.presentCeiling
+        transport.memoryRoomBytes = { ceiling().roomBytes() }
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)
         transport.configuredMemberURLs = configuration.initialCluster.members
             .filter { $0.name != configuration.name }.flatMap(\.urls)
@@ -361,7 +360,8 @@ final class Server: Sendable {
         guard let interval = configuration.scrubInterval else { return nil }
         return try loop.submit {
             let node = running.value.node
-            let scrubber = IntegrityChecker(node.files.directory, node.files.snapshots)
+            let scrubber = IntegrityChecker(
+                node.files.directory, node.files.snapshots, within: configuration.presentCeiling)
             node.scrub(every: interval, scrubber)
             running.value.parts.metrics.scrubber = scrubber
             return scrubber

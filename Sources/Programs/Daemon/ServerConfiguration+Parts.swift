@@ -39,6 +39,13 @@ extension ServerConfiguration {
     /// The memory limit at this moment, or nil.
     var memoryLimit: Int? { memoryBytesMax ?? ControlGroup().memoryLimit() }
 
+    /// Reads the limit at each call, because a cgroup's can change.
+    var presentCeiling: @Sendable () -> MemoryCeiling {
+        { [memoryBytesMax] in
+            .ofProcess(limitBytes: memoryBytesMax ?? ControlGroup().memoryLimit())
+        }
+    }
+
     /// Nothing shortens the history during a start, so it has to fit beside a full store.
     private var storeOptionsOfStart: StateOptions {
         var options = storeOptions

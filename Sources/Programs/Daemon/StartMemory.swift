@@ -54,6 +54,8 @@ struct StartMemory {
         if isFirstStart || holdsLog, isExceeded { throw StartError("etcdmain", refusal) }
     }
 
+    func text(of error: RecoveryError) -> String { error.isMemoryShortage ? refusal : "\(error)" }
+
     /// Reads all files once more, so the state of the refused load must be freed first.
     var refusal: String {
         Heap.trim()

@@ -15,8 +15,8 @@ extension Progress {
     ) throws(DumpError) -> LogScanSummary {
         begin("reading \(directory)", totalBytes: totalBytes)
         return try DumpError.catching { () throws(WALError) in
-            try LogScan.run(directory, storage: storage, from: index) { record in
-                add(record.frameBytes)
+            try LogScan.run(directory, storage: storage, from: index, within: memory) { record in
+                add(record: record.frameBytes)
                 return visit(record)
             }
         }
@@ -35,9 +35,15 @@ extension Progress {
         if DatabaseContents.recognizes(path, storage: storage) {
             return try readDatabase(path, storage)
         }
+        return try load(path, storage)
+    }
+
+    private func load(
+        _ path: String, _ storage: some FileStorage
+    ) throws(DumpError) -> LoadedSnapshot {
         begin("reading \(path)", totalBytes: 0)
         return try DumpError.catching { () throws(SnapshotLoadError) in
-            try LoadedSnapshot.read(path, storage: storage) { add($0) }
+            try LoadedSnapshot.read(path, storage: storage, within: memory) { add($0) }
         }
     }
 
@@ -46,7 +52,8 @@ extension Progress {
     ) throws(DumpError) -> LoadedSnapshot {
         begin("reading \(path)", totalBytes: 0)
         return try DumpError.catching { () throws(SnapshotLoadError) in
-            try LoadedSnapshot.readDatabase(path, storage: storage, progress: reached)
+            try LoadedSnapshot.readDatabase(
+                path, storage: storage, within: memory, progress: reached)
         }
     }
 
@@ -73,12 +80,13 @@ extension Progress {
         let base = EtcdImport.Base(index: state.appliedIndex, isOwn: snapshot?.header != nil)
         try DumpError.catching { () throws(RecoveryError) in
             let source = try EtcdImport(
-                snapPath: snapPath, walPath: files.walPath, after: base, storage: storage)
+                snapPath: snapPath, walPath: files.walPath, after: base, storage: storage,
+                within: memory)
             let index = if case .index(let index) = target { index } else { UInt64.max }
             guard let source, source.fate == .imported || index <= source.lastIndexWithData ?? 0
             else { return }
             begin("reading \(source.databasePath)", totalBytes: 0)
-            try source.load(into: state, storage: storage, progress: reached)
+            try source.load(into: state, storage: storage, within: memory, progress: reached)
         }
         return state
     }
@@ -88,9 +96,10 @@ extension Progress {
         _ files: MemberFiles, _ storage: some FileStorage
     ) throws(DumpError) -> LoadedSnapshot? {
         let (directory, names) = try files.snapshots(storage)
-        return directory.newestIntact(
-            among: names, willRead: { begin("reading \($0)", totalBytes: 0) }, progress: { add($0) }
-        )?.loaded
+        for name in names {
+            if let loaded = try? load(directory.path(of: name), storage) { return loaded }
+        }
+        return nil
     }
 
     /// See `CopiedLog.read`.
@@ -104,7 +113,7 @@ extension Progress {
         return try DumpError.catching { () throws(WALError) in
             try CopiedLog.read(
                 files.walPath, storage: storage, after: record, of: snapshot?.header?.cluster,
-                mark: mark, progress: { add($0) })
+                mark: mark, within: memory, progress: { add($0) })
         }
     }
 }

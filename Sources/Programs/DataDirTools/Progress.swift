@@ -1,5 +1,5 @@
 import Glibc
-import Platform
+package import Platform
 
 /// Reports how far a command is, from its second second on. Ends it at the memory limit.
 package final class Progress: ReadProgress {
@@ -12,7 +12,7 @@ package final class Progress: ReadProgress {
     private var hasShown = false
 
     private static let limitBytes = ControlGroup().memoryLimit()
-    private static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes)
+    private static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes) { exitAtLimit() }
     private static let firstAfter: Int64 = 1_000_000_000
     private static let interval: Int64 = 200_000_000
 
@@ -23,13 +23,15 @@ package final class Progress: ReadProgress {
         nextAt = startedAt + Self.firstAfter
     }
 
+    package var memory: MemoryCeiling { Self.ceiling }
+
     package func begin(_ label: String, totalBytes: Int) {
         (self.label, total, done) = (label, totalBytes, 0)
     }
 
     package func add(_ bytes: Int) {
         done += bytes
-        do { try Self.ceiling.advance(max(0, bytes)) } catch { exitAtLimit() }
+        try? memory.advance(max(0, bytes))
         guard let show else { return }
         let now = MachineClock.monotonicNanoseconds
         guard now >= nextAt else { return }
@@ -39,13 +41,20 @@ package final class Progress: ReadProgress {
         show("\(label)\(percent)  \(ByteText.size(done))")
     }
 
+    /// Decoding and applying make up to three copies of a value.
+    package func add(record bytes: Int) {
+        try? memory.requireStep(3 * bytes)
+        add(bytes)
+    }
+
     /// The kernel would kill the process without a word. An error would let a reader go on with an
     /// older file, as after damage.
-    private func exitAtLimit() -> Never {
-        end()
+    private static func exitAtLimit() -> Never {
+        // A terminal may show a line of progress.
         let text = """
-            error: the keys do not fit into the memory limit of \((Self.limitBytes ?? 0) >> 20) \
-            MB, set by the cgroup. This command loads all keys: give it the limit of a member\n
+            \(isatty(STDERR_FILENO) == 1 ? "\n" : "")error: the keys do not fit into the memory \
+            limit of \((limitBytes ?? 0) >> 20) MB, set by the cgroup. This command loads all \
+            keys: give it the limit of a member\n
             """
         _ = write(STDERR_FILENO, text, text.utf8.count)
         exit(1)

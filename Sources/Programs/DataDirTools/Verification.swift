@@ -181,7 +181,7 @@ package struct Verification<IO: FileStorage> {
         progress.begin("reading \(path)", totalBytes: 0)
         do throws(SnapshotLoadError) {
             let loaded = try LoadedSnapshot.readDatabase(
-                path, storage: storage, progress: progress.reached)
+                path, storage: storage, within: progress.memory, progress: progress.reached)
             ok(path, V3Summary(loaded.image.v3).text)
         } catch {
             guard case .damaged(let text) = error else {

@@ -1,5 +1,6 @@
 import Cluster
 import EtcdFiles
+import Platform
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -99,6 +100,25 @@ import V3Store
         }
         let snapshots = SnapshotDirectory(Self.snapPath, storage: storage)
         #expect(try snapshots.list().map { try snapshots.open($0).header.hasV3 } == [true])
+    }
+
+    /// The only v3 write is too large to read, or to decode.
+    @Test(arguments: [1 << 20, 4 << 20])
+    func aLogThatExceedsTheMemoryLimitDecidesNothing(roomBytes: Int) throws {
+        let put = PutRequest(key: [1], value: .init(repeating: 1, count: 4 << 20))
+        let data = Proposal(.v3(V3Entry(.put(put)))).entryData(id: 10)
+        try makeLog(commit: 10, adding: [Entry(term: 1, index: 10, data: data)], after: 9)
+        try writeDatabase(at: 0)
+        func fate(within memory: MemoryCeiling) throws -> EtcdImport.Fate? {
+            try EtcdImport(
+                snapPath: Self.snapPath, walPath: "/data/member/wal",
+                after: .init(index: 9, isOwn: false), storage: storage, within: memory)?.fate
+        }
+        #expect(try fate(within: .unlimited) == .imported)
+        let error = #expect(throws: RecoveryError.self) {
+            try fate(within: MemoryCeiling(bytesMax: roomBytes, residentBytes: { 0 }))
+        }
+        #expect(error?.isMemoryShortage == true)
     }
 
     @Test func aPowerFailureInAnyCallIsRepairedByTheNextStart() throws {

@@ -1,4 +1,5 @@
 import Cluster
+package import Platform
 package import StateMachine
 package import Storage
 package import StorageIO
@@ -13,8 +14,11 @@ package struct RestoredState {
 
 /// Is told how far a long read is.
 package protocol ReadProgress {
+    var memory: MemoryCeiling { get }
     func begin(_ label: String, totalBytes: Int)
     func add(_ bytes: Int)
+    /// Is called before a record of the log is decoded.
+    func add(record bytes: Int)
 }
 
 /// An archive, or one of its folders, for a reader. It chooses the history that has a point.

@@ -1,3 +1,4 @@
+import Platform
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -99,7 +100,9 @@ struct ArchiveStretch<IO: FileStorage> {
         let path = folder.path(of: snapshot)
         progress?.begin("reading \(path)", totalBytes: 0)
         let loaded = try BackupError.catching { () throws(SnapshotLoadError) in
-            try LoadedSnapshot.read(path, storage: folder.storage, progress: { progress?.add($0) })
+            try LoadedSnapshot.read(
+                path, storage: folder.storage, within: progress?.memory ?? .unlimited,
+                progress: { progress?.add($0) })
         }
         guard let header = loaded.header, header.index == snapshot.end.index else {
             throw BackupError("\(path): it was renamed. Restore its original name.")
@@ -138,7 +141,7 @@ struct ArchiveStretch<IO: FileStorage> {
     ) throws(BackupError) {
         var reader = try EntryReader(file, in: folder)
         while let entry = try reader.next() {
-            progress?.add(entry.data.count)
+            progress?.add(record: entry.data.count)
             // The rest of the file is read for its checksum.
             guard entry.index > state.appliedIndex, !target.isReached(by: state) else { continue }
             guard entry.term >= state.appliedTerm else {
