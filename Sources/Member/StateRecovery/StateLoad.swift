@@ -93,18 +93,14 @@ struct StateLoad: ~Copyable {
             (mapsAhead, nextMeasurement) = (memory.canSpare(), stateBytes + Self.unmeasuredBytes)
         }
         if mapsAhead { prefaulter?.advance() }
+        do { try decoder.prepare(for: bytes.count, within: memory) } catch { throw .memoryShortage }
         do throws(StateError) { try decoder.append(bytes, keptBy: block) } catch {
             throw SnapshotLoadError(error, in: block.path)
         }
         used.append(block)
         stateBytes += bytes.count
         progress(bytes.count)
-        do {
-            try memory.advance(bytes.count)
-            try memory.requireStep(decoder.pendingBytes)
-        } catch {
-            throw .memoryShortage
-        }
+        do { try memory.advance(bytes.count) } catch { throw .memoryShortage }
     }
 
     private consuming func finish(

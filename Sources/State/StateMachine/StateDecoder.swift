@@ -54,8 +54,17 @@ package struct StateDecoder: ~Copyable {
         return decoder
     }
 
-    /// The size of the incomplete part. The next `append` may copy it.
-    package var pendingBytes: Int { leftover.count }
+    /// Throws unless the incomplete part can be decoded with the next `count` bytes. Its buffer
+    /// grows first, because the old buffer can stay resident.
+    package mutating func prepare(
+        for count: Int, within memory: MemoryCeiling
+    ) throws(MemoryShortage) {
+        if leftover.count + min(count, leftover.count) > leftover.capacity {
+            try memory.requireStep(leftover.count)
+            leftover.reserveCapacity(2 * leftover.count)
+        }
+        try memory.requireStep(leftover.count)
+    }
 
     /// Decodes the next bytes of the stream.
     ///

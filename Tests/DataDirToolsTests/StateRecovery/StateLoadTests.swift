@@ -5,6 +5,7 @@ import RaftModel
 import StateMachine
 import Storage
 import StorageIO
+import Synchronization
 import Testing
 import V2Store
 
@@ -66,6 +67,23 @@ import V2Store
         #expect(try load(roomBytes: 4 << 20).contentHash == image.contentHash)
         let error = #expect(throws: SnapshotLoadError.self) { try load(roomBytes: 100_000) }
         #expect(error?.description == MemoryShortage().description)
+    }
+
+    @Test func theRoomIsMeasuredAgainAfterABufferHasGrown() throws {
+        let (state, value) = (MemberState(), [UInt8](repeating: 0x61, count: 4 << 20))
+        let request = Request(method: .put, path: Array("/1/a".utf8), value: value)
+        _ = state.apply(Entry(term: 1, index: 1, data: request.encoded()), monotonic: 0, wall: 0)
+        var encoder = StateEncoder(state.image())
+        var bytes: [UInt8] = []
+        while encoder.next({ bytes += $0 }) {}
+        var decoder = StateDecoder()
+        try bytes.prefix(3 << 20).withUnsafeBytes { try decoder.append($0) }
+        let resident = Atomic(0)
+        let memory = MemoryCeiling(bytesMax: 3 << 20) {
+            resident.exchange(3 << 20, ordering: .relaxed)
+        }
+        let fits = (try? decoder.prepare(for: 1 << 20, within: memory)) != nil
+        #expect(!fits)
     }
 
     @Test(arguments: [0, 3])
