@@ -54,7 +54,8 @@ struct LogCheck {
         let bytes = try files.logBytes(storage)
         let empty = LogReplay(from: snapshot, keepsEntries: false)
         var replay = empty
-        scan = try progress.readLog(files.walPath, storage, totalBytes: bytes) { record in
+        scan = try progress.readLog(files.walPath, storage, totalBytes: bytes, decodes: false) {
+            record in
             // The start begins with the last segment that begins before its snapshot.
             if record.offset == 0, record.segment.firstIndex <= snapshot.index { replay = empty }
             if record.isIntact { _ = replay.take(record.type, record.data) }

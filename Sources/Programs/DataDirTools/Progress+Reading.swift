@@ -8,15 +8,17 @@ import StorageIO
 extension Progress {
     /// Reads a log record by record.
     ///
-    /// - Parameter totalBytes: the size of all its segments, or 0 if it is unknown.
+    /// - Parameters:
+    ///   - totalBytes: the size of all its segments, or 0 if it is unknown.
+    ///   - decodes: whether `visit` decodes entries.
     func readLog(
         _ directory: String, _ storage: some FileStorage, from index: UInt64? = nil,
-        totalBytes: Int = 0, _ visit: (LogRecord) -> Bool
+        totalBytes: Int = 0, decodes: Bool = true, _ visit: (LogRecord) -> Bool
     ) throws(DumpError) -> LogScanSummary {
         begin("reading \(directory)", totalBytes: totalBytes)
         return try DumpError.catching { () throws(WALError) in
             try LogScan.run(directory, storage: storage, from: index, within: memory) { record in
-                add(record: record.frameBytes)
+                if decodes { add(record: record.frameBytes) } else { add(record.frameBytes) }
                 return visit(record)
             }
         }

@@ -41,9 +41,9 @@ package final class Progress: ReadProgress {
         show("\(label)\(percent)  \(ByteText.size(done))")
     }
 
-    /// Decoding and applying make up to three copies of a value.
+    /// Decoding copies a value twice.
     package func add(record bytes: Int) {
-        try? memory.requireStep(3 * bytes)
+        try? memory.requireStep(2 * bytes)
         add(bytes)
     }
 
