@@ -47,16 +47,19 @@ import Testing
     }
 
     @Test func aRecoverySupersedesOnlyTheLostMembersOfItsSource() {
-        func isSuperseded(_ id: UInt64, _ own: ClusterHistory, source: ClusterHistory) -> Bool {
+        func isSuperseded(
+            _ id: UInt64, _ own: ClusterHistory, source: ClusterHistory, sharesLog: Bool = false
+        ) -> Bool {
             var recovered = source.child(.recovered, index: 9, revision: 4)
             recovered.lost = [MemberID(2)]
-            return settled(id, own, tags: [:]).isSuperseded(by: recovered)
+            return settled(id, own, tags: [:]).isSuperseded(by: recovered, sharesLog: sharesLog)
         }
         let source = named(new, 1)
         #expect(isSuperseded(2, source, source: source))
         #expect(!isSuperseded(3, source, source: source))
         #expect(isSuperseded(2, .inherited, source: .inherited))
         #expect(isSuperseded(2, named(.inherited, 1), source: .inherited))
+        #expect(isSuperseded(2, new, source: new, sharesLog: true))
         for later in [new, named(new, 2), restored(), named(restored(), 2)] {
             #expect(!isSuperseded(2, later, source: source))
             #expect(!isSuperseded(2, later, source: .inherited))

@@ -50,7 +50,9 @@ extension MemberDriver {
     /// Fences this member if a recovery has counted it as lost. Each quorum of the old cluster
     /// includes such a member, so that cluster commits nothing more, not even an expiry.
     package func found(otherCluster history: ClusterHistory, at peer: MemberID) {
-        guard !gate.isFenced, historyClaim.isSuperseded(by: history) else { return }
+        guard !gate.isFenced,
+            historyClaim.isSuperseded(by: history, sharesLog: engine.state.logMode != .own)
+        else { return }
         updateHistory { $0.isFenced = true }
         log.error(
             """

@@ -149,9 +149,12 @@ extension HistoryClaim {
 
     /// Whether `kvctl recover` began `other` from this history, and counted this member as lost.
     /// A cluster that was restored or started anew since then has the same ids.
-    package func isSuperseded(by other: ClusterHistory) -> Bool {
+    ///
+    /// - Parameter sharesLog: whether etcds can be members, which keeps a history unnamed.
+    package func isSuperseded(by other: ClusterHistory, sharesLog: Bool = false) -> Bool {
         guard stage == .settled, other.lost.contains(member) else { return false }
-        return other.fork.parent.map { $0 == history.name } ?? (history.origin == .inherited)
+        if let parent = other.fork.parent { return parent == history.name }
+        return history.origin == .inherited || (sharesLog && history.name == nil)
     }
 
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
