@@ -67,7 +67,8 @@ import Testing
         for member in [1, 2] { cluster.killNine(member) }
         try kvctl.expect("kvctl recover \(cluster.folder.path("m1.etcd")) -y >said", "")
         if haveLeader { try startOldCluster() }
-        try cluster.startAndWait(0)
+        try cluster.start(0)
+        try cluster.members[0]?.waitReady()
         for member in [1, 2] where !haveLeader { try cluster.start(member) }
 
         for member in [1, 2] { try cluster.members[member]?.waitForLog("this member is fenced") }

@@ -114,9 +114,11 @@ extension LimitedMemberTests {
             try keys.put("a", .init(repeating: 1, count: count))
         }
         try keys.compact(try keys.put("a"))
+        let header = try cluster.client(0).request("GET", "/v2/keys")["X-Raft-Index"]
+        let compactedAt = try #require(header.flatMap { Int($0) })
         try waitUntil("a snapshot", within: .seconds(60)) {
             try keys.put("b")
-            return cluster.lastSnapshotIndex(of: 0) > 150
+            return cluster.lastSnapshotIndex(of: 0) > compactedAt
         }
         try keys.fill("k", count: 2400, valueBytes: 10 << 10)
         cluster.killNine(0)
