@@ -148,7 +148,7 @@ extension HistoryClaim {
     }
 
     /// Whether `kvctl recover` began `other` from this history, and counted this member as lost.
-    /// A cluster that was restored or started anew since then has the same ids.
+    /// Member ids do not prove that, because a restored or new cluster reuses them.
     ///
     /// - Parameter sharesLog: whether etcds can be members, which keeps a history unnamed.
     package func isSuperseded(by other: ClusterHistory, sharesLog: Bool = false) -> Bool {
