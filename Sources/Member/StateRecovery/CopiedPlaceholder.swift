@@ -1,3 +1,4 @@
+package import Platform
 import Storage
 package import StorageIO
 
@@ -6,13 +7,14 @@ package import StorageIO
 package enum CopiedPlaceholder {
     /// Throws if the dir has a placeholder, although kvd has never run there. Changes nothing.
     package static func check(
-        memberPath: String, walPath: String, _ storage: some FileStorage
+        memberPath: String, walPath: String, _ storage: some FileStorage,
+        within memory: MemoryCeiling
     ) throws(RecoveryError) {
         let path = EtcdDatabaseName.current.path(in: "\(memberPath)/snap")
         guard DatabasePlaceholder.exists(at: path, storage),
             (try? storage.kind(of: "\(memberPath)/vote")) == nil
         else { return }
-        let scan = try? LogScan.run(walPath, storage: storage) { $0.marker == nil }
+        let scan = try LogScan.survey(walPath, storage: storage, within: memory) { $0.marker == nil }
         guard let scan, !scan.isCutShort, scan.segments.allSatisfy({ $0.writer != .kvd }) else {
             return
         }

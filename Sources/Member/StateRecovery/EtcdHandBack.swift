@@ -1,3 +1,4 @@
+package import Platform
 import RaftModel
 package import Storage
 package import StorageIO
@@ -17,10 +18,14 @@ package struct EtcdHandBack<IO: FileStorage> {
 
     /// Returns nil if the log has entries of kvd, or etcd's files are incomplete. The log must be
     /// closed.
-    package init?(_ directory: DataDirectory<IO>) throws(RecoveryError) {
+    package init?(
+        _ directory: DataDirectory<IO>, within memory: MemoryCeiling
+    ) throws(RecoveryError) {
         var (start, hasEtcdRecords) = (nil as (WALSegmentName, Int)?, false)
         let scan = try RecoveryError.log { () throws(WALError) in
-            try LogScan.run(directory.walPath, storage: directory.storage) { record in
+            try LogScan.run(
+                directory.walPath, storage: directory.storage, within: memory
+            ) { record in
                 if start == nil, record.marker != nil { start = (record.segment, record.offset) }
                 if start == nil { hasEtcdRecords = true }
                 return start == nil || record.type != .entry

@@ -63,9 +63,13 @@ package struct LoadedSnapshot: Sendable {
         var bytes: [UInt8]
         do {
             let file = try storage.open(path, for: .reading)
-            bytes = [UInt8](repeating: 0, count: try file.sizeBytes())
+            let fileBytes = try file.sizeBytes()
+            try memory.require(fileBytes)
+            bytes = [UInt8](repeating: 0, count: fileBytes)
             let count = try bytes.withUnsafeMutableBytes { try file.read(into: $0, at: 0) }
             bytes.removeLast(bytes.count - count)
+        } catch is MemoryShortage {
+            throw .memoryShortage
         } catch {
             throw .unreadable("\(error)")
         }
@@ -119,10 +123,6 @@ extension SnapshotDirectory {
         _ name: SnapshotName, within memory: MemoryCeiling = .unlimited,
         report: (Int) -> Void = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        if name.format == .etcd {
-            // That file is read whole.
-            do { try memory.require(fileBytes(of: name)) } catch { throw .memoryShortage }
-        }
         var (pace, loadedBytes) = (ProgressPace(), 0)
         return try LoadedSnapshot.read(path(of: name), storage: storage, within: memory) { bytes in
             loadedBytes += bytes

@@ -123,9 +123,10 @@ struct DataDirectoryChecks {
         var findings = ConfigurationProblems()
         do throws(RecoveryError) {
             try CopiedPlaceholder.check(
-                memberPath: "\(path)/member", walPath: configuration.walPath, storage)
+                memberPath: "\(path)/member", walPath: configuration.walPath, storage,
+                within: configuration.recoveryOptions.memory)
         } catch {
-            findings.refuse("\(error)")
+            findings.refuse(StartMemory(configuration).text(of: error))
         }
         return findings
     }

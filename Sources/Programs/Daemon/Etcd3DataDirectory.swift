@@ -1,6 +1,7 @@
 import Cluster
 import EtcdFiles
 import Logging
+import Platform
 import ServerSettings
 import StateRecovery
 import Storage
@@ -42,11 +43,11 @@ struct Etcd3DataDirectory {
     }
 
     /// Undoes kvd's changes after its stop, and logs how to go on. Blocks.
-    static func handBack(_ directory: DataDirectory<PosixStorage>) {
+    static func handBack(_ directory: DataDirectory<PosixStorage>, within memory: MemoryCeiling) {
         let log = Logger(label: "etcdmain")
         var problem = "kvd has continued its log"
         do {
-            if let handBack = try EtcdHandBack(directory) {
+            if let handBack = try EtcdHandBack(directory, within: memory) {
                 try handBack.run()
                 return log.critical(
                     """

@@ -45,6 +45,7 @@ final class Server: Sendable {
     private let running: NIOLoopBound<Running>
     private let workers: SnapshotWorkers
     private let scrubber: IntegrityChecker?
+    private let ceiling: @Sendable () -> MemoryCeiling
     private let trimmer = MemoryTrimmer()
     private let memory: MemoryWatcher
     private let ended: EndLatch
@@ -70,10 +71,10 @@ final class Server: Sendable {
     private init(
         _ reservation: StartupReservation, running: NIOLoopBound<Running>,
         workers: SnapshotWorkers, scrubber: IntegrityChecker?, memory: MemoryWatcher,
-        ended: EndLatch
+        ceiling: @escaping @Sendable () -> MemoryCeiling, ended: EndLatch
     ) {
         (group, clientGroup) = (reservation.group, reservation.clientGroup)
-        (self.running, self.ended) = (running, ended)
+        (self.running, self.ceiling, self.ended) = (running, ceiling, ended)
         (self.workers, self.scrubber, self.memory) = (workers, scrubber, memory)
     }
 
@@ -107,8 +108,7 @@ final class Server: Sendable {
             let scrubber = try startScrubbing(configuration, running, loop)
             return Server(
                 reservation, running: running, workers: seed.workers, scrubber: scrubber,
-                memory: memory,
-                ended: seed.ended)
+                memory: memory, ceiling: configuration.presentCeiling, ended: seed.ended)
         } catch let failure as StartError {
             throw failure
         } catch {
@@ -397,7 +397,9 @@ final class Server: Sendable {
         rest?.audit?.flush()
         if case .signal = end, let rest { rest.file.finish(with: rest.times) }
         workers.stop()
-        if end == .leftToEtcd, let directory { Etcd3DataDirectory.handBack(directory) }
+        if end == .leftToEtcd, let directory {
+            Etcd3DataDirectory.handBack(directory, within: ceiling())
+        }
         try? clientGroup?.syncShutdownGracefully()
         try? group.syncShutdownGracefully()
         return end

@@ -70,7 +70,8 @@ extension Progress {
     ) throws(DumpError) -> MemberState {
         if importsEtcdData, let member = files.memberPath {
             try DumpError.catching { () throws(RecoveryError) in
-                try CopiedPlaceholder.check(memberPath: member, walPath: files.walPath, storage)
+                try CopiedPlaceholder.check(
+                    memberPath: member, walPath: files.walPath, storage, within: memory)
             }
         }
         let state = MemberState()

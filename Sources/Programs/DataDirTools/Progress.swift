@@ -12,7 +12,7 @@ package final class Progress: ReadProgress {
     private var hasShown = false
 
     private static let limitBytes = ControlGroup().memoryLimit()
-    private static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes) { exitAtLimit() }
+    static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes) { exitAtLimit() }
     private static let firstAfter: Int64 = 1_000_000_000
     private static let interval: Int64 = 200_000_000
 

@@ -121,6 +121,27 @@ import V3Store
         #expect(error?.isMemoryShortage == true)
     }
 
+    @Test func aSnapshotOfEtcdThatExceedsTheMemoryLimitIsNotRead() throws {
+        try makeLog(commit: 9)
+        let path = "\(Self.snapPath)/backup.snap"
+        try write(.init(repeating: 1, count: 2 << 20), to: path)
+        let memory = MemoryCeiling(bytesMax: 1 << 20, residentBytes: { 0 })
+        let error = #expect(throws: SnapshotLoadError.self) {
+            try LoadedSnapshot.read(path, storage: storage, within: memory)
+        }
+        #expect(error?.description == "\(MemoryShortage())")
+    }
+
+    @Test func aHandBackReadsNoRecordThatExceedsTheMemoryLimit() throws {
+        let large = Entry(term: 1, index: 10, data: .init(repeating: 1, count: 4 << 20))
+        try makeLog(commit: 10, adding: [large], after: 9)
+        let directory = try DataDirectory.open("/data", storage: storage)
+        #expect(try EtcdHandBack(directory, within: .unlimited) == nil)
+        #expect(throws: RecoveryError.self) {
+            try EtcdHandBack(directory, within: .init(bytesMax: 1 << 20, residentBytes: { 0 }))
+        }
+    }
+
     @Test func aPowerFailureInAnyCallIsRepairedByTheNextStart() throws {
         for call in 1...1000 {
             var member = self

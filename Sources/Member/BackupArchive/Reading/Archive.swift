@@ -53,7 +53,9 @@ package struct Archive<IO: FileStorage> {
         return ArchiveFolder<IO>.isName(name) ? parentPath(of: folder) : path
     }
 
-    package init(_ path: String, _ storage: IO) throws(BackupError) {
+    package init(
+        _ path: String, _ storage: IO, within memory: MemoryCeiling = .unlimited
+    ) throws(BackupError) {
         let kind = try BackupError.catching { () throws(StorageError) in
             try storage.kind(of: path)
         }
@@ -65,7 +67,9 @@ package struct Archive<IO: FileStorage> {
         var folders: [FolderContents<IO>] = []
         let listed = try ArchiveFolder.all(in: path, storage)
         for folder in listed + [itself] {
-            if let found = try FolderContents(folder, loadsSnapshot: true) { folders.append(found) }
+            if let found = try FolderContents(folder, loadingWithin: memory) {
+                folders.append(found)
+            }
         }
         // The files of a member's own folder are of one history.
         if Self.root(of: path) == path { try itself.checkHasOneHistory() }

@@ -1,4 +1,5 @@
 import Cluster
+import Platform
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -31,8 +32,9 @@ struct FolderContents<IO: FileStorage> {
 
     /// Returns nil for a folder without files.
     ///
-    /// - Parameter loadsSnapshot: whether to load a snapshot for its history if there is no label.
-    init?(_ folder: ArchiveFolder<IO>, loadsSnapshot: Bool) throws(BackupError) {
+    /// - Parameter memory: for loading a snapshot for its history if there is no label. With nil,
+    ///   none is loaded.
+    init?(_ folder: ArchiveFolder<IO>, loadingWithin memory: MemoryCeiling?) throws(BackupError) {
         let files = try folder.files()
         guard var end = files.last?.end else { return nil }
         end.time = files.reduce(0) { max($0, $1.end.time) }
@@ -48,8 +50,9 @@ struct FolderContents<IO: FileStorage> {
             label = reader.label
             return
         }
-        guard loadsSnapshot, let snapshot = stretches.last?.snapshots.last else { return }
-        let loaded = try? LoadedSnapshot.read(folder.path(of: snapshot), storage: folder.storage)
+        guard let memory, let snapshot = stretches.last?.snapshots.last else { return }
+        let loaded = try? LoadedSnapshot.read(
+            folder.path(of: snapshot), storage: folder.storage, within: memory)
         label.history = loaded?.image.history ?? .inherited
     }
 

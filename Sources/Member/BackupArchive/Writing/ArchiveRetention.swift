@@ -21,7 +21,7 @@ struct ArchiveRetention<IO: FileStorage> {
     ) throws(BackupError) -> Int {
         // A server has no memory to spare for the snapshots of other folders.
         let all = try ArchiveFolder.all(in: archive, storage).compactMap {
-            try? FolderContents($0, loadsSnapshot: false)
+            try? FolderContents($0, loadingWithin: nil)
         }
         let tree = HistoryTree(all)
         let newest =

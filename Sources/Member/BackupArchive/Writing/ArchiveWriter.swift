@@ -168,7 +168,7 @@ final class ArchiveWriter<IO: FileStorage> {
         let folders = try ArchiveFolder.all(in: archive, storage)
         for folder in folders.reversed() where continuesFolder && folder.isOf(owner) {
             // A failed first snapshot leaves a folder without files.
-            guard let contents = try FolderContents(folder, loadsSnapshot: false),
+            guard let contents = try FolderContents(folder, loadingWithin: nil),
                 contents.history.mayBe(mark.history)
             else { continue }
             let continues = log(upTo: mark).continues(contents)

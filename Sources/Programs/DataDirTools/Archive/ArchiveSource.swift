@@ -11,7 +11,9 @@ struct ArchiveSource<IO: FileStorage> {
     private let storage: IO
 
     init(_ path: String, _ storage: IO) throws(DumpError) {
-        archive = try DumpError.catching { () throws(BackupError) in try Archive(path, storage) }
+        archive = try DumpError.catching { () throws(BackupError) in
+            try Archive(path, storage, within: Progress.ceiling)
+        }
         self.storage = storage
     }
 
@@ -20,7 +22,7 @@ struct ArchiveSource<IO: FileStorage> {
         // A path such as `.`, or a link, does not show that it is a folder.
         let real = LogSearch.resolved(path)
         let parent = Archive<IO>.root(of: real)
-        if parent != real, let root = try? Archive(parent, storage) { return root }
+        if parent != real, let root = try? Self(parent, storage).archive { return root }
         return try Self(path, storage).archive
     }
 
