@@ -85,7 +85,17 @@ import Testing
             #expect(try client.request("PUT", "/v2/keys/a?value=x").text.contains("fenced"))
         }
 
-        for member in [1, 2] { cluster.killNine(member) }
+        for member in [1, 2] {
+            let directory = cluster.setups[member].dataDirectory
+            try waitUntil("the saved fence") {
+                try Invocation(built: "kvd-dump", ["stat", directory]).output().contains("fenced")
+            }
+            cluster.killNine(member)
+            try cluster.start(member)
+            try requireStatus(of: member, "is fenced")
+            cluster.killNine(member)
+            try FileManager.default.removeItem(atPath: "\(directory)/member/FENCED")
+        }
         try startOldCluster()
         try kvctl.expect("kvctl get /a \(endpoints[1])", "late\n")
     }

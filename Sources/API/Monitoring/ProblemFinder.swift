@@ -20,7 +20,7 @@ struct ProblemFinder {
     private var historyProblem: Problem? {
         guard let refusal = engine.historyRefusal else { return nil }
         guard refusal != .fenced else {
-            let text = "this member is fenced, because kvctl recover has replaced its cluster"
+            let text = "this member is fenced, because another cluster has replaced its own"
             return Problem("former-cluster", text, help: FormerMember.help)
         }
         let text = "this member's history differs from the majority's, so it serves no keys"
@@ -32,6 +32,10 @@ struct ProblemFinder {
         // The advice for a lost quorum would make a second cluster from the abandoned data.
         if let historyProblem { return [historyProblem] }
         var found: [Problem] = []
+        if engine.isContested {
+            let text = "this member refuses writes: another cluster with a quorum lists its URL"
+            found.append(Problem("former-cluster", text, help: FormerMember.contestHelp))
+        }
         if engine.isDiskFull {
             found.append(
                 Problem(

@@ -72,6 +72,7 @@ package final class MemberDriver<IO: MemberIO> {
 
     var gate: HistoryGate
     var historyNote: HistoryNote
+    var fence = Fence.down
     /// When a member of a restore that has run first asked for this one's vote.
     var firstCanvassedAt: Int64?
 
@@ -113,6 +114,7 @@ package final class MemberDriver<IO: MemberIO> {
     ) {
         self.init(
             engine: engine, files: files, knownKvds: start.knownKvds, claim: start.claim, io: io)
+        if start.isFenced { recallFence() }
         if start.wantsSnapshot { engine.wantSnapshot(always: true) }
     }
 

@@ -34,6 +34,7 @@ package struct MemberStart<Disk: FileStorage> {
     package let isFounding: Bool
     private let needsStateTransfer: Bool
     let claim: HistoryClaim
+    let isFenced: Bool
     /// The members that were kvds before this start.
     let knownKvds: Set<MemberID>
     /// Whether the data dir is an etcd's and has no snapshot of kvd yet.
@@ -153,6 +154,8 @@ package struct MemberStart<Disk: FileStorage> {
         (snapshotStateBytes, replayed) = (recovery.snapshotStateBytes, recovery.replayed)
         (self.isRestart, isRejoining) = (isRestart, recovery.isRejoining)
         (isFounding, claim) = (recovery.isFounding, recovery.claim)
+        isFenced = try directory.keepsFence(
+            beginsHistory: recovery.claim.stage != .settled || options.forcesNewCluster)
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds
         let verb = isRestart ? "restarting" : "starting"
         let commit = isRestart ? " at commit index \(log.hardState.commit)" : ""
@@ -174,6 +177,16 @@ package struct MemberStart<Disk: FileStorage> {
 }
 
 extension DataDirectory {
+    /// Returns whether the member is fenced. Removes the fence of a history that the dir has left.
+    fileprivate func keepsFence(beginsHistory: Bool) throws(RecoveryError) -> Bool {
+        try RecoveryError.disk { () throws(StorageError) in
+            let file = FenceFile(in: memberPath, storage: storage)
+            guard try file.exists() else { return false }
+            if beginsHistory { try file.remove() }
+            return !beginsHistory
+        }
+    }
+
     /// Returns which members the last run knew to be kvds. An unusable note is ignored.
     fileprivate func knownKvds(
         of owner: WALMetadata, _ logger: Logger

@@ -78,8 +78,6 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case notRepairedByEtcd
     /// The state of an etcd has not made this member equal.
     case keepsDiffering(repairCount: Int)
-    /// A forced cluster has removed this member, and lacks its committed entries after an index.
-    case forcedOut(by: MemberID, after: UInt64)
 
     package var description: String {
         switch self {
@@ -90,13 +88,6 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
         case .majorityRunsEtcd3:
             "a majority of the members runs etcd 3, and continues without this member. "
                 + ClusterVersion.etcd3Refusal
-        case .forcedOut(let member, let index):
-            """
-            member \(member) was started with --force-new-cluster, and lacks this member's \
-            committed entries after index \(index). Keep this data dir until you have checked them \
-            with kvd-dump wal --from-index \(index + 1). To continue the old cluster, stop that \
-            member
-            """
         case .notRepairedByEtcd:
             """
             this member's log is damaged, and its leader is an etcd, which cannot repair it. \

@@ -184,6 +184,9 @@ extension Engine {
         appliedIndex < catchingUp.promisedIndex && !catchingUp.isDone(applied: appliedIndex)
     }
 
+    /// This member has acknowledged no write after this index.
+    package var acknowledgedIndex: UInt64 { max(commitIndex, catchingUp.promisedIndex) }
+
     /// Whether the list of members has this member's name and client URLs. Clients that take their
     /// endpoints from that list would otherwise lose the member that they are talking to.
     private var isListed: Bool {

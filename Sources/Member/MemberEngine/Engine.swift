@@ -25,6 +25,8 @@ package final class Engine {
     package var mayNameHistory = false
     /// Set while this member's history is not the one that its cluster continues.
     package private(set) var historyRefusal: Refusal?
+    /// Refuses clients' commands. Conf changes pass, so that the old members can be added again.
+    package var isContested = false
     /// Whether this member belongs to the cluster, as of the last applied entry.
     package private(set) var isMember = false
     package private(set) var counters = PeerCounters()
@@ -360,6 +362,7 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: consuming Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
+        if isContested { return refuseWrite(ticket, .contested) }
         if state.logMode.admitsEtcds, let refusal = sharing.refusal(of: proposal, state) {
             return refuse(ticket, refusal)
         }

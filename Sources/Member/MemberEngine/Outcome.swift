@@ -49,8 +49,10 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
     case stateIsVoid
     /// Most members have another history than this one. Nothing was written.
     case otherHistory
-    /// A recovered cluster has replaced this member's. Nothing was written.
+    /// A recovered or forced cluster has replaced this member's. Nothing was written.
     case fenced
+    /// Another cluster with a quorum lists this member's address. Nothing was written.
+    case contested
     /// See `Engine.mayLackWrites`.
     case mayLackWrites
     /// A read requested a later index than this member reached in time.
@@ -114,8 +116,13 @@ package enum Refusal: Error, Equatable, Sendable, CustomStringConvertible {
             """
         case .fenced:
             """
-            etcdserver: this member is fenced, because kvctl recover has replaced its cluster; ask \
-            a member of the recovered cluster, and see kvctl status
+            etcdserver: this member is fenced, because a recovered or forced cluster has replaced \
+            its own; ask a member of that cluster, and see kvctl status
+            """
+        case .contested:
+            """
+            etcdserver: this member refuses writes, because another cluster with a quorum lists \
+            its peer URL, as after a restore; stop one of the two, and see kvctl status
             """
         case .mayLackWrites:
             """

@@ -67,7 +67,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         switch part {
         case .head(let head):
             requestSince = lastReadAt
-            transport.reportOtherCluster(in: head.headers)
+            transport.reportCaller(in: head.headers)
         case .body: break
         case .end: requestSince = nil
         }

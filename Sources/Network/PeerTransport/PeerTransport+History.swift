@@ -13,11 +13,13 @@ extension PeerTransport {
         return conflict(with: peer, headers)?.description
     }
 
-    /// A recovered cluster has a new id, so the members that it has replaced are never judged.
-    func reportOtherCluster(in headers: HTTPHeaders) {
-        guard headers.first(name: PeerHeader.cluster) != "\(configuration.cluster)",
-            let caller = PeerCaller(headers).member
-        else { return }
+    /// A caller that is removed, or has another cluster id, is refused before it is judged.
+    func reportCaller(in headers: HTTPHeaders) {
+        let hasSameID = headers.first(name: PeerHeader.cluster) == "\(configuration.cluster)"
+        if let claim = headers.historyClaim {
+            delegate?.called(by: claim, hasSameClusterID: hasSameID)
+        }
+        guard !hasSameID, let caller = PeerCaller(headers).member else { return }
         delegate?.refused(ofOtherCluster: caller)
     }
 

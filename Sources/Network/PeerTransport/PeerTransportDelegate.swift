@@ -43,6 +43,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict?
     /// Whether a removal counts although the peer that reports it has another history.
     func acceptsRemoval(by claim: HistoryClaim) -> Bool
+    /// A kvd has called, which may be of any cluster.
+    func called(by claim: HistoryClaim, hasSameClusterID: Bool)
     /// A member with another cluster id has called.
     func refused(ofOtherCluster caller: MemberID)
     /// A kvd with another cluster id has responded at this peer's URL.
@@ -75,6 +77,7 @@ extension PeerTransportDelegate {
     }
 
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
+    package func called(by claim: HistoryClaim, hasSameClusterID: Bool) {}
     package func refused(ofOtherCluster caller: MemberID) {}
     package func found(otherCluster history: ClusterHistory, at peer: MemberID) {}
 

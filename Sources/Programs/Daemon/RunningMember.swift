@@ -176,6 +176,10 @@ extension RunningMember: PeerTransportDelegate {
         driver.admit(peer, claim: claim, isKvd: isKvd)
     }
 
+    func called(by claim: HistoryClaim, hasSameClusterID: Bool) {
+        driver.called(by: claim, hasSameClusterID: hasSameClusterID)
+    }
+
     func acceptsRemoval(by claim: HistoryClaim) -> Bool { driver.acceptsRemoval(by: claim) }
     func refused(ofOtherCluster caller: MemberID) { driver.refused(ofOtherCluster: caller) }
     func found(otherCluster history: ClusterHistory, at peer: MemberID) {

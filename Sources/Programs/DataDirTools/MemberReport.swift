@@ -2,6 +2,7 @@ import Cluster
 import V2Store
 import RaftModel
 import StateMachine
+import StateRecovery
 import Storage
 package import StorageIO
 import TextFormats
@@ -16,6 +17,7 @@ package struct MemberReport {
     private let mark: CommitMarkContents?
     private let kvds: KnownKvdPeersLookup
     private let notes: Set<DataDirectoryNote>
+    private let isFenced: Bool
     /// The state at the end of the committed log.
     private let state: Result<MemberState, DumpError>
 
@@ -52,6 +54,8 @@ package struct MemberReport {
         (snapshots, otherSnapshotFiles) = (sized, others)
         (vote, mark) = (try files.vote(storage), try files.mark(storage))
         (kvds, notes) = (try files.knownKvds(storage), try files.notes(storage))
+        let fence = files.memberPath.map { FenceFile(in: $0, storage: storage) }
+        isFenced = (try? fence?.exists()) == true
         // The log comes last, so it contains what the other files refer to.
         check = try LogCheck.run(files, storage, progress)
         do throws(DumpError) {
@@ -132,6 +136,7 @@ package struct MemberReport {
         if let damage = check.scan.damage.first ?? check.problem { return ["refused: \(damage)"] }
         if case .failure(let error) = state { return ["refused: \(error)"] }
         var lines: [String] = []
+        if isFenced { lines.append("as a fenced member: serves no keys, and does not vote") }
         if notes.contains(.rejoining) {
             lines.append("as a rejoining member: does not vote until it has recovered what it lost")
         }

@@ -46,6 +46,15 @@ import Testing
         try cluster.restore(backup, as: n)
     }
 
+    private func fence(of n: Int) -> String { "\(cluster.setups[n].dataDirectory)/member/FENCED" }
+
+    private func requireWrite(on n: Int, toYield text: String) throws {
+        try waitUntil("a response with \(text)") {
+            let response = try? cluster.client(n).request("PUT", "/v2/keys/probe", form: "value=1")
+            return response?.text.contains(text) == true
+        }
+    }
+
     /// The first two members take a write and have these keys, and the third says why it has none.
     private func expectThirdIsKeptOut(_ cause: String, keys wanted: [String]) throws {
         try cluster.members[0]?.waitReady()
@@ -177,6 +186,13 @@ import Testing
         try cluster.start(1)
         try cluster.members[1]?.waitForLog("removed from the cluster")
 
+        // The removal outlasts a restart while the forced cluster is down, but not a forced start.
+        killAll()
+        try cluster.start(1)
+        try requireWrite(on: 1, toYield: "is fenced")
+        try cluster.restart(1, adding: ["--force-new-cluster"])
+        try cluster.restart(1)
+
         // Restored members have the removed ids, but are of no ancestor.
         killAll()
         for n in 1..<3 { try restore(n) }
@@ -193,16 +209,21 @@ import Testing
         killAll()
         try cluster.startAndWait(2, adding: ["--force-new-cluster"])
         try cluster.start(0)
-        try cluster.members[0]?.waitForLog("Keep this data dir")
-        #expect(cluster.members[0]?.wait() == 1)
+        try waitUntil("the saved fence") { FileManager.default.fileExists(atPath: fence(of: 0)) }
+        cluster.killNine(0)
+        try cluster.start(0)
+        try cluster.members[0]?.waitForLog("history mismatch")
+        try requireWrite(on: 0, toYield: "is fenced")
         #expect(cluster.members[0]?.log.contains("must be removed") == false)
 
-        cluster.killNine(2)
+        killAll()
+        try FileManager.default.removeItem(atPath: fence(of: 0))
         for n in 0..<2 { try cluster.start(n, adding: ["--election-timeout", "5000"]) }
         try cluster.waitReady()
         try cluster.start(2)
         for n in 0..<2 { try cluster.members[n]?.waitForLog("history mismatch") }
         for n in 0..<2 { #expect(try keys(of: n).contains("/later")) }
+        try requireWrite(on: 2, toYield: "another cluster with a quorum")
 
         // The majority has outlived the forced member, so it survives without a leader.
         for n in 0..<2 {
@@ -217,6 +238,23 @@ import Testing
             try cluster.members[n]?.waitForLog("history mismatch")
         }
         try put("last")
+    }
+
+    @Test func aMemberThatIsRestoredAloneRefusesWritesWhileItsSourceHasAQuorum() throws {
+        cluster.killNine(2)
+        try wipe(2)
+        let alone = MemberSetup.list([cluster.setups[2]])
+        try cluster.restore(backup, as: 2, adding: ["--initial-cluster", alone])
+        // A restore into a mounted dir leaves the files of the earlier member.
+        try Data().write(to: URL(filePath: fence(of: 2)))
+        try cluster.start(2, .alone)
+        try requireWrite(on: 2, toYield: "another cluster with a quorum")
+        #expect(try cluster.client(2).request("GET", "/v2/keys/early").status == 200)
+        #expect(try cluster.client(2).request("GET", "/v2/status").text.contains("refuses writes"))
+        try put("later")
+
+        cluster.killNine(1)
+        try requireWrite(on: 2, toYield: #""action":"set""#)
     }
 
     @Test(.long) func aDamagedNoteCostsNoMember() throws {

@@ -66,6 +66,28 @@ import Testing
         }
     }
 
+    @Test func onlyAnEarlierClusterWithAQuorumContestsAMember() {
+        let source = named(new, 1)
+        func isContested(_ own: ClusterHistory, sameID: Bool = false, quorum: Bool = true) -> Bool {
+            var caller = settled(2, source, tags: [:])
+            caller.hasQuorum = quorum
+            return settled(1, own, tags: [:]).isContested(by: caller, hasSameClusterID: sameID)
+        }
+        func child(of parent: ClusterHistory, _ origin: ClusterHistory.Origin) -> ClusterHistory {
+            named(parent.child(origin, index: 9, revision: 4), 7)
+        }
+        #expect(isContested(child(of: source, .restored)))
+        #expect(!isContested(child(of: source, .restored), quorum: false))
+        #expect(isContested(child(of: .inherited, .restored)))
+        #expect(isContested(child(of: child(of: source, .forced), .recovered)))
+        #expect(!isContested(child(of: named(new, 2), .restored)))
+        #expect(!isContested(named(new, 2)) && isContested(named(new, 2), sameID: true))
+        #expect(!isContested(source, sameID: true))
+        var recovered = child(of: source, .recovered)
+        recovered.lost = [MemberID(2)]
+        #expect(!isContested(recovered))
+    }
+
     @Test func membersOfOneRestoreAgreeWheneverTheyStart() {
         let late = fresh(3, restored(), tag: 13)
         #expect(agree(late, fresh(1, restored(), tag: 11)))
@@ -205,6 +227,7 @@ import Testing
             #expect(HistoryClaim(text: claim.text + " later") == claim)
             #expect(HistoryClaim(text: claim.text + ".1") == nil)
             claim.outlived = Set(tags.map { MemberID($0.0) })
+            claim.hasQuorum = random.next() % 2 == 0
             claim.history.startV3Hash = random.next() % 2
             claim.history.lost = tags.map { MemberID($0.1) }
             #expect(HistoryClaim(text: claim.text) == claim)

@@ -41,7 +41,7 @@ extension V3Error {
         case .memberLacksV3, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd:
             self.init(code: 9, message: refusal.description)
         case .timedOutDiskStalled, .diskStalled, .stateIsVoid, .loadingSnapshot, .memberUnheard,
-            .abandoned, .otherHistory, .fenced, .mayLackWrites:
+            .abandoned, .otherHistory, .fenced, .contested, .mayLackWrites:
             self.init(code: 14, message: refusal.description)
         }
     }

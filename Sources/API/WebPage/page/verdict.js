@@ -18,7 +18,7 @@ const titles = new Map(Object.entries({
   connections: 'few client connections are left',
   damage: 'files are damaged',
   dns: 'DNS gives no address for a member',
-  'former-cluster': 'a member from before the recovery is running',
+  'former-cluster': 'a member of an earlier cluster is running',
   history: 'a member with a different history is rejected',
   'little-memory': 'little memory is left',
   'little-space': 'little disk space is left',

@@ -21,8 +21,8 @@ struct HistoryGate {
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
-    /// Whether a recovered cluster has replaced this one. It stays set while that cluster restarts.
-    var isFenced = false
+    /// When another cluster last contested this member: see `HistoryClaim.isContested`.
+    var contestedAt: Int64?
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -116,6 +116,7 @@ struct HistoryGate {
     mutating func forgetRefusals(before time: Int64) {
         if !refusals.isEmpty { refusals = refusals.filter { $0.value.at >= time } }
         if let at = former?.at, at < time { former = nil }
+        if let at = contestedAt, at < time { contestedAt = nil }
     }
 
     /// Whether no voter can be one that forgets a name, and gives another after its upgrade.

@@ -15,12 +15,12 @@ extension MemberDriver {
 
     /// The peers that are kept out at present.
     package var historyConflicts: [HistoryConflict] { gate.conflicts }
-    package var formerMember: FormerMember? { gate.former?.member }
 
     /// It has no effect, so the transport can ask for it while it sends.
     package var historyClaim: HistoryClaim {
         var claim = gate.claim
         claim.follow(engine.state)
+        claim.hasQuorum = !fence.isUp && engine.leader != .none && reachesQuorum()
         return claim
     }
 
@@ -40,48 +40,6 @@ extension MemberDriver {
             log.error("\(new). They exchange no votes or entries. To fix it, \(new.help)")
         }
         return conflict
-    }
-
-    package func refused(ofOtherCluster caller: MemberID) {
-        guard let former = gate.notice(caller, now: io.clocks.monotonic) else { return }
-        log.error("\(former). To fix it, \(FormerMember.help)")
-    }
-
-    /// Fences this member if a recovery has counted it as lost. Each quorum of the old cluster
-    /// includes such a member, so that cluster commits nothing more, not even an expiry.
-    package func found(otherCluster history: ClusterHistory, at peer: MemberID) {
-        guard !gate.isFenced,
-            historyClaim.isSuperseded(by: history, sharesLog: engine.state.logMode != .own)
-        else { return }
-        updateHistory { $0.isFenced = true }
-        log.error(
-            """
-            this member is fenced: kvctl recover has replaced its cluster with \(history), which \
-            runs at the URL of member \(peer). To fix it, \(FormerMember.help)
-            """)
-    }
-
-    /// Whether a removal by a peer of another history counts. It does if that peer has forced a new
-    /// cluster from this one, unless this one has had a leader and a quorum since.
-    package func acceptsRemoval(by claim: HistoryClaim) -> Bool {
-        guard historyClaim.isSucceeded(by: claim) else { return false }
-        guard engine.leader == .none else {
-            if hasQuorum(without: claim.member) {
-                updateHistory { $0.outlive(forced: claim.member) }
-            }
-            return false
-        }
-        // Start scripts delete the data dir of a removed member.
-        let forkIndex = claim.history.fork.index
-        guard engine.appliedIndex > forkIndex else { return true }
-        giveUp(for: .forcedOut(by: claim.member, after: forkIndex))
-        return false
-    }
-
-    private func hasQuorum(without peer: MemberID) -> Bool {
-        let voters = engine.membership.ids
-        return 2 * voters.count { $0 == ownID || ($0 != peer && engine.isReachable($0)) }
-            > voters.count
     }
 
     private func ask(newcomer peer: MemberID) {
@@ -127,7 +85,7 @@ extension MemberDriver {
 
     /// Returns the messages that the engine may take now.
     func screen(_ messages: [Message]) -> [Message] {
-        guard !gate.isFenced else { return [] }
+        guard !fence.isUp else { return [] }
         var messages = messages
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages.removeAll { gate.newcomers.hold($0) } }
@@ -159,7 +117,9 @@ extension MemberDriver {
         gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
         let isOutnumbered = engine.leader == .none && gate.isOutnumbered(in: membership)
-        engine.setHistoryRefusal(gate.isFenced ? .fenced : isOutnumbered ? .otherHistory : nil)
+        engine.setHistoryRefusal(fence.isUp ? .fenced : isOutnumbered ? .otherHistory : nil)
+        engine.isContested = gate.contestedAt != nil
+        saveFence()
         saveHistory()
     }
 

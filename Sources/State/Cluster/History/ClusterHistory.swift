@@ -86,6 +86,12 @@ package struct ClusterHistory: Equatable, Sendable {
         return child
     }
 
+    /// A history records only its parent, and not even that if its source had no name.
+    func mayDescend(from other: ClusterHistory) -> Bool {
+        guard origin != .new, origin != .inherited else { return false }
+        return fork.parent == nil || fork.parent == other.name || generation > other.generation &+ 1
+    }
+
     /// Whether members of the two can be about to get the same name. Equal keys are not enough:
     /// a log that begins later would win an election without the others' writes.
     package func beginsLike(_ other: ClusterHistory) -> Bool {

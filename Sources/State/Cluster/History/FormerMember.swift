@@ -20,7 +20,14 @@ package struct FormerMember: Sendable, CustomStringConvertible {
 
     package static let help = """
         stop the old members, and keep their data dirs: kvd-dump wal DIR lists their writes. To \
-        continue with the old cluster instead, stop the recovered one, keep its data dirs, and \
-        restart the old members
+        continue with the old cluster instead, stop the new one and keep its data dirs. Then \
+        remove member/FENCED from the old data dirs, and restart their members
+        """
+
+    /// For a member that the old cluster contests.
+    package static let contestHelp = """
+        stop the old cluster's members, and writes resume. To continue with that cluster instead, \
+        stop this member, remove it there, and add it again with an empty data dir. Keep the data \
+        dirs of the cluster that you stop
         """
 }

@@ -27,6 +27,8 @@ package struct HistoryClaim: Equatable, Sendable {
     package var marks = TermMarks()
     /// The members that have forced a new cluster while this one kept its quorum.
     package var outlived: Set<MemberID> = []
+    /// Whether this member has a leader and reaches a quorum. It tells that, and never saves it.
+    package var hasQuorum = false
     /// Whether this member of an unnamed, inherited history has yet to publish itself.
     private var isUnpublished = false
 
@@ -157,6 +159,15 @@ extension HistoryClaim {
         return history.origin == .inherited || (sharesLog && history.name == nil)
     }
 
+    /// Whether `caller` is of a cluster that had this member's address first, and takes writes. The
+    /// response fences a caller that is superseded.
+    package func isContested(by caller: HistoryClaim, hasSameClusterID: Bool) -> Bool {
+        guard caller.hasQuorum, !caller.isSuperseded(by: history, sharesLog: true) else {
+            return false
+        }
+        return hasSameClusterID ? !agrees(with: caller) : history.mayDescend(from: caller.history)
+    }
+
     /// Whether `other` is of a cluster that was forced from this one. That has removed this member.
     package func isSucceeded(by other: HistoryClaim) -> Bool {
         guard other.history.origin == .forced, stage == .settled, !outlived.contains(other.member)
@@ -172,12 +183,16 @@ extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
     ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…] [outlived=MEMBER.…]
+    ///     [quorum]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
-        let forced =
-            outlived.isEmpty ? "" : " outlived=\(outlived.sorted().map(\.rawValue).dottedHex)"
-        return "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)"
-            + (isUnpublished ? " unpublished" : "") + (marks.word.map { " \($0)" } ?? "") + forced
+        let words: [String?] = [
+            "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)",
+            isUnpublished ? "unpublished" : nil, marks.word,
+            outlived.isEmpty ? nil : "outlived=\(outlived.sorted().map(\.rawValue).dottedHex)",
+            hasQuorum ? "quorum" : nil,
+        ]
+        return words.compactMap(\.self).joined(separator: " ")
     }
 
     package init?(text: some StringProtocol) {
@@ -189,6 +204,7 @@ extension HistoryClaim {
         else { return nil }
         self.init(of: member, stage, in: history)
         isUnpublished = words.dropFirst(4).contains("unpublished")
+        hasQuorum = words.dropFirst(4).contains("quorum")
         marks = words.dropFirst(4).compactMap { TermMarks(word: $0) }.first ?? marks
         if let word = words.dropFirst(4).first(where: { $0.hasPrefix("outlived=") }) {
             let ids = [UInt64](dottedHex: word.dropFirst("outlived=".count)) ?? []

@@ -45,7 +45,7 @@ package struct TermMarks: Sendable {
     }
 
     /// Whether no log has the entries of both. Terms never fall within a log.
-    func contradicts(_ other: TermMarks) -> Bool {
+    package func contradicts(_ other: TermMarks) -> Bool {
         let hasRival = starts.contains { own in
             other.starts.contains { $0.term == own.term && $0 != own }
         }

@@ -320,7 +320,7 @@ final class KeyClients: Workload {
             case .diskFull, .diskStalled, .memoryFull, .tooManyRequests, .tooManyBytes,
                 .stateIsVoid, .loadingSnapshot, .deletionTooLarge, .memberLacksV3, .memberUnheard,
                 .quotaExceeded, .memberLacksByteNames, .v2BesideEtcd, .memberIsNoKvd,
-                .otherHistory, .fenced:
+                .otherHistory, .fenced, .contested:
                 simulator.coverage.count(.writeRefused)
                 reply(ticket, .refused)
             case .timedOut, .timedOutLeaderLost, .timedOutDiskStalled, .stopped, .removed, .behind,
