@@ -73,6 +73,7 @@ import Testing
 
         for member in [1, 2] { try cluster.members[member]?.waitForLog("this member is fenced") }
         try requireStatus(of: 0, "of the cluster from before the recovery is running")
+        try requireStatus(of: 0, "Members of two clusters run")
         try requireStatus(of: 1, "is fenced")
         try kvctl.expect("kvctl set /a new \(endpoints[0])", "")
         cluster.killNine(0)

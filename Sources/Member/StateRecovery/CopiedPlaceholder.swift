@@ -14,7 +14,9 @@ package enum CopiedPlaceholder {
         guard DatabasePlaceholder.exists(at: path, storage),
             (try? storage.kind(of: "\(memberPath)/vote")) == nil
         else { return }
-        let scan = try LogScan.survey(walPath, storage: storage, within: memory) { $0.marker == nil }
+        let scan = try LogScan.survey(walPath, storage: storage, within: memory) {
+            $0.marker == nil
+        }
         guard let scan, !scan.isCutShort, scan.segments.allSatisfy({ $0.writer != .kvd }) else {
             return
         }

@@ -97,6 +97,9 @@ function verdict(members, problems) {
   if (!voters.some(({ role, isDown }) => role === 'leader' && !isDown)) {
     return bad('No leader: writes wait for an election.');
   }
+  if (having('former-cluster').length) {
+    return bad('Members of two clusters run: writes can fail or diverge.');
+  }
   if (having('alarm-corrupt').length) return bad('The alarm CORRUPT is raised: v3 serves no keys.');
   if (having('memory-full', 'memory').length) return bad('Memory is full: new keys are refused.');
   if (having('alarm-nospace').length) return bad('The quota is used up: v3 refuses puts.');

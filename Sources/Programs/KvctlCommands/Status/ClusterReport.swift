@@ -111,6 +111,9 @@ struct ClusterReport {
             "\(answering) of \(started.count) members \(answering == 1 ? "answers" : "answer")"
         guard hasQuorum else { return "No quorum: writes fail. \(count)." }
         let kinds = Set(problems.map(\.kind))
+        if kinds.contains("former-cluster") {
+            return "Members of two clusters run: writes can fail or diverge."
+        }
         if kinds.contains("alarm-corrupt") { return "An alarm is raised: v3 serves no keys." }
         if kinds.contains("memory-full") || kinds.contains("memory") {
             return "Memory is full: new keys are refused."
