@@ -25,7 +25,7 @@ package final class Engine {
     package var mayNameHistory = false
     /// Set while this member's history is not the one that its cluster continues.
     package private(set) var historyRefusal: Refusal?
-    /// Refuses clients' commands. Conf changes pass, so that the old members can be added again.
+    /// Refuses clients' commands. Logins and conf changes pass, so that old members can be added.
     package var isContested = false
     /// Whether this member belongs to the cluster, as of the last applied entry.
     package private(set) var isMember = false
@@ -362,7 +362,7 @@ extension Engine {
     /// A time to live counts from the last `advance`.
     package func propose(_ proposal: consuming Proposal, ticket: Ticket) {
         if let refusal = refusalOfProposals { return refuseWrite(ticket, refusal) }
-        if isContested { return refuseWrite(ticket, .contested) }
+        if isContested, !proposal.isLogin { return refuseWrite(ticket, .contested) }
         if state.logMode.admitsEtcds, let refusal = sharing.refusal(of: proposal, state) {
             return refuse(ticket, refusal)
         }

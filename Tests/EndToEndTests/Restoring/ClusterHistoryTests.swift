@@ -46,6 +46,12 @@ import Testing
         try cluster.restore(backup, as: n)
     }
 
+    private func restoreAlone(_ n: Int) throws {
+        try wipe(n)
+        let list = MemberSetup.list([cluster.setups[n]])
+        try cluster.restore(backup, as: n, adding: ["--initial-cluster", list])
+    }
+
     private func fence(of n: Int) -> String { "\(cluster.setups[n].dataDirectory)/member/FENCED" }
 
     private func requireWrite(on n: Int, toYield text: String) throws {
@@ -242,9 +248,7 @@ import Testing
 
     @Test func aMemberThatIsRestoredAloneRefusesWritesWhileItsSourceHasAQuorum() throws {
         cluster.killNine(2)
-        try wipe(2)
-        let alone = MemberSetup.list([cluster.setups[2]])
-        try cluster.restore(backup, as: 2, adding: ["--initial-cluster", alone])
+        try restoreAlone(2)
         // A restore into a mounted dir leaves the files of the earlier member.
         try Data().write(to: URL(filePath: fence(of: 2)))
         try cluster.start(2, .alone)
@@ -255,6 +259,23 @@ import Testing
 
         cluster.killNine(1)
         try requireWrite(on: 2, toYield: #""action":"set""#)
+    }
+
+    /// The operator needs a login to add the old members again.
+    @Test(.long) func aMemberThatRefusesWritesBesideItsSourceTakesLogins() throws {
+        func call(_ path: String, _ body: String = "{}") throws -> String {
+            try cluster.client(2).request("POST", "/v3/auth/\(path)", form: body).text
+        }
+        let root = #"{"name":"root","password":"secret"}"#
+        killAll()
+        try restoreAlone(2)
+        try cluster.startAndWait(2)
+        _ = try call("user/add", root)
+        _ = try call("user/grant", #"{"user":"root","role":"root"}"#)
+        _ = try call("enable")
+        for n in 0..<2 { try cluster.start(n) }
+        try cluster.members[2]?.waitForLog("this member refuses writes")
+        #expect(try call("authenticate", root).contains(#""token":"#))
     }
 
     @Test(.long) func aDamagedNoteCostsNoMember() throws {

@@ -78,6 +78,11 @@ package struct Proposal: Sendable {
     /// The size of a v3 entry without its id; 0 for other commands.
     package var v3BytesCount: Int { isV3 ? data.count : 0 }
 
+    /// It decodes the command, so it is not for the hot path.
+    package var isLogin: Bool {
+        if case .auth(.authenticate)? = v3Command() { true } else { false }
+    }
+
     /// Decodes the command, for a judgement that depends on the state.
     func v3Command() -> V3Command? { isV3 ? try? V3Entry.decode(data).command : nil }
 
