@@ -203,7 +203,8 @@ extension LimitedMemberTests {
             let all = #"{"key":"AA==","range_end":"AA=="}"#
             try #require(
                 try cluster.client(0).json("POST", "/v3/kv/deleterange", all).status == 200)
-            try keys.compact(keys.put("last"))
+            // The member stops growth whenever it has room for a few more entries.
+            try waitUntil("a compaction") { (try? keys.compact(keys.put("last"))) != nil }
         } else {
             cluster.killNine(2)
             try cluster.start(2, adding: flags(limitMiB: 128))

@@ -61,7 +61,12 @@ import V2Store
         let bytes = isEtcds ? EtcdSnapshot.encode(image) : try stream.next() ?? []
         try storage.open(path, for: .creating).write(bytes, at: 0)
         func load(roomBytes: Int) throws -> StateImage {
-            let memory = MemoryCeiling(bytesMax: roomBytes) { 0 }
+            // etcd's file is read whole, after the first measurement.
+            let fileBytes = isEtcds ? bytes.count : 0
+            let resident = Atomic(0)
+            let memory = MemoryCeiling(bytesMax: fileBytes + roomBytes) {
+                resident.exchange(fileBytes, ordering: .relaxed)
+            }
             return try LoadedSnapshot.read(path, storage: storage, within: memory).image
         }
         #expect(try load(roomBytes: 4 << 20).contentHash == image.contentHash)
