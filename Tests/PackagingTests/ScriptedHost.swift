@@ -36,12 +36,9 @@ enum ScriptedHost {
         defer { withExtendedLifetime(folder) {} }
         let programs = ProcessSupport.executable("kvd").deletingLastPathComponent().path
         let path = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin"
-        var environment = [
+        let environment = [
             "PATH": "\(programs):\(path):/usr/sbin", "project": ProcessSupport.packageFolder.path,
         ]
-        for name in ["ASAN_OPTIONS", "TSAN_OPTIONS", "LD_PRELOAD"] {
-            environment[name] = ProcessInfo.processInfo.environment[name]
-        }
         let outcome = try Invocation(
             isolation + ["bash", "-c", prelude + script], environment: environment, in: folder.path
         ).run(within: .seconds(120 * Patience.factor))

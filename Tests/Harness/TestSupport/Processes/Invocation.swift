@@ -34,12 +34,17 @@ package struct Invocation: Sendable {
     /// Long enough for a test under a sanitizer. It only ends a program that hangs.
     package static let timeoutDefault = Duration.seconds(900)
 
-    /// - Parameter environment: nil for that of this process.
+    /// - Parameter environment: nil for that of this process. Any other inherits the settings of
+    ///   the sanitizers.
     package init(
         _ words: [String], environment: [String: String]? = nil, in directory: String? = nil
     ) {
         (self.words, self.directory) = (words, directory)
-        self.environment = environment ?? ProcessInfo.processInfo.environment
+        let own = ProcessInfo.processInfo.environment
+        self.environment = environment ?? own
+        for name in ["ASAN_OPTIONS", "TSAN_OPTIONS", "LD_PRELOAD"] where environment?[name] == nil {
+            self.environment[name] = own[name]
+        }
     }
 
     /// Starts the program and returns at once.
