@@ -19,7 +19,8 @@ sanitize() {
             clang -O2 -shared -fPIC "$root/Scripts/tsan-mutex.c" -o "$root/.build/tsan/mutex.so" -ldl ||
                 fail "Scripts/tsan-mutex.c does not compile: is the clang that comes with Swift on PATH?"
             export LD_PRELOAD="$root/.build/tsan/mutex.so${LD_PRELOAD:+:$LD_PRELOAD}"
-            export TSAN_OPTIONS="suppressions=$root/Scripts/tsan-suppressions.txt:history_size=4:log_path=$reports/report${TSAN_OPTIONS:+:$TSAN_OPTIONS}"
+            # By default each program sleeps for a second at its exit, and keys expire between two commands.
+            export TSAN_OPTIONS="suppressions=$root/Scripts/tsan-suppressions.txt:history_size=4:atexit_sleep_ms=0:log_path=$reports/report${TSAN_OPTIONS:+:$TSAN_OPTIONS}"
             ;;
         asan)
             build_flags+=(--scratch-path "$root/.build/asan" --sanitize address)
