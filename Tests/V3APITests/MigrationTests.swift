@@ -113,6 +113,23 @@ struct MigrationTests {
         #expect(!kvds.contains { $0.log.contains("hashes to") || $0.log.contains("stores differ") })
     }
 
+    @Test func aMemberThatIsRestoredAloneRefusesWritesWhileTheEtcdsHaveAQuorum() throws {
+        let etcds = try startAll(0..<3, asEtcd: true)
+        let file = folder.path("backup.db")
+        try etcdctl("--endpoints", "127.0.0.1:\(setups[0].clientPort)", "snapshot", "save", file)
+        etcds[0].stop(SIGTERM)
+        try FileManager.default.removeItem(atPath: folder.path("m0"))
+        try restoreByEtcd(file, as: 0, of: 0..<1)
+        let kvd = try start(0, of: 0..<1, asEtcd: false)
+        defer { killNine([kvd]) }
+        try kvd.waitForLog("this member refuses writes")
+        let response = try HTTPConnection(port: setups[0].clientPort)
+            .json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
+        #expect(response.text.contains("another cluster with a quorum"))
+        killNine(Array(etcds[1...]))
+        try put("new", on: 0)
+    }
+
     /// etcd 3.4 saves the disarming and the grant in its database, but not their index.
     @Test func writesThatEtcdRefusedStayRefusedAfterTheirCauseHasEnded() throws {
         let etcd = try startAll(0..<1, asEtcd: true)[0]

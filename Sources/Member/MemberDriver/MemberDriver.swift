@@ -73,6 +73,7 @@ package final class MemberDriver<IO: MemberIO> {
     var gate: HistoryGate
     var historyNote: HistoryNote
     var fence = Fence.down
+    var contest: Contest
     /// When a member of a restore that has run first asked for this one's vote.
     var firstCanvassedAt: Int64?
 
@@ -102,6 +103,7 @@ package final class MemberDriver<IO: MemberIO> {
         (self.knownKvds, notedKvds) = (knownKvds, knownKvds)
         let claim = claim ?? HistoryClaim(of: engine.memberID, .settled, in: .inherited)
         (gate, historyNote) = (HistoryGate(claim), HistoryNote(saved: claim))
+        contest = Contest(engine.configuration)
         dialect = Etcd3Dialect(
             refusalPause: 3 * engine.configuration.heartbeatInterval.inNanoseconds)
         comparison = EtcdComparison(engine)
@@ -144,6 +146,7 @@ package final class MemberDriver<IO: MemberIO> {
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         releaseLog()
         sweepVolumeIfDue()
+        contest.tick(now: io.clocks.monotonic)
         updateHistory()
         engine.tick()
         lookForEtcd3()

@@ -35,6 +35,7 @@ package struct MemberStart<Disk: FileStorage> {
     private let needsStateTransfer: Bool
     let claim: HistoryClaim
     let isFenced: Bool
+    private let isForced: Bool
     /// The members that were kvds before this start.
     let knownKvds: Set<MemberID>
     /// Whether the data dir is an etcd's and has no snapshot of kvd yet.
@@ -43,6 +44,15 @@ package struct MemberStart<Disk: FileStorage> {
     package var identity: WALMetadata { log.metadata }
     /// Whether v3 is on in the state, as far as the log was replayed.
     package var usesV3: Bool { state.usesV3 }
+
+    /// Whether an older cluster may list this member's peer URL.
+    ///
+    /// - Parameter isLocal: no other host can reach that URL. A new cluster there is for tests or
+    ///   development, where a quick start counts.
+    package func mayBeContested(isLocal: Bool) -> Bool {
+        if isForced || claim.mayBeContested { return true }
+        return claim.stage == .fresh && !(isLocal && claim.history.origin == .new)
+    }
 
     /// - Parameter origin: is asked only what the data dir does not say.
     package static func run<Origin: MemberOrigin>(
@@ -154,6 +164,7 @@ package struct MemberStart<Disk: FileStorage> {
         (snapshotStateBytes, replayed) = (recovery.snapshotStateBytes, recovery.replayed)
         (self.isRestart, isRejoining) = (isRestart, recovery.isRejoining)
         (isFounding, claim) = (recovery.isFounding, recovery.claim)
+        isForced = options.forcesNewCluster
         isFenced = try directory.keepsFence(
             beginsHistory: recovery.claim.stage != .settled || options.forcesNewCluster)
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds

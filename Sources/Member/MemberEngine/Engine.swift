@@ -26,7 +26,9 @@ package final class Engine {
     /// Set while this member's history is not the one that its cluster continues.
     package private(set) var historyRefusal: Refusal?
     /// Refuses clients' commands. Logins and conf changes pass, so that old members can be added.
-    package var isContested = false
+    package private(set) var isContested = false
+    /// Keeps commands and conf changes queued, also the publication that makes this member ready.
+    package var holdsProposals = false
     /// Whether this member belongs to the cluster, as of the last applied entry.
     package private(set) var isMember = false
     package private(set) var counters = PeerCounters()
@@ -476,6 +478,7 @@ extension Engine {
         guard !leaders.mayBeDeposed(now: now), !isDiskStalled, now >= proposals.heldUntil else {
             return
         }
+        guard !holdsProposals else { return }
         confChanges.propose(to: &raft, applied: appliedIndex, now: now)
         guard queuedCount > 0, leaders.isReachable(leader), !snapshots.holdsWrites else { return }
         let isOrdered = isLeader || leaders.ordersProposals(leader)
@@ -627,6 +630,11 @@ extension Engine {
     /// the cluster's.
     package func setHistoryRefusal(_ refusal: Refusal?) {
         if exchange(&historyRefusal, with: refusal) == nil, let refusal { refuseReads(refusal) }
+    }
+
+    package func setIsContested(_ isNow: Bool) {
+        if isNow, !isContested { giveUp(proposals.removeQueuedOfClients(), .contested) }
+        isContested = isNow
     }
 
     package func setIsKvd(_ member: MemberID, _ isKvd: Bool) { raft.setIsKvd(member, isKvd) }

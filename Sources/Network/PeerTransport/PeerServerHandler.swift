@@ -28,6 +28,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     private var postBytes = 0
     /// Size of the whole body, until it was compared with the free memory.
     private var announcedBytes = 0
+    private var shortPost: ShortPost?
     private var hasInputEnded = false
     private var isDecoding = false
     /// The delegate has not answered an `EtcdCall` yet.
@@ -68,7 +69,8 @@ final class PeerServerHandler: ChannelInboundHandler {
         case .head(let head):
             requestSince = lastReadAt
             transport.reportCaller(in: head.headers)
-        case .body: break
+            shortPost = ShortPost(head)
+        case .body(let bytes): if shortPost?.append(bytes) == false { shortPost = nil }
         case .end: requestSince = nil
         }
         guard admits(part, context) else { return }
@@ -293,6 +295,9 @@ final class PeerServerHandler: ChannelInboundHandler {
             closes: answer.closes)
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
         if answer.closes { closeAfterAnswers(expectsInput: true) }
+        if let post = shortPost.take(), answer.response.status != .noContent {
+            transport.reportRefused(post)
+        }
     }
 
     private func open(

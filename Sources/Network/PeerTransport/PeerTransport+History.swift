@@ -15,7 +15,7 @@ extension PeerTransport {
 
     /// A caller that is removed, or has another cluster id, is refused before it is judged.
     func reportCaller(in headers: HTTPHeaders) {
-        let hasSameID = headers.first(name: PeerHeader.cluster) == "\(configuration.cluster)"
+        let hasSameID = namesThisCluster(headers)
         if let claim = headers.historyClaim {
             delegate?.called(by: claim, hasSameClusterID: hasSameID)
         }
@@ -23,11 +23,20 @@ extension PeerTransport {
         delegate?.refused(ofOtherCluster: caller)
     }
 
+    func reportRefused(_ post: ShortPost) {
+        guard let leader = post.leader else { return }
+        delegate?.refusedHeartbeat(
+            of: leader, claim: post.headers.historyClaim,
+            hasSameClusterID: namesThisCluster(post.headers))
+    }
+
+    private func namesThisCluster(_ headers: HTTPHeaders) -> Bool {
+        headers.first(name: PeerHeader.cluster) == "\(configuration.cluster)"
+    }
+
     /// Only a response is reported, because it comes from the URL of a member.
     func reportOtherCluster(in head: HTTPResponseHead, at peer: MemberID) {
-        guard head.headers.first(name: PeerHeader.cluster) != "\(configuration.cluster)",
-            let claim = head.headers.historyClaim
-        else { return }
+        guard !namesThisCluster(head.headers), let claim = head.headers.historyClaim else { return }
         delegate?.found(otherCluster: claim.history, at: peer)
     }
 
@@ -36,7 +45,7 @@ extension PeerTransport {
         let claim = head.headers.historyClaim
         if head.status != .ok {
             // Another cluster or member at the peer's URL has an error of its own.
-            guard head.headers.first(name: PeerHeader.cluster) == "\(configuration.cluster)",
+            guard namesThisCluster(head.headers),
                 claim.map({ $0.member == peer }) ?? (head.status != .preconditionFailed)
             else { return false }
         }

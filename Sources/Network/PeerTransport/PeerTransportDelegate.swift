@@ -45,6 +45,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func acceptsRemoval(by claim: HistoryClaim) -> Bool
     /// A kvd has called, which may be of any cluster.
     func called(by claim: HistoryClaim, hasSameClusterID: Bool)
+    /// A leader of any cluster has posted a heartbeat that was not delivered.
+    func refusedHeartbeat(of leader: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool)
     /// A member with another cluster id has called.
     func refused(ofOtherCluster caller: MemberID)
     /// A kvd with another cluster id has responded at this peer's URL.
@@ -78,6 +80,7 @@ extension PeerTransportDelegate {
 
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
     package func called(by claim: HistoryClaim, hasSameClusterID: Bool) {}
+    package func refusedHeartbeat(of _: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {}
     package func refused(ofOtherCluster caller: MemberID) {}
     package func found(otherCluster history: ClusterHistory, at peer: MemberID) {}
 

@@ -180,6 +180,10 @@ extension RunningMember: PeerTransportDelegate {
         driver.called(by: claim, hasSameClusterID: hasSameClusterID)
     }
 
+    func refusedHeartbeat(of leader: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {
+        driver.refusedHeartbeat(of: leader, claim: claim, hasSameClusterID: hasSameClusterID)
+    }
+
     func acceptsRemoval(by claim: HistoryClaim) -> Bool { driver.acceptsRemoval(by: claim) }
     func refused(ofOtherCluster caller: MemberID) { driver.refused(ofOtherCluster: caller) }
     func found(otherCluster history: ClusterHistory, at peer: MemberID) {

@@ -65,7 +65,7 @@ extension ServerConfiguration {
     }
 
     /// Whether all members have loopback or wildcard addresses, as in a local test cluster.
-    private var areAllOnThisMachine: Bool {
+    package var areAllOnThisMachine: Bool {
         initialCluster.urls.allSatisfy { $0.isLoopbackHost || $0.isUnspecifiedHost }
     }
 

@@ -54,6 +54,13 @@ import Testing
 
     private func fence(of n: Int) -> String { "\(cluster.setups[n].dataDirectory)/member/FENCED" }
 
+    private func requireNote(of n: Int, toContain word: String) throws {
+        let note = "\(cluster.setups[n].dataDirectory)/member/history"
+        try waitUntil("a note with \(word)") {
+            try String(contentsOfFile: note, encoding: .utf8).contains(word)
+        }
+    }
+
     private func requireWrite(on n: Int, toYield text: String) throws {
         try waitUntil("a response with \(text)") {
             let response = try? cluster.client(n).request("PUT", "/v2/keys/probe", form: "value=1")
@@ -232,12 +239,7 @@ import Testing
         try requireWrite(on: 2, toYield: "another cluster with a quorum")
 
         // The majority has outlived the forced member, so it survives without a leader.
-        for n in 0..<2 {
-            let note = "\(cluster.setups[n].dataDirectory)/member/history"
-            try waitUntil("the note") {
-                try String(contentsOfFile: note, encoding: .utf8).contains("outlived")
-            }
-        }
+        for n in 0..<2 { try requireNote(of: n, toContain: "outlived") }
         for n in 0..<2 { cluster.killNine(n) }
         for n in 0..<2 {
             try cluster.start(n)
@@ -259,6 +261,29 @@ import Testing
 
         cluster.killNine(1)
         try requireWrite(on: 2, toYield: #""action":"set""#)
+    }
+
+    /// A member with these flags waits ten seconds for the old members' call.
+    private let patient = ["--heartbeat-interval", "2000", "--election-timeout", "20000"]
+
+    @Test(.long) func theFirstWriteBesideTheSourceIsRefusedAlsoAfterARestart() throws {
+        cluster.killNine(2)
+        try put("later")
+        try restoreAlone(2)
+        for _ in 0..<2 {
+            try cluster.start(2, .alone, adding: patient)
+            try requireWrite(on: 2, toYield: "another cluster with a quorum")
+            #expect(try cluster.client(2).request("GET", "/v2/keys/probe").status == 404)
+            try requireNote(of: 2, toContain: "contested")
+            try requireNote(of: 2, toContain: "settled")
+            cluster.killNine(2)
+        }
+    }
+
+    @Test(.long) func aForcedMemberWaitsForTheOldCluster() throws {
+        killAll()
+        try cluster.start(2, adding: patient + ["--force-new-cluster"])
+        try requireNote(of: 2, toContain: "contested")
     }
 
     /// The operator needs a login to add the old members again.

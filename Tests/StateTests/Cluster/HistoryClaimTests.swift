@@ -227,7 +227,8 @@ import Testing
             #expect(HistoryClaim(text: claim.text + " later") == claim)
             #expect(HistoryClaim(text: claim.text + ".1") == nil)
             claim.outlived = Set(tags.map { MemberID($0.0) })
-            claim.hasQuorum = random.next() % 2 == 0
+            claim.hasQuorum = [nil, false, true][Int(random.next() % 3)]
+            claim.mayBeContested = random.next() % 2 == 0
             claim.history.startV3Hash = random.next() % 2
             claim.history.lost = tags.map { MemberID($0.1) }
             #expect(HistoryClaim(text: claim.text) == claim)

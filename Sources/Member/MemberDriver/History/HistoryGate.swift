@@ -21,8 +21,6 @@ struct HistoryGate {
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
-    /// When another cluster last contested this member: see `HistoryClaim.isContested`.
-    var contestedAt: Int64?
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -77,6 +75,10 @@ struct HistoryGate {
 
     mutating func outlive(forced member: MemberID) { claim.outlived.insert(member) }
 
+    mutating func follow(_ contest: Contest) {
+        claim.mayBeContested = contest.holdsWrites || contest.refusesWrites
+    }
+
     mutating func follow(_ state: MemberState) {
         claim.follow(state)
         newcomers.forget { [claim, contacts] in
@@ -116,7 +118,6 @@ struct HistoryGate {
     mutating func forgetRefusals(before time: Int64) {
         if !refusals.isEmpty { refusals = refusals.filter { $0.value.at >= time } }
         if let at = former?.at, at < time { former = nil }
-        if let at = contestedAt, at < time { contestedAt = nil }
     }
 
     /// Whether no voter can be one that forgets a name, and gives another after its upgrade.

@@ -13,7 +13,7 @@ import StorageIO
 ///     the second cluster is    the first one           so
 ///     recovered                                        its members are fenced
 ///     forced                   has lost its quorum     its members are fenced
-///     any other                has a quorum            the member at its address is contested
+///     any other                has a quorum            it keeps running: see `Contest`
 extension MemberDriver {
     package var formerMember: FormerMember? { gate.former?.member }
 
@@ -24,23 +24,6 @@ extension MemberDriver {
     package func refused(ofOtherCluster caller: MemberID) {
         guard let former = gate.notice(caller, now: io.clocks.monotonic) else { return }
         log.error("\(former). To fix it, \(FormerMember.help)")
-    }
-
-    /// Refuses writes while the clients of another cluster with a quorum can come to this address.
-    package func called(by claim: HistoryClaim, hasSameClusterID: Bool) {
-        guard engine.leader != .none,
-            historyClaim.isContested(by: claim, hasSameClusterID: hasSameClusterID)
-        else { return }
-        if !engine.isContested {
-            log.error(
-                """
-                this member refuses writes: the cluster of member \(claim.member), with \
-                \(claim.history), has a quorum and lists this peer URL. To fix it, \
-                \(FormerMember.contestHelp)
-                """)
-        }
-        let now = io.clocks.monotonic
-        updateHistory { $0.contestedAt = now }
     }
 
     /// Fences this member if a recovery has counted it as lost. Each quorum of the old cluster

@@ -118,7 +118,9 @@ extension MemberDriver {
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
         let isOutnumbered = engine.leader == .none && gate.isOutnumbered(in: membership)
         engine.setHistoryRefusal(fence.isUp ? .fenced : isOutnumbered ? .otherHistory : nil)
-        engine.isContested = gate.contestedAt != nil
+        engine.holdsProposals = contest.holdsWrites
+        engine.setIsContested(contest.refusesWrites)
+        gate.follow(contest)
         saveFence()
         saveHistory()
     }

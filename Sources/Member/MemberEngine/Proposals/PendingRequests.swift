@@ -58,6 +58,10 @@ struct PendingRequests {
         return slots[position].owner != nil
     }
 
+    func isOfClient(_ id: UInt64) -> Bool {
+        if case .client? = position(of: id).flatMap({ slots[$0].owner }) { true } else { false }
+    }
+
     func isAbandoned(_ id: UInt64) -> Bool {
         position(of: id).map { slots[$0].isAbandoned } ?? false
     }

@@ -125,7 +125,15 @@ struct Proposals {
     mutating func removeAbandoned() -> [Owner] {
         guard exchange(&mayQueueAbandoned, with: false) || !gone.isEmpty else { return [] }
         if !gone.isEmpty { pending.abandon(exchange(&gone, with: [])) }
-        let owners = queue.compactMap { pending.isAbandoned($0.id) ? pending.remove($0.id) : nil }
+        return removeOwnersOfQueued { $1.isAbandoned($0) }
+    }
+
+    mutating func removeQueuedOfClients() -> [Owner] { removeOwnersOfQueued { $1.isOfClient($0) } }
+
+    private mutating func removeOwnersOfQueued(
+        where isDropped: (UInt64, PendingRequests) -> Bool
+    ) -> [Owner] {
+        let owners = queue.compactMap { isDropped($0.id, pending) ? pending.remove($0.id) : nil }
         if !owners.isEmpty { removeQueued { $0.isAwaited && !$1.isWaiting($0.id) } }
         return owners
     }

@@ -87,7 +87,7 @@ package struct ClusterHistory: Equatable, Sendable {
     }
 
     /// A history records only its parent, and not even that if its source had no name.
-    func mayDescend(from other: ClusterHistory) -> Bool {
+    package func mayDescend(from other: ClusterHistory) -> Bool {
         guard origin != .new, origin != .inherited else { return false }
         return fork.parent == nil || fork.parent == other.name || generation > other.generation &+ 1
     }

@@ -28,7 +28,10 @@ package struct HistoryClaim: Equatable, Sendable {
     /// The members that have forced a new cluster while this one kept its quorum.
     package var outlived: Set<MemberID> = []
     /// Whether this member has a leader and reaches a quorum. It tells that, and never saves it.
-    package var hasQuorum = false
+    /// A kvd before 0.5.1 does not tell it.
+    package var hasQuorum: Bool?
+    /// Whether writes wait or fail because of an older cluster. A restart then waits for its call.
+    package var mayBeContested = false
     /// Whether this member of an unnamed, inherited history has yet to publish itself.
     private var isUnpublished = false
 
@@ -162,7 +165,7 @@ extension HistoryClaim {
     /// Whether `caller` is of a cluster that had this member's address first, and takes writes. The
     /// response fences a caller that is superseded.
     package func isContested(by caller: HistoryClaim, hasSameClusterID: Bool) -> Bool {
-        guard caller.hasQuorum, !caller.isSuperseded(by: history, sharesLog: true) else {
+        guard caller.hasQuorum == true, !caller.isSuperseded(by: history, sharesLog: true) else {
             return false
         }
         return hasSameClusterID ? !agrees(with: caller) : history.mayDescend(from: caller.history)
@@ -183,14 +186,14 @@ extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
     ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…] [outlived=MEMBER.…]
-    ///     [quorum]
+    ///     [contested] [quorum | noquorum]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
         let words: [String?] = [
             "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)",
             isUnpublished ? "unpublished" : nil, marks.word,
             outlived.isEmpty ? nil : "outlived=\(outlived.sorted().map(\.rawValue).dottedHex)",
-            hasQuorum ? "quorum" : nil,
+            mayBeContested ? "contested" : nil, hasQuorum.map { $0 ? "quorum" : "noquorum" },
         ]
         return words.compactMap(\.self).joined(separator: " ")
     }
@@ -204,7 +207,9 @@ extension HistoryClaim {
         else { return nil }
         self.init(of: member, stage, in: history)
         isUnpublished = words.dropFirst(4).contains("unpublished")
-        hasQuorum = words.dropFirst(4).contains("quorum")
+        mayBeContested = words.dropFirst(4).contains("contested")
+        if words.dropFirst(4).contains("quorum") { hasQuorum = true }
+        if words.dropFirst(4).contains("noquorum") { hasQuorum = false }
         marks = words.dropFirst(4).compactMap { TermMarks(word: $0) }.first ?? marks
         if let word = words.dropFirst(4).first(where: { $0.hasPrefix("outlived=") }) {
             let ids = [UInt64](dottedHex: word.dropFirst("outlived=".count)) ?? []
