@@ -31,8 +31,8 @@ extension MemberDriver {
 
     private func isOfOtherHistory(_ leader: MemberID, _ claim: HistoryClaim?) -> Bool {
         if let claim { return !historyClaim.agrees(with: claim) }
-        // No known history is older than an inherited one.
-        guard gate.claim.history.origin != .inherited else { return false }
+        // Any process can send heartbeats, so they count only if this cluster has such a source.
+        guard gate.claim.history.mayDescend(from: .inherited) else { return false }
         return engine.membership.enrolled(leader) == nil
             || gate.conflicts.contains { $0.peer == leader }
     }
