@@ -13,13 +13,7 @@ import Testing
     private let caller = MemberID(9)
 
     init() throws {
-        let node = cluster.members[0]
-        node.crash()
-        node.claim = HistoryClaim(of: cluster.ids[0], .fresh, in: .init(origin: .restored), tag: 7)
-        node.restart()
-        node.engine.state.history = .init(origin: .restored)
-        driver = try #require(node.driver)
-        driver.awaitOlderCluster()
+        driver = try cluster.beginAlone(.restored, isLocal: true)
         write = cluster.put("/a", "1", on: 0)
     }
 
@@ -51,7 +45,7 @@ import Testing
 
     @Test func aCallerWithAQuorumHasItRefusedForGood() {
         for _ in 0..<4 { cluster.tick() }
-        driver.called(by: claim(hasQuorum: true), hasSameClusterID: false)
+        driver.called(by: caller, claim: claim(hasQuorum: true), hasSameClusterID: false)
         cluster.tick()
         #expect(isRefused && cluster[0].isPublished && driver.historyClaim.mayBeContested)
         #expect(cluster.tick(until: { !cluster[0].isContested }))
@@ -59,7 +53,7 @@ import Testing
     }
 
     @Test func aCallBeforeTheElectionOnlyDelaysIt() {
-        driver.called(by: claim(hasQuorum: true), hasSameClusterID: false)
+        driver.called(by: caller, claim: claim(hasQuorum: true), hasSameClusterID: false)
         #expect(cluster.tick(until: { isWritten }))
     }
 
@@ -75,8 +69,82 @@ import Testing
         #expect(cluster.tick(until: { isWritten }))
     }
 
+    @Test func twoOldMembersHaveTimeToElectALeader() {
+        for id in [caller, MemberID(10)] {
+            driver.called(by: id, claim: nil, hasSameClusterID: false)
+        }
+        for _ in 0..<2 * cluster[0].configuration.electionTicks { cluster.tick() }
+        sendHeartbeats(timeouts: 3)
+        #expect(isRefused && !isWritten)
+    }
+
+    @Test(arguments: [1, 2]) func oldMembersWithoutALeaderDelayItOnce(count: UInt64) {
+        for _ in 0..<(count == 1 ? 5 : 3 * cluster[0].configuration.electionTicks) {
+            #expect(!isWritten)
+            for id in 9..<9 + count {
+                driver.called(by: MemberID(id), claim: nil, hasSameClusterID: false)
+            }
+            cluster.tick()
+        }
+        #expect(isWritten)
+    }
+
+    @Test(arguments: [false, true]) func strayHeartbeatsNeitherMakeNorHideALeader(hasLeader: Bool) {
+        for tick in 0..<4 * UInt64(cluster[0].configuration.electionTicks) {
+            for id in (hasLeader ? [caller] : []) + [MemberID(100 + tick)] {
+                driver.refusedHeartbeat(of: id, claim: nil, hasSameClusterID: false)
+            }
+            cluster.tick()
+        }
+        #expect(isRefused == hasLeader && isWritten != hasLeader)
+    }
+
     @Test func aLeaderThatTellsOfNoQuorumIsIgnored() {
         sendHeartbeats(timeouts: 1, claim(hasQuorum: false))
         #expect(isWritten)
+    }
+}
+
+/// A member has just started alone on an empty disk.
+@Suite struct NewClusterContestTests {
+    private let cluster = EngineCluster(size: 1)
+
+    private var isWritten: Bool { cluster.value(of: "/a", on: 0) != nil }
+
+    @Test(arguments: [(true, 2), (false, 5)])
+    func itsFirstWriteWaits(isLocal: Bool, ticks: Int) throws {
+        try cluster.beginAlone(.new, isLocal: isLocal)
+        _ = cluster.put("/a", "1", on: 0)
+        for _ in 0..<ticks {
+            #expect(!isWritten)
+            cluster.tick()
+        }
+        #expect(isWritten)
+    }
+
+    @Test(arguments: [false, true]) func onlyAnEtcdWithItsClusterIDCounts(sameID: Bool) throws {
+        let driver = try cluster.beginAlone(.new, isLocal: true)
+        _ = cluster.put("/a", "1", on: 0)
+        for _ in 0..<3 * cluster[0].configuration.electionTicks {
+            driver.refusedHeartbeat(of: MemberID(9), claim: nil, hasSameClusterID: sameID)
+            cluster.tick()
+        }
+        #expect(cluster[0].isContested == sameID && isWritten != sameID)
+    }
+}
+
+extension EngineCluster {
+    @discardableResult
+    fileprivate func beginAlone(_ origin: ClusterHistory.Origin, isLocal: Bool) throws
+        -> MemberDriver<ClusterNode>
+    {
+        let node = members[0]
+        node.crash()
+        node.claim = HistoryClaim(of: ids[0], .fresh, in: .init(origin: origin), tag: 7)
+        node.restart()
+        node.engine.state.history = .init(origin: origin)
+        let driver = try #require(node.driver)
+        driver.awaitOlderCluster(isLocal: isLocal)
+        return driver
     }
 }

@@ -23,7 +23,7 @@ struct MigrationTests {
     ) throws -> KvdProcess {
         try setups[n].start(
             .new(Array(setups[range])),
-            adding: MemberSetup.slowTiming + (asEtcd ? ["--enable-v2"] : flags),
+            adding: MemberSetup.slowTiming + (asEtcd ? ["--enable-v2"] : []) + flags,
             executable: asEtcd ? #require(ExternalPrograms.etcd) : ProcessSupport.executable("kvd"))
     }
 
@@ -66,6 +66,14 @@ struct MigrationTests {
         }
     }
 
+    private func add(_ n: Int) throws {
+        try waitUntil("member \(n) is added") {
+            try HTTPConnection(port: setups[0].clientPort)
+                .json("POST", "/v2/members", #"{"peerURLs":["\#(setups[n].peerURL)"]}"#).status
+                == 201
+        }
+    }
+
     private func etcdctl(_ arguments: String...) throws {
         var invocation = Invocation([try #require(ExternalPrograms.etcdctl).path] + arguments)
         invocation.environment["ETCDCTL_API"] = "3"
@@ -101,11 +109,7 @@ struct MigrationTests {
         kvds.append(try start(2, of: 0..<3, asEtcd: false))
         #expect(try keys(on: 2) == expected)
 
-        try waitUntil("a fourth member") {
-            try HTTPConnection(port: setups[0].clientPort)
-                .json("POST", "/v2/members", #"{"peerURLs":["\#(setups[3].peerURL)"]}"#).status
-                == 201
-        }
+        try add(3)
         kvds.append(try start(3, of: 0..<4, asEtcd: false, ["--initial-cluster-state=existing"]))
         #expect(try keys(on: 3) == expected)
         try put("new", on: 3)
@@ -120,13 +124,32 @@ struct MigrationTests {
         etcds[0].stop(SIGTERM)
         try FileManager.default.removeItem(atPath: folder.path("m0"))
         try restoreByEtcd(file, as: 0, of: 0..<1)
+        try expectFirstRefusesWrites(beside: Array(etcds[1...]))
+    }
+
+    @Test func anEmptiedFirstMemberRefusesWritesWhileTheEtcdsHaveAQuorum() throws {
+        let first = try start(0, of: 0..<1, asEtcd: true, ["--strict-reconfig-check=false"])
+        try first.waitReady()
+        let others = try (1..<3).map { n in
+            try add(n)
+            let etcd = try start(
+                n, of: 0..<n + 1, asEtcd: true, ["--initial-cluster-state=existing"])
+            try etcd.waitReady()
+            return etcd
+        }
+        first.stop(SIGTERM)
+        try FileManager.default.removeItem(atPath: folder.path("m0"))
+        try expectFirstRefusesWrites(beside: others)
+    }
+
+    private func expectFirstRefusesWrites(beside etcds: [KvdProcess]) throws {
         let kvd = try start(0, of: 0..<1, asEtcd: false)
         defer { killNine([kvd]) }
         try kvd.waitForLog("this member refuses writes")
         let response = try HTTPConnection(port: setups[0].clientPort)
             .json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
         #expect(response.text.contains("another cluster with a quorum"))
-        killNine(Array(etcds[1...]))
+        killNine(etcds)
         try put("new", on: 0)
     }
 

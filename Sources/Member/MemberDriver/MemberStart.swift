@@ -46,13 +46,7 @@ package struct MemberStart<Disk: FileStorage> {
     package var usesV3: Bool { state.usesV3 }
 
     /// Whether an older cluster may list this member's peer URL.
-    ///
-    /// - Parameter isLocal: no other host can reach that URL. A new cluster there is for tests or
-    ///   development, where a quick start counts.
-    package func mayBeContested(isLocal: Bool) -> Bool {
-        if isForced || claim.mayBeContested { return true }
-        return claim.stage == .fresh && !(isLocal && claim.history.origin == .new)
-    }
+    package var mayBeContested: Bool { isForced || claim.mayBeContested || claim.stage == .fresh }
 
     /// - Parameter origin: is asked only what the data dir does not say.
     package static func run<Origin: MemberOrigin>(

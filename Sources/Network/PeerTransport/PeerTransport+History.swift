@@ -15,12 +15,10 @@ extension PeerTransport {
 
     /// A caller that is removed, or has another cluster id, is refused before it is judged.
     func reportCaller(in headers: HTTPHeaders) {
+        guard let caller = PeerCaller(headers).member else { return }
         let hasSameID = namesThisCluster(headers)
-        if let claim = headers.historyClaim {
-            delegate?.called(by: claim, hasSameClusterID: hasSameID)
-        }
-        guard !hasSameID, let caller = PeerCaller(headers).member else { return }
-        delegate?.refused(ofOtherCluster: caller)
+        delegate?.called(by: caller, claim: headers.historyClaim, hasSameClusterID: hasSameID)
+        if !hasSameID { delegate?.refused(ofOtherCluster: caller) }
     }
 
     func reportRefused(_ post: ShortPost) {

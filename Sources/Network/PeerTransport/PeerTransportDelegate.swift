@@ -43,8 +43,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict?
     /// Whether a removal counts although the peer that reports it has another history.
     func acceptsRemoval(by claim: HistoryClaim) -> Bool
-    /// A kvd has called, which may be of any cluster.
-    func called(by claim: HistoryClaim, hasSameClusterID: Bool)
+    /// A member of any cluster has called.
+    func called(by caller: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool)
     /// A leader of any cluster has posted a heartbeat that was not delivered.
     func refusedHeartbeat(of leader: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool)
     /// A member with another cluster id has called.
@@ -79,7 +79,7 @@ extension PeerTransportDelegate {
     }
 
     package func acceptsRemoval(by claim: HistoryClaim) -> Bool { false }
-    package func called(by claim: HistoryClaim, hasSameClusterID: Bool) {}
+    package func called(by _: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {}
     package func refusedHeartbeat(of _: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {}
     package func refused(ofOtherCluster caller: MemberID) {}
     package func found(otherCluster history: ClusterHistory, at peer: MemberID) {}

@@ -11,6 +11,8 @@ struct ShortPost {
 
     init?(_ head: HTTPRequestHead) {
         guard head.method == .POST, head.uri == "/raft" else { return nil }
+        // A web page can make a browser post to any port, but not with this header.
+        guard head.headers.contains(name: PeerHeader.cluster) else { return nil }
         headers = head.headers
     }
 
@@ -23,6 +25,7 @@ struct ShortPost {
 
     /// The sender, if the message is a heartbeat.
     var leader: MemberID? {
-        PeerServerConnection.decode(body).flatMap { $0.kind == .heartbeat ? $0.from : nil }
+        guard let message = PeerServerConnection.decode(body) else { return nil }
+        return message.kind == .heartbeat && message.from != message.to ? message.from : nil
     }
 }

@@ -42,8 +42,8 @@ package struct TransportConfiguration: Sendable {
         /// Between the end of a stream, or a failed dial, and the next dial.
         package var redialDelay: TimeAmount = .milliseconds(100)
         /// The delay doubles up to this value after ten failures in a row. A peer that connects to
-        /// this member is dialled at once.
-        package var redialDelayMax: TimeAmount = .seconds(1)
+        /// this member is dialled at once. A new cluster at the peer's URL waits 0.5 s for a call.
+        package var redialDelayMax: TimeAmount = .milliseconds(400)
         /// The interval of heartbeats on an idle served stream.
         package var linkHeartbeat: TimeAmount = .nanoseconds(5_000_000_000 / 3)
         /// A connection without progress for this time is closed.

@@ -176,8 +176,8 @@ extension RunningMember: PeerTransportDelegate {
         driver.admit(peer, claim: claim, isKvd: isKvd)
     }
 
-    func called(by claim: HistoryClaim, hasSameClusterID: Bool) {
-        driver.called(by: claim, hasSameClusterID: hasSameClusterID)
+    func called(by caller: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {
+        driver.called(by: caller, claim: claim, hasSameClusterID: hasSameClusterID)
     }
 
     func refusedHeartbeat(of leader: MemberID, claim: HistoryClaim?, hasSameClusterID: Bool) {

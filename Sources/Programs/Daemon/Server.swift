@@ -178,8 +178,8 @@ final class Server: Sendable {
         loop.scheduleRepeatedTask(initialDelay: .seconds(10), delay: .seconds(10)) { _ in
             times.save(&bound.value.times)
         }
-        if start.mayBeContested(isLocal: configuration.areAllOnThisMachine) {
-            node.driver.awaitOlderCluster()
+        if start.mayBeContested {
+            node.driver.awaitOlderCluster(isLocal: configuration.areAllOnThisMachine)
         }
         node.begin(parts, hosts: seed.hosts)
         return NIOLoopBound(Running(node, parts, metricsPort, times), eventLoop: loop)

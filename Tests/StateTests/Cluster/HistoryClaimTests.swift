@@ -66,18 +66,17 @@ import Testing
         }
     }
 
-    @Test func onlyAnEarlierClusterWithAQuorumContestsAMember() {
+    @Test func onlyAnEarlierClusterContestsAMember() {
         let source = named(new, 1)
-        func isContested(_ own: ClusterHistory, sameID: Bool = false, quorum: Bool = true) -> Bool {
+        func isContested(_ own: ClusterHistory, sameID: Bool = false, isOld: Bool = false) -> Bool {
             var caller = settled(2, source, tags: [:])
-            caller.hasQuorum = quorum
-            return settled(1, own, tags: [:]).isContested(by: caller, hasSameClusterID: sameID)
+            caller.hasQuorum = isOld ? nil : true
+            return settled(1, own, tags: [:]).isRival(of: caller, hasSameClusterID: sameID)
         }
         func child(of parent: ClusterHistory, _ origin: ClusterHistory.Origin) -> ClusterHistory {
             named(parent.child(origin, index: 9, revision: 4), 7)
         }
         #expect(isContested(child(of: source, .restored)))
-        #expect(!isContested(child(of: source, .restored), quorum: false))
         #expect(isContested(child(of: .inherited, .restored)))
         #expect(isContested(child(of: child(of: source, .forced), .recovered)))
         #expect(!isContested(child(of: named(new, 2), .restored)))
@@ -85,7 +84,7 @@ import Testing
         #expect(!isContested(source, sameID: true))
         var recovered = child(of: source, .recovered)
         recovered.lost = [MemberID(2)]
-        #expect(!isContested(recovered))
+        #expect(!isContested(recovered) && isContested(recovered, isOld: true))
     }
 
     @Test func membersOfOneRestoreAgreeWheneverTheyStart() {

@@ -162,10 +162,10 @@ extension HistoryClaim {
         return history.origin == .inherited || (sharesLog && history.name == nil)
     }
 
-    /// Whether `caller` is of a cluster that had this member's address first, and takes writes. The
-    /// response fences a caller that is superseded.
-    package func isContested(by caller: HistoryClaim, hasSameClusterID: Bool) -> Bool {
-        guard caller.hasQuorum == true, !caller.isSuperseded(by: history, sharesLog: true) else {
+    /// Whether `caller` is of a cluster that had this member's address first, and can take writes.
+    package func isRival(of caller: HistoryClaim, hasSameClusterID: Bool) -> Bool {
+        // The response fences a caller that is superseded, unless its version is too old for that.
+        if caller.hasQuorum != nil, caller.isSuperseded(by: history, sharesLog: true) {
             return false
         }
         return hasSameClusterID ? !agrees(with: caller) : history.mayDescend(from: caller.history)
