@@ -1,8 +1,7 @@
 /// Writes protobuf fields into memory that was measured beforehand.
 ///
 /// The writer does not own the memory, which must stay valid and unshared while the writer is in
-/// use. Bytes after `count` may be overwritten. Writing past the end means that `encodedSize` was
-/// wrong, and traps.
+/// use. Writing past the end means that `encodedSize` was wrong, and traps.
 public struct WireWriter {
     @usableFromInline let start: UnsafeMutableRawPointer
     @usableFromInline let end: UnsafeMutableRawPointer
@@ -39,40 +38,10 @@ public struct WireWriter {
         }
     }
 
-    /// Writes a varint of two or more bytes, eight at a time if there is room. The surplus bytes
-    /// after the varint are overwritten by the next field.
     @usableFromInline @inline(never)
     mutating func longVarint(_ value: UInt64) {
-        let room = end - cursor
         let size = WireSize.varint(value)
         let destination = claim(size)
-        guard room >= 10 else { return Self.storeByByte(value, size, destination) }
-        let continued: UInt64 = 0x8080_8080_8080_8080
-        let low = Self.spread(value)
-        if size <= 8 {
-            let bits = continued & ((UInt64(1) << UInt64(8 * (size - 1))) - 1)
-            destination.storeBytes(of: (low | bits).littleEndian, as: UInt64.self)
-            return
-        }
-        destination.storeBytes(of: (low | continued).littleEndian, as: UInt64.self)
-        let high = UInt16(truncatingIfNeeded: value >> 56)
-        // The ninth byte, and the one remaining bit in the tenth.
-        let rest = high < 0x80 ? high : (high & 0x7f | 0x80 | (high >> 7) << 8)
-        destination.storeBytes(of: rest.littleEndian, toByteOffset: 8, as: UInt16.self)
-    }
-
-    /// Spreads the low 56 bits of `value` over eight bytes, seven bits each: fours, then pairs,
-    /// then single groups.
-    private static func spread(_ value: UInt64) -> UInt64 {
-        var x = value & 0x00ff_ffff_ffff_ffff
-        x = (x & 0x0fff_ffff) | (x & 0x00ff_ffff_f000_0000) << 4
-        x = (x & 0x0000_3fff_0000_3fff) | (x & 0x0fff_c000_0fff_c000) << 2
-        return (x & 0x007f_007f_007f_007f) | (x & 0x3f80_3f80_3f80_3f80) << 1
-    }
-
-    private static func storeByByte(
-        _ value: UInt64, _ size: Int, _ destination: UnsafeMutableRawPointer
-    ) {
         var rest = value
         for i in 0..<(size - 1) {
             destination.storeBytes(

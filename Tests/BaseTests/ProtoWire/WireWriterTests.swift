@@ -52,7 +52,6 @@ import Testing
         #expect(varint(bytes) == .success(value))
     }
 
-    /// Long varints are stored eight bytes at a time, but only if there is room.
     @Test(arguments: edges)
     func neverWritesPastTheEnd(_ value: UInt64) {
         for room in WireSize.varint(value)...12 {
