@@ -28,13 +28,12 @@ extension PeerLink {
         _ dialer: StreamDialer, _ fault: StreamDialError, at url: EndpointURL, wasOpen: Bool
     ) {
         urls.failed(url)
-        (isIdentified, isBehind) = (false, false)
+        isIdentified = false
         let stream = "peer \(id)'s \(dialer.kind.rawValue) stream"
         switch fault {
         case .removed:
             transport.removed(by: id)
         case .notRecognised(let text, let features):
-            isBehind = true
             // Only a known kvd gets pre-votes, and those make it ask the others about this member.
             if !features.isEmpty { learn(features) }
             transport.logger.warning(

@@ -31,8 +31,6 @@ final class PeerLink {
     /// Whether `features` were received since a connection was last lost. An etcd may have been
     /// started on the same data meanwhile.
     var isIdentified = false
-    /// Whether the peer has answered the last dial, but needs posts to learn of this member.
-    var isBehind = false
 
     private(set) var appendStream: ServedStream?
     private(set) var messageStream: ServedStream?
@@ -134,7 +132,7 @@ final class PeerLink {
     }
 
     private func post(_ message: Message) {
-        guard isIdentified || isBehind || !isMember || !transport.mustIdentify(id) else {
+        guard isIdentified || !isMember || !transport.mustIdentify(id) else {
             if message.kind == .snapshot { finishSnapshot(false) }
             return reportUnreachable()
         }

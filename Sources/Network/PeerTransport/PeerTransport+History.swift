@@ -58,10 +58,9 @@ extension PeerTransport {
             peer, claim: headers.historyClaim, isKvd: !PeerFeatures(in: headers).isEmpty)
     }
 
-    /// Whether the peer may be a member of an earlier cluster that takes any message.
+    /// Whether the peer may be a member of a restore's source that takes any message.
     func mustIdentify(_ peer: MemberID) -> Bool {
-        guard let claim = delegate?.historyClaim else { return false }
-        return claim.history.founders.contains(peer) || claim.isNewcomer(peer)
+        delegate?.historyClaim?.history.founders.contains(peer) ?? false
     }
 
     /// Adds the claim to a response that names the cluster.
