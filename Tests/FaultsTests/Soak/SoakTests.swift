@@ -66,7 +66,7 @@ import Testing
         options.restartEvery = .seconds(2)
         let run = try SoakRun(options) { _ in }
         let report = try run.run()
-        #expect(run.restartCount >= 2)
+        #expect(run.restartCount == 5 && run.samples.allSatisfy { $0.count == 60 })
         #expect(run.requestCount > 0)
         #expect(report.rows.map(\.name).contains("memory"))
         #expect(

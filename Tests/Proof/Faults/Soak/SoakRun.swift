@@ -17,7 +17,6 @@ package final class SoakRun {
     private let options: Options
     private let say: (String) -> Void
     private let cluster: KvdCluster
-    private let begun = ContinuousClock.now
     package private(set) var restartCount = 0
     package private(set) var requestCount = 0
     package private(set) var samples: [[Sample]]
@@ -53,35 +52,36 @@ package final class SoakRun {
     /// The member that is not restarted in the second half.
     private var unrestarted: Int { cluster.members.count - 1 }
 
+    /// A slow restart delays the following steps but skips none, so the report has all samples.
     private func carryOn() throws {
-        var (nextSample, nextRestart) = (begun, begun + options.restartEvery)
+        let begun = ContinuousClock.now
+        var (nextSample, nextRestart) = (Duration.zero, options.restartEvery)
         var lastSaid = 0
-        while case let now = ContinuousClock.now, now - begun < options.duration {
-            if now >= nextSample {
-                nextSample = now + options.sampleEvery
-                try sample(now)
+        while case let due = min(nextSample, nextRestart), due < options.duration {
+            while .now < begun + due { usleep(50_000) }
+            if due == nextSample {
+                nextSample += options.sampleEvery
+                try sample(at: due)
+            } else {
+                nextRestart += options.restartEvery
+                try restart(at: due)
             }
-            if now >= nextRestart {
-                nextRestart = now + options.restartEvery
-                try restart(now)
-            }
-            let minute = Int((now - begun) / .seconds(60))
+            let minute = Int(due / .seconds(60))
             if minute > lastSaid {
                 lastSaid = minute
                 sayWhere(minute)
             }
-            usleep(50_000)
         }
     }
 
-    private func sample(_ now: ContinuousClock.Instant) throws {
+    private func sample(at time: Duration) throws {
         for n in cluster.members.indices {
             guard let process = cluster.members[n], process.isRunning else {
                 throw Soak.Failed(description: "member \(n + 1) has ended:\n\(tail(n))")
             }
             let sample = try Sample.take(
                 of: process.processID, dataDirectory: cluster.folder.path("m\(n + 1).etcd"),
-                seconds: (now - begun) / .seconds(1))
+                seconds: time / .seconds(1))
             if let name = sample.brokenSnapshot {
                 throw Soak.Failed(
                     description: "member \(n + 1) cannot read its own snapshot \(name):\n\(tail(n))"
@@ -92,8 +92,8 @@ package final class SoakRun {
     }
 
     /// Restarts the members in turn, alternating between SIGTERM and kill -9.
-    private func restart(_ now: ContinuousClock.Instant) throws {
-        let isFirstQuarter = now - begun < options.duration / 4
+    private func restart(at time: Duration) throws {
+        let isFirstQuarter = time < options.duration / 4
         let candidates = isFirstQuarter ? cluster.members.count : cluster.members.count - 1
         guard candidates > 0 else { return }
         let n = restartCount % candidates
