@@ -329,9 +329,9 @@ let swiftTargets: [Target] = [
     tests(
         "EndToEndTests",
         [
-            "Faults", "Platform", "ProcessSupport", "RaftModel", "RouteServer", "Storage",
-            "StorageIO", "TestSupport", "TestTraits", "V2API", "kvd", "kvd-dump", nioCore,
-            nioEmbedded, nioSSL,
+            "Cluster", "Faults", "Platform", "ProcessSupport", "RaftModel", "RouteServer",
+            "Storage", "StorageIO", "TestSupport", "TestTraits", "V2API", "kvd", "kvd-dump",
+            nioCore, nioEmbedded, nioSSL,
         ]),
     tests(
         "FaultsTests",

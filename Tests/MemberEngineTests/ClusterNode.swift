@@ -256,8 +256,8 @@ extension ClusterNode: MemberIO {
 
     func disconnect(_ member: MemberID) {}
 
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
-        jobs.append { [listings] in then(listings[member.id] ?? []) }
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
+        jobs.append { [listings] in then(listings[member.id]) }
     }
 
     func askVersions(

@@ -100,6 +100,8 @@ import Testing
     }
 
     @Test func aLeaderThatTellsOfNoQuorumIsIgnored() {
+        for _ in 0..<4 { cluster.tick() }
+        driver.called(by: caller, claim: claim(hasQuorum: false), hasSameClusterID: false)
         sendHeartbeats(timeouts: 1, claim(hasQuorum: false))
         #expect(isWritten)
     }

@@ -22,7 +22,7 @@ import Testing
     ) throws
         -> Bool
     {
-        node.crash()
+        for member in cluster.members { member.crash() }
         node.claim = HistoryClaim(of: cluster.ids[0], stage, in: .init(origin: .new), tag: 7)
         if let peersTag { node.claim?.record(peer, tag: peersTag) }
         if hasEtcd { node.claim?.record(cluster.ids[1]) }
@@ -35,7 +35,29 @@ import Testing
             Message(.vote, to: cluster.ids[0], from: peer, term: 9, logTerm: 8, index: 500)
         ])
         cluster.settle()
+        return votesWithin(ticks: 2)
+    }
+
+    private func votesWithin(ticks: Int) -> Bool {
+        for _ in 0..<ticks { cluster.tick() }
         return node.hardState.vote == peer
+    }
+
+    /// An earlier kvd calls before it listens.
+    @Test(arguments: [false, true]) func aPeerWaitsUntilItGivesItsList(isOld: Bool) throws {
+        #expect(try !votes(.settled, started: nil))
+        node.listings[peer] = listing(started: isOld ? [0, 1, 2] : [])
+        #expect(votesWithin(ticks: 3) != isOld)
+        #expect((node.driver?.admit(peer, claim: nil, isKvd: false) != nil) == isOld)
+    }
+
+    @Test func anEtcdThatReplaysItsLogIsNoFounder() throws {
+        #expect(try !votes(.settled, started: nil))
+        for list in [[], listing(started: []), listing(started: [0, 1, 2])] {
+            node.listings[peer] = list
+            #expect(!votesWithin(ticks: 1))
+        }
+        #expect(node.driver?.admit(peer, claim: nil, isKvd: false) != nil)
     }
 
     @Test(arguments: [HistoryClaim.Stage.fresh, .settled])
@@ -44,7 +66,17 @@ import Testing
         node.listings[peer] = [Member(id: peer, peerURLs: [])]
         #expect(node.driver?.admit(peer, claim: nil, isKvd: false) != nil)
         cluster.settle()
+        for _ in 0..<2 { cluster.tick() }
         #expect(node.driver?.admit(peer, claim: nil, isKvd: false) == nil)
+    }
+
+    @Test func aPeerWhoseListStaysEmptyIsHeardButGetsNoVote() throws {
+        #expect(try !votes(.settled, started: nil))
+        node.listings[peer] = []
+        #expect(!votesWithin(ticks: 10))
+        node.driver?.receive([Message(.heartbeat, to: cluster.ids[0], from: peer, term: 20)])
+        cluster.settle()
+        #expect(node.engine.leader == peer)
     }
 
     @Test func foundersMayHaveBegunWithoutThisMember() throws {

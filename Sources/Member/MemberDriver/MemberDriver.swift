@@ -148,6 +148,7 @@ package final class MemberDriver<IO: MemberIO> {
         sweepVolumeIfDue()
         contest.tick(now: io.clocks.monotonic)
         updateHistory()
+        askNewcomersAgain()
         engine.tick()
         lookForEtcd3()
         if isBesideEtcd3 { tickBesideEtcds() }

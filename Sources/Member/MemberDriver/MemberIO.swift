@@ -55,8 +55,8 @@ package protocol MemberIO: AnyObject {
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void)
 
-    /// Fetches a peer's own list of members. It is empty if the peer gives none.
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void)
+    /// Fetches a peer's own list of members. It is nil if the peer gives none.
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void)
 
     // MARK: Clients
 

@@ -28,12 +28,13 @@ extension PeerLink {
         _ dialer: StreamDialer, _ fault: StreamDialError, at url: EndpointURL, wasOpen: Bool
     ) {
         urls.failed(url)
-        isIdentified = false
+        (isIdentified, isBehind) = (false, false)
         let stream = "peer \(id)'s \(dialer.kind.rawValue) stream"
         switch fault {
         case .removed:
             transport.removed(by: id)
         case .notRecognised(let text, let features):
+            isBehind = true
             // Only a known kvd gets pre-votes, and those make it ask the others about this member.
             if !features.isEmpty { learn(features) }
             transport.logger.warning(

@@ -31,6 +31,8 @@ final class PeerLink {
     /// Whether `features` were received since a connection was last lost. An etcd may have been
     /// started on the same data meanwhile.
     var isIdentified = false
+    /// Whether the peer has answered the last dial, but needs posts to learn of this member.
+    var isBehind = false
 
     private(set) var appendStream: ServedStream?
     private(set) var messageStream: ServedStream?
@@ -132,7 +134,7 @@ final class PeerLink {
     }
 
     private func post(_ message: Message) {
-        guard isIdentified || !isMember || !transport.mustIdentify(id) else {
+        guard isIdentified || isBehind || !isMember || !transport.mustIdentify(id) else {
             if message.kind == .snapshot { finishSnapshot(false) }
             return reportUnreachable()
         }

@@ -58,9 +58,10 @@ extension PeerTransport {
             peer, claim: headers.historyClaim, isKvd: !PeerFeatures(in: headers).isEmpty)
     }
 
-    /// Whether the peer may be a member of a restore's source that takes any message.
+    /// Whether the peer may be a member of an earlier cluster that takes any message.
     func mustIdentify(_ peer: MemberID) -> Bool {
-        delegate?.historyClaim?.history.founders.contains(peer) ?? false
+        guard let claim = delegate?.historyClaim else { return false }
+        return claim.history.founders.contains(peer) || claim.isNewcomer(peer)
     }
 
     /// Adds the claim to a response that names the cluster.

@@ -132,11 +132,11 @@ final class ServerIO: MemberIO {
             .whenSuccess { then.value($0) }
     }
 
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         let then = NIOLoopBound(then, eventLoop: eventLoop)
         parts?.peers.client.fetchMembers(from: Peer(member)?.urls ?? [], timeout: .seconds(5))
             .whenComplete { [eventLoop] listing in
-                eventLoop.execute { then.value((try? listing.get())?.members ?? []) }
+                eventLoop.execute { then.value((try? listing.get())?.members) }
             }
     }
 

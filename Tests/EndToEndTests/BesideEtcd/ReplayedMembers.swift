@@ -121,8 +121,13 @@ final class ReplayedMembers: Sendable {
     }
 
     /// Posts a message with the headers of a 2.3.8. Returns the status.
-    static func post(_ message: Message, port: Int, cluster: String) throws -> Int {
+    ///
+    /// - Parameter history: the claim that a kvd would add.
+    static func post(_ message: Message, port: Int, cluster: String, history: String? = nil) throws
+        -> Int
+    {
         let body = message.encoded()
+        let claim = history.map { "X-Kvd-History: \($0)\r\n" } ?? ""
         let head = """
             POST /raft HTTP/1.1\r
             Host: 127.0.0.1:\(port)\r
@@ -134,7 +139,7 @@ final class ReplayedMembers: Sendable {
             X-Server-From: \(message.from)\r
             X-Server-Version: 2.3.8\r
             Accept-Encoding: gzip\r
-            \r
+            \(claim)\r
 
             """
         let client = try HTTPConnection(port: port)

@@ -1,3 +1,4 @@
+import Cluster
 import Glibc
 import ProcessSupport
 import RaftModel
@@ -76,8 +77,11 @@ import Testing
             .append, to: follower, from: leader, term: term, logTerm: afterTerm, index: index - 1,
             entries: [Entry(term: term, index: index, data: put.encoded())], commit: index)
         let port = cluster.peerPorts[0]
+        // A leader without a history would be asked for its members first.
+        let claim = HistoryClaim(of: leader, .settled, in: .init(origin: .new), tag: 1).text
         try waitUntil("entry \(index) is taken") {
-            (try? ReplayedMembers.post(message, port: port, cluster: clusterID)) == 204
+            (try? ReplayedMembers.post(message, port: port, cluster: clusterID, history: claim))
+                == 204
         }
     }
 

@@ -30,7 +30,9 @@ extension MemberDriver {
     package func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
         updateHistory()
         let (known, now) = (gate.conflicts, io.clocks.monotonic)
-        if claim == nil, gate.claim.isNewcomer(peer) { ask(newcomer: peer) }
+        if claim == nil, gate.claim.isNewcomer(peer), gate.newcomers.open(peer) {
+            ask(newcomer: peer)
+        }
         var conflict: HistoryConflict?
         updateHistory { [engine] in
             conflict = $0.judge(
@@ -42,12 +44,17 @@ extension MemberDriver {
         return conflict
     }
 
+    func askNewcomersAgain() {
+        for peer in gate.newcomers.undecided { ask(newcomer: peer) }
+    }
+
     private func ask(newcomer peer: MemberID) {
         guard let member = engine.membership.enrolled(peer), gate.newcomers.beginAsking(peer) else {
             return
         }
         io.askMembers(of: member) { [weak self] members in
             guard let self else { return }
+            guard let members else { return decide(nil, on: peer) }
             guard members.contains(where: { $0.id == peer }) else {
                 return decide(.unknown, on: peer)
             }
@@ -60,7 +67,7 @@ extension MemberDriver {
 
     /// A newcomer that seems a stranger is none if one of `witnesses` knows of its start.
     private func ask(
-        _ witnesses: ArraySlice<MemberID>, about peer: MemberID, otherwise: Newcomers.Verdict
+        _ witnesses: ArraySlice<MemberID>, about peer: MemberID, otherwise: Newcomers.Verdict?
     ) {
         guard let first = witnesses.first else { return decide(otherwise, on: peer) }
         guard let witness = engine.membership.enrolled(first) else {
@@ -68,17 +75,25 @@ extension MemberDriver {
         }
         io.askMembers(of: witness) { [weak self] members in
             guard let self else { return }
+            let members = members ?? []
             if members.contains(where: { $0.id == peer && !$0.clientURLs.isEmpty }) {
                 return decide(.founder, on: peer)
             }
             ask(
                 witnesses.dropFirst(), about: peer,
-                otherwise: members.isEmpty ? .unknown : otherwise)
+                otherwise: members.isEmpty ? nil : otherwise)
         }
     }
 
-    private func decide(_ verdict: Newcomers.Verdict, on peer: MemberID) {
-        let held = gate.newcomers.decide(verdict, on: peer)
+    private func decide(_ verdict: Newcomers.Verdict?, on peer: MemberID) {
+        if verdict == nil, gate.newcomers.shuns(peer) {
+            log.warning(
+                """
+                member \(peer) waits, because its data dir may be an earlier cluster's. Check that \
+                this member reaches the peer URLs of all others
+                """)
+        }
+        guard let held = gate.newcomers.decide(verdict, on: peer) else { return }
         updateHistory(reviewsPeers: true)
         receive(held.map(\.withoutWallTime))
     }

@@ -143,7 +143,7 @@ extension Host: MemberIO {
     /// Each message has its claim, as a POST has.
     func disconnect(_ member: MemberID) {}
 
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         wait(.milliseconds(1)) { then([member]) }
     }
 

@@ -136,7 +136,7 @@ extension MixedMember: MemberIO {
         site.require(site.hasDifference, "a kvd that is equal keeps serving", reason)
     }
 
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) { then([]) }
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) { then([]) }
 
     func askVersions(of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void) {}
     func deliver(answers: [(Ticket, Outcome)], changes: StateChanges) {}

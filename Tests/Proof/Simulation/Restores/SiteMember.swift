@@ -185,7 +185,7 @@ extension SiteMember: MemberIO {
 
     func disconnect(_ member: MemberID) { links.close(member) }
 
-    func askMembers(of member: Member, then: @escaping ([Member]) -> Void) {
+    func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         wait(.milliseconds(1)) { then([member]) }
     }
 
