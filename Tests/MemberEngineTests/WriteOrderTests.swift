@@ -70,6 +70,21 @@ import Testing
         #expect(cluster.value(of: "/k", on: leader) == "2")
     }
 
+    /// - Parameter isLost: otherwise it is only late.
+    @Test(arguments: [true, false]) func aLastWriteNeedsNoFurtherOne(isLost: Bool) throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let member = (leader + 1) % 3
+        cluster.isDelayed = { $0.proposalOrder != nil }
+        let write = cluster.put("/k", "1", on: member)
+        for _ in 0..<3 * cluster[member].configuration.electionTicks { cluster.tick() }
+        let sent = try cluster.delayed.flatMap(\.entries).map { try Request.decode($0.data).method }
+        try #require(sent == [.put, .quorumGet])
+        if isLost { cluster.delayed.removeFirst() }
+        cluster.releaseDelayed()
+        try expectAppliedInOrder([write], on: member, cluster, limit: 1)
+        #expect(cluster[member].isIdle)
+    }
+
     /// Such a leader passes the first write on, so it must not be proposed again.
     @Test func underALeaderThatKnowsNoOrderTheNextWriteWaits() throws {
         let (cluster, old) = try EngineCluster.started()

@@ -160,6 +160,8 @@ extension Engine {
         // Each etcd goes by its own wall clock.
         if state.logMode.release != nil { state.clock.heardLeader(wallNow, since: now) }
         requestReadIndices(.overdue)
+        // A barrier is a v2 entry, which etcd 3.6 cannot apply.
+        if !isLeader, !state.logMode.admitsEtcds { proposals.probeIfOverdue(now: now) }
         if needsSyncWhileIdle { recordClientRequest() }
         askForTime()
         performDuties()
@@ -404,7 +406,10 @@ extension Engine {
             let command = try learners.command(
                 for: change, ticket: ticket, membership,
                 areSupported: allMembersAreKvd && !state.logMode.admitsEtcds)
-            if let command { return proposals.add(command, owner: owner, now: now) }
+            if let command {
+                proposals.add(command, owner: owner, now: now)
+                return
+            }
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
@@ -517,7 +522,7 @@ extension Engine {
                 answer(ticket, kind, .failure(.refused(refusal)))
             case .publication: publication.giveUp()
             case .promotion: learners.promotionEnded()
-            case .timeMark: break
+            case .timeMark, .probe: break
             }
         }
     }
@@ -974,6 +979,7 @@ extension Engine {
         // This id belongs to a conf change, so no command has it.
         case .promotion: break
         case .timeMark(let askedAt): followerClock.markApplied(askedAt: askedAt, now: now)
+        case .probe: break
         }
     }
 
@@ -1014,7 +1020,7 @@ extension Engine {
         case .memberChange(let ticket, let kind)?:
             answer(ticket, kind, result.mapError(MemberChangeError.membership))
         case .promotion(let learner)?: promotionApplied(learner, result)
-        case .client?, .publication?, .timeMark?, nil: break
+        case .client?, .publication?, .timeMark?, .probe?, nil: break
         }
         switch result {
         case .success(let effect): votersChanged(effect)

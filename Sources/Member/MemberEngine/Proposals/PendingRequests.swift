@@ -30,6 +30,8 @@ struct PendingRequests {
         case promotion(MemberID)
         /// The engine, whose command only marks a position in the log: see `LeaderTime.Mark`.
         case timeMark(askedAt: Int64)
+        /// The engine, whose command only shows whether earlier ones are lost.
+        case probe
     }
 
     /// The part of an id that counts. The bits above it identify the member (`RequestIDGenerator`).

@@ -27,6 +27,7 @@ struct Proposals {
     private var sent = SentCommands()
     private let forwardedBytesMax: Int
     private var proposedAt: Int64 = 0
+    private var probeID: UInt64 = 0
     private var grace: QueueGrace
     /// Whether a queued command has a `timeToLive`.
     private var awaitsTime = false
@@ -85,12 +86,15 @@ struct Proposals {
         return id
     }
 
-    mutating func add(_ command: ClusterCommand, owner: Owner? = nil, now: Int64) {
+    /// Returns the command's id.
+    @discardableResult
+    mutating func add(_ command: ClusterCommand, owner: Owner? = nil, now: Int64) -> UInt64 {
         let id = nextID(for: owner, now: now)
         var queued = QueuedCommand(
             id: id, entry: Entry(data: command.entryData(id: id)), isAwaited: owner != nil)
         if case .client(let ticket)? = owner { queued.connection = ticket.connection }
         enqueue(queued)
+        return id
     }
 
     /// Adds a command of another member.
@@ -149,6 +153,15 @@ struct Proposals {
     /// Queues the commands again that an entry of a later term has proved lost.
     mutating func requeueLost(appliedTerm: UInt64, now: Int64) {
         requeue(sent.removeLost(appliedTerm: appliedTerm, now: now, wait: timeouts.election / 2))
+    }
+
+    /// Follows overdue commands with a barrier, because only a later one can prove them lost.
+    /// A command gets one, since further ones could overtake it again and again on a slow link.
+    mutating func probeIfOverdue(now: Int64) {
+        guard queue.isEmpty, now - proposedAt >= timeouts.election,
+            let id = sent.lastOrderedID, id > probeID
+        else { return }
+        probeID = add(.barrier, owner: .probe, now: now)
     }
 
     /// Proposes the oldest queued commands, as many as there is room for. It does not wait for the

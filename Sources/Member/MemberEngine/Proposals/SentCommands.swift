@@ -23,6 +23,9 @@ struct SentCommands {
     /// Since when plain proposals of past terms are awaited, in monotonic nanoseconds.
     private var waitingSince: Int64?
 
+    /// The id of the newest command, if a later one could prove it lost.
+    var lastOrderedID: UInt64? { sent.last.flatMap { $0.isOrdered ? $0.command.id : nil } }
+
     /// Whether commands of a term before `term` can still be applied or proposed again.
     func hasAny(before term: UInt64) -> Bool { sent.first.map { $0.term < term } ?? false }
 
