@@ -226,7 +226,9 @@ package final class MemberDriver<IO: MemberIO> {
         // The peers are next, because their answers commit the entries. Messages go out before the
         // members change, so that a removed member still gets the last ones.
         if excludesMembers { effects.messages.removeAll { isExcluded($0.to) } }
-        if !gate.newcomers.isEmpty { effects.messages.removeAll { gate.newcomers.shuns($0.to) } }
+        if !gate.newcomers.isEmpty {
+            effects.messages = effects.messages.compactMap(gate.newcomers.outgoing)
+        }
         if isBesideEtcd3 { effects.messages = translateForEtcds(effects.messages) }
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }

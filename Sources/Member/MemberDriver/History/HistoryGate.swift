@@ -21,6 +21,8 @@ struct HistoryGate {
     /// These were admitted, and no longer agree. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
+    /// The first members seen after the founding term. All others were added.
+    private var possibleFounders: Set<MemberID>?
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -67,6 +69,15 @@ struct HistoryGate {
         }
     }
 
+    /// Judges a newcomer by its own list of members.
+    func verdict(on peer: MemberID, listing members: [Member]) -> Newcomers.Verdict {
+        // The id of an added member depends on the time, so no earlier cluster has had it.
+        if possibleFounders?.contains(peer) == false { return .founder }
+        if claim.isStranger(peer, listing: members) { return .stranger }
+        let hasStarted = members.contains { $0.id == peer && !$0.clientURLs.isEmpty }
+        return .unproven(memberCount: members.count, hasStarted: hasStarted)
+    }
+
     /// Binds this member to the history of its first leader, or of its first voter.
     mutating func settle(with peer: MemberID) {
         if let contact = contacts[peer] { absorb(contact, of: peer) }
@@ -81,6 +92,9 @@ struct HistoryGate {
 
     mutating func follow(_ state: MemberState) {
         claim.follow(state)
+        if possibleFounders == nil, state.appliedTerm > 1 {
+            possibleFounders = Set(state.membership.ids)
+        }
         newcomers.forget { [claim, contacts] in
             claim.tags[$0] != nil || contacts[$0]?.claim != nil
                 || state.membership.enrolled($0) == nil
@@ -131,7 +145,7 @@ struct HistoryGate {
     /// Whether the peer tells no history, and nothing shows that its log is of this one.
     func doubtsLog(of peer: MemberID) -> Bool {
         guard let contact = contacts[peer], contact.claim == nil else { return false }
-        return claim.hasFallenSilent(peer) || newcomers.verdicts[peer] == .unknown
+        return claim.hasFallenSilent(peer)
     }
 
     /// Returns nil unless this restored member has never run, and the peer's restore has. The two

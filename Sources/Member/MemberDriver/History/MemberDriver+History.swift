@@ -44,69 +44,16 @@ extension MemberDriver {
         return conflict
     }
 
-    func askNewcomersAgain() {
-        for peer in gate.newcomers.undecided { ask(newcomer: peer) }
-    }
-
-    private func ask(newcomer peer: MemberID) {
-        guard let member = engine.membership.enrolled(peer), gate.newcomers.beginAsking(peer) else {
-            return
-        }
-        io.askMembers(of: member) { [weak self] members in
-            guard let self else { return }
-            guard let members else { return decide(nil, on: peer) }
-            guard members.contains(where: { $0.id == peer }) else {
-                return decide(.unknown, on: peer)
-            }
-            guard gate.claim.isStranger(peer, listing: members) else {
-                return decide(.founder, on: peer)
-            }
-            ask(gate.claim.namelessMembers[...], about: peer, otherwise: .stranger)
-        }
-    }
-
-    /// A newcomer that seems a stranger is none if one of `witnesses` knows of its start.
-    private func ask(
-        _ witnesses: ArraySlice<MemberID>, about peer: MemberID, otherwise: Newcomers.Verdict?
-    ) {
-        guard let first = witnesses.first else { return decide(otherwise, on: peer) }
-        guard let witness = engine.membership.enrolled(first) else {
-            return ask(witnesses.dropFirst(), about: peer, otherwise: otherwise)
-        }
-        io.askMembers(of: witness) { [weak self] members in
-            guard let self else { return }
-            let members = members ?? []
-            if members.contains(where: { $0.id == peer && !$0.clientURLs.isEmpty }) {
-                return decide(.founder, on: peer)
-            }
-            ask(
-                witnesses.dropFirst(), about: peer,
-                otherwise: members.isEmpty ? nil : otherwise)
-        }
-    }
-
-    private func decide(_ verdict: Newcomers.Verdict?, on peer: MemberID) {
-        if verdict == nil, gate.newcomers.shuns(peer) {
-            log.warning(
-                """
-                member \(peer) waits, because its data dir may be an earlier cluster's. Check that \
-                this member reaches the peer URLs of all others
-                """)
-        }
-        guard let held = gate.newcomers.decide(verdict, on: peer) else { return }
-        updateHistory(reviewsPeers: true)
-        receive(held.map(\.withoutWallTime))
-    }
-
     /// Returns the messages that the engine may take now.
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
-        if !gate.newcomers.isEmpty { messages.removeAll { gate.newcomers.hold($0) } }
+        if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
         if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
         var isHeld = historyNote.isHolding
         if gate.claim.stage != .settled, let first = messages.first(where: \.settlesHistory) {
+            if !first.answersVote { gate.newcomers.join(first.from) }
             updateHistory { $0.settle(with: first.from) }
             messages.removeAll { gate.dismissed.contains($0.from) }
             isHeld = gate.claim.isWorthSaving

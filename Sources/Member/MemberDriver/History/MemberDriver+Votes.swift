@@ -52,4 +52,5 @@ extension MemberDriver {
 
 extension Message {
     var asksForVote: Bool { kind == .vote || kind == .preVote }
+    var answersVote: Bool { kind == .voteResponse || kind == .preVoteResponse }
 }
