@@ -12,9 +12,7 @@ import Testing
     @Test(arguments: ["GET", "PUT"])
     func triesNextEndpoint(_ method: String) async throws {
         let member = try await FakeMember.answering("here")
-        let proxy = try await TestProxy.start([unreachable, member.url]) {
-            $0.failureWait = .seconds(3600)
-        }
+        let proxy = try await TestProxy.start([unreachable, member.url])
         let answer = try await proxy.ask(
             "\(method) / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
         #expect(answer.hasSuffix("here"))
