@@ -4,6 +4,11 @@ import Testing
 
 /// Checks the links of the manual.
 @Suite struct LinkTests {
+    /// The anchors of each page of the manual. Hundreds of links lead to the same few pages.
+    private static let anchors = MarkdownPage.paths.reduce(into: [String: Set<String>]()) {
+        $0[$1] = try? MarkdownPage($1).anchors
+    }
+
     @Test(arguments: MarkdownPage.paths)
     func linksResolve(_ path: String) throws {
         let page = try MarkdownPage(path)
@@ -18,7 +23,7 @@ import Testing
                 continue
             }
             guard parts.count == 2 else { continue }
-            let anchors = try MarkdownPage(file).anchors
+            let anchors = try Self.anchors[file] ?? MarkdownPage(file).anchors
             #expect(
                 anchors.contains(String(parts[1])), "\(path):\(line): no heading for \(target)")
         }

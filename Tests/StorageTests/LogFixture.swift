@@ -50,7 +50,11 @@ struct LogFixture {
 
     static func entries(_ indices: ClosedRange<UInt64>, term: UInt64, bytes: Int = 10) -> [Entry] {
         indices.map { index in
-            let data = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 &* 7 &+ Int(index)) }
+            // The pattern repeats, and a debug build copies much faster than it computes.
+            var data = (0..<min(bytes, 256)).map {
+                UInt8(truncatingIfNeeded: $0 &* 7 &+ Int(index))
+            }
+            while data.count < bytes { data += data.prefix(bytes - data.count) }
             return Entry(term: term, index: index, data: data)
         }
     }

@@ -21,9 +21,10 @@ import Testing
         if let failure { throw failure }
     }
 
-    @Test(.long) func aPathOfAHundredThousandNamesNeedsLittleStack() throws {
+    /// A call takes at least 16 bytes of stack, so recursion would end at 8,192 names.
+    @Test(.long) func aPathOfTwentyThousandNamesNeedsLittleStack() throws {
         try onSmallStack {
-            let deep = "/1" + String(repeating: "/d", count: 100_000)
+            let deep = "/1" + String(repeating: "/d", count: 20_000)
             let store = Store()
             try store.set(deep, "bottom")
             #expect(try store.node(deep).withValue { [UInt8]($0) } == Array("bottom".utf8))
@@ -35,7 +36,7 @@ import Testing
             var walk = store.image.walk()
             var depth = 0
             while walk.next() != nil { depth = max(depth, walk.depth) }
-            #expect(depth == 100_000)
+            #expect(depth == 20_000)
             let restored = Store(restoring: store.image)
             #expect(restored.expire(upTo: StoreText.start) == 1)
             try store.delete("/1/d", recursive: true)
