@@ -9,7 +9,10 @@ failures=$(mktemp)
 skipped=$(mktemp)
 # What Swift Testing has recorded of the last group, as lines of JSON.
 events=$(mktemp)
-trap 'rm -f "$log" "$failures" "$skipped" "$events"' EXIT
+# The process group of start_job, which ends with this script, and the folder of its output.
+job= job_folder=
+trap '[ -z "$job" ] || kill -- "-$job" 2>/dev/null || true
+    rm -rf "$log" "$failures" "$skipped" "$events" "$job_folder"' EXIT
 
 # Set by `under`: the words before the command of the tests, and their description.
 conditions=()
@@ -138,29 +141,58 @@ prepare_tests() {
     runner=("$programs/kvdPackageTests.xctest" --testing-library swift-testing)
 }
 
-# Runs all groups, and builds the server that ships meanwhile. kvctl stays a debug build, because its release
-# takes as long as half of the server's.
+# run_groups_with_release [FUNCTION]: runs all groups, and builds the server that ships meanwhile. kvctl stays a
+# debug build, because its release takes as long as half of the server's. The tests of kvd itself mostly wait, so
+# the simulation and the function get the processor time that they leave.
 #
-#     build                     │ the release                     │
-#     tests    servers, sockets │ parts, simulation, long tests   │ those of kvd itself
+#     background                  │ the release │                      │ simulation, FUNCTION
+#     tests      servers, sockets │ parts       │ quick v3 & processes │ the other tests of kvd itself
 #
-# The quick tests of servers and sockets have a user's time limits, so no build runs beside them.
+# The quick tests of servers, sockets, v3 and processes have a user's time limits, so nothing runs beside them.
 run_groups_with_release() {
     local folder=$root/.build/tested build group
     for group in servers sockets; do run_quick_part "$group"; done
-    (renice -n 10 -p "$BASHPID" >/dev/null || true; build_products release kvd kvd-dump) &
+    (lower_priority; build_products release kvd kvd-dump) &
     build=$!
     run_quick_part parts
-    for group in "${all_groups[@]:0:4}"; do patiently run_rest "$group"; done
+    for group in parts servers sockets; do patiently run_rest "$group"; done
     wait "$build"
     rm -rf "$folder"
     mkdir -p "$folder"
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
-    for group in "${all_groups[@]:4}"; do
-        [[ " ${quick_groups[*]} " != *" $group "* ]] || run_quick_part "$group"
-        patiently run_rest "$group"
-    done
+    for group in v3 processes; do run_quick_part "$group"; done
+    start_job run_in_spare_time "$@"
+    for group in "${all_groups[@]:4}"; do patiently run_rest "$group"; done
+    finish_job
+}
+
+# run_in_spare_time [FUNCTION]: runs the simulation's tests and the function.
+run_in_spare_time() {
+    lower_priority
+    patiently run_groups simulation
+    "$@"
+}
+
+# Leaves this subshell a tenth of a processor that another program wants, too.
+lower_priority() { renice -n 10 -p "$BASHPID" >/dev/null || true; }
+
+# start_job COMMAND...: runs a function of this file in the background, and keeps its output for finish_job.
+start_job() {
+    job_folder=$(mktemp -d)
+    # Without its own process group, the job would ignore Ctrl-C, and so would the programs under test.
+    set -m
+    (log=$job_folder/log events=$job_folder/events "$@") </dev/null >"$job_folder/report" 2>&1 &
+    job=$!
+    set +m
+}
+
+# Waits for the job, and shows its output. Notes a failure if it has ended early.
+finish_job() {
+    wait "$job" || echo "the work in the background, with status $?" >>"$failures"
+    job=
+    cat "$job_folder/report" >&2
+    rm -rf "$job_folder"
 }
 
 # patiently COMMAND...: runs a function of this file with the deadlines of the tests that are not quick.
@@ -269,20 +301,9 @@ run_quick_tests() {
 
 # Runs the quick tests of the parts beside the other groups, which mostly wait for their servers.
 run_quick_tests_side_by_side() {
-    local folder parts status=0
-    folder=$(mktemp -d)
-    # Without its own process group, the job would ignore Ctrl-C, and so would the programs under test.
-    set -m
-    (log=$folder/log events=$folder/events run_quick_tests parts) </dev/null 2>"$folder/report" &
-    parts=$!
-    set +m
-    trap "kill -- -$parts; exit 130" INT TERM HUP
+    start_job run_quick_tests parts
     run_quick_tests "${quick_groups[@]:1}"
-    wait "$parts" || status=$?
-    trap - INT TERM HUP
-    cat "$folder/report" >&2
-    rm -rf "$folder"
-    return $status
+    finish_job
 }
 
 # Says what the quick tests have left out.

@@ -22,7 +22,7 @@ import Testing
     private static func citations(_ pattern: String) throws -> [Citation] {
         let paths = folders + MarkdownPage.paths.filter { !$0.contains("/") } + ["Package.swift"]
         let text = try Invocation(
-            ["grep", "-rInoE", "--exclude-dir=.build", pattern] + paths,
+            ["grep", "-rInoE", "--exclude-dir=.build", "--exclude=*.resolved", pattern] + paths,
             in: ProcessSupport.packageFolder.path
         ).output()
         return text.split(separator: "\n").map { line in
