@@ -42,18 +42,6 @@ extension UserCommand {
     var subject: KeySpaceChoice.Subject? { .users }
 }
 
-/// A command about one user or role.
-protocol NameCommand: UserCommand {
-    var arguments: NameArguments { get set }
-}
-
-extension NameCommand {
-    var connection: ConnectionOptions {
-        get { arguments.connection }
-        set { arguments.connection = newValue }
-    }
-}
-
 extension ConnectionOptions {
     static func option(_ api: APIVersion) -> String { "--api \(api.rawValue)" }
 

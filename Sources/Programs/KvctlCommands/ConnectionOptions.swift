@@ -3,6 +3,9 @@ import KVClient
 import TextFormats
 
 /// The options that select the cluster and the output format.
+///
+/// Commands declare them directly, because a debug build of the parser checks a group four times as
+/// often for each group around it. The tests start kvctl hundreds of times.
 struct ConnectionOptions: ParsableArguments {
     @Option(
         name: [.long, .customShort("e")],

@@ -16,22 +16,17 @@ extension KeyCommand {
 /// A command that shows a directory. It is followed by a hint if the other API has keys there.
 protocol DirectoryCommand: KeyCommand {}
 
-/// A command whose key and connection are in a group of arguments.
+/// A command whose key is in a group of arguments.
 protocol GroupedKeyCommand: KeyCommand {
-    associatedtype Arguments: KeyAndConnection
-    var arguments: Arguments { get set }
+    associatedtype Arguments: ArgumentsWithKey
+    var arguments: Arguments { get }
 }
 
-protocol KeyAndConnection: ParsableArguments {
-    var connection: ConnectionOptions { get set }
+protocol ArgumentsWithKey: ParsableArguments {
     var key: String { get }
 }
 
 extension GroupedKeyCommand {
-    var connection: ConnectionOptions {
-        get { arguments.connection }
-        set { arguments.connection = newValue }
-    }
     var key: String { arguments.key }
 }
 
@@ -39,14 +34,12 @@ extension GroupedKeyCommand where Arguments == DirectoryArguments {
     var isOnlyOfV2: Bool { true }
 }
 
-struct KeyArguments: KeyAndConnection {
-    @OptionGroup var connection: ConnectionOptions
+struct KeyArguments: ArgumentsWithKey {
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
 }
 
-struct WriteArguments: KeyAndConnection {
-    @OptionGroup var connection: ConnectionOptions
+struct WriteArguments: ArgumentsWithKey {
     @Argument(help: "The key.", completion: KeyCompletion.kind)
     var key: String
     @Argument(help: "The value. Default: all of standard input.")
@@ -64,8 +57,7 @@ struct WriteArguments: KeyAndConnection {
     }
 }
 
-struct DirectoryArguments: KeyAndConnection {
-    @OptionGroup var connection: ConnectionOptions
+struct DirectoryArguments: ArgumentsWithKey {
     @Argument(
         help: ArgumentHelp("The directory.", valueName: "path"), completion: KeyCompletion.kind)
     var key: String
@@ -73,11 +65,8 @@ struct DirectoryArguments: KeyAndConnection {
 
 /// The arguments of a command about one user or role.
 struct NameArguments: ParsableArguments {
-    @OptionGroup var connection: ConnectionOptions
     @Argument(help: "The name.")
     var name: String
-
-    func client() throws -> any UserStore { try connection.users() }
 }
 
 struct TTLOption: ParsableArguments {

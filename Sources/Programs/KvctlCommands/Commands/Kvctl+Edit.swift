@@ -11,6 +11,7 @@ extension Kvctl {
                 meantime. Otherwise the difference is shown and your text is kept in a file. A \
                 missing key is created if you save a value. A TTL keeps counting down.
                 """)
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: KeyArguments
 
         func run() async throws {

@@ -12,6 +12,7 @@ extension Kvctl {
                 The newest is last. The history goes back to the last compaction in v3, and as far \
                 as --history-events in v2. A time with < is only an upper bound.
                 """)
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: KeyArguments
         @Flag(name: .shortAndLong, help: "Print whole values instead of their first line.")
         var values = false

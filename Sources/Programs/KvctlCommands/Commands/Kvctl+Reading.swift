@@ -6,6 +6,7 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Print the value of a key.",
             discussion: "With -o json, also prints its indices and remaining TTL.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: KeyArguments
         @Flag(help: "Read the latest value, even if this member is lagging.")
         var quorum = false

@@ -59,42 +59,46 @@ extension Kvctl {
         }
     }
 
-    struct RoleAdd: NameCommand {
+    struct RoleAdd: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Add a role.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await arguments.client().createRole(arguments.name) }
+        func run() async throws { try await connection.users().createRole(arguments.name) }
     }
 
-    struct RoleRemove: NameCommand {
+    struct RoleRemove: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a role.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await arguments.client().deleteRole(arguments.name) }
+        func run() async throws { try await connection.users().deleteRole(arguments.name) }
     }
 
-    struct RoleGrant: NameCommand {
+    struct RoleGrant: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Grant permissions to a role.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 
         func run() async throws {
-            try await arguments.client()
+            try await connection.users()
                 .grant(read: patterns.read, write: patterns.write, to: arguments.name)
         }
     }
 
-    struct RoleRevoke: NameCommand {
+    struct RoleRevoke: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Revoke permissions from a role.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
         @OptionGroup var patterns: PatternOptions
 
         func run() async throws {
-            try await arguments.client()
+            try await connection.users()
                 .revoke(read: patterns.read, write: patterns.write, from: arguments.name)
         }
     }

@@ -79,53 +79,58 @@ extension Kvctl {
         private struct UserOutput: Encodable { var user: String; var roles: [String] }
     }
 
-    struct UserAdd: NameCommand {
+    struct UserAdd: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Add a user: NAME, or NAME:PASSWORD.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
 
         func run() async throws {
             guard let new = try ConnectionOptions.credentials(arguments.name) else { return }
-            try await arguments.client().createUser(new.user, password: new.password)
+            try await connection.users().createUser(new.user, password: new.password)
         }
     }
 
-    struct UserRemove: NameCommand {
+    struct UserRemove: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a user.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
 
-        func run() async throws { try await arguments.client().deleteUser(arguments.name) }
+        func run() async throws { try await connection.users().deleteUser(arguments.name) }
     }
 
-    struct UserPassword: NameCommand {
+    struct UserPassword: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "passwd", abstract: "Change a password. Prompts for the new one.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
 
         func run() async throws {
-            let client = try arguments.client()
+            let client = try connection.users()
             try await client.setPassword(Password.askQuietly("New password: "), of: arguments.name)
         }
     }
 
-    struct UserGrant: NameCommand {
+    struct UserGrant: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Grant roles to a user.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]
 
-        func run() async throws { try await arguments.client().grant(roles, to: arguments.name) }
+        func run() async throws { try await connection.users().grant(roles, to: arguments.name) }
     }
 
-    struct UserRevoke: NameCommand {
+    struct UserRevoke: UserCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Revoke roles from a user.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: NameArguments
         @Argument(help: "The roles.")
         var roles: [String]
 
-        func run() async throws { try await arguments.client().revoke(roles, from: arguments.name) }
+        func run() async throws { try await connection.users().revoke(roles, from: arguments.name) }
     }
 }

@@ -13,6 +13,7 @@ extension Kvctl {
                 the value. KVCTL_VALUE is empty if the value has about 128 KiB or more, or bytes \
                 that are not text.
                 """)
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: WatchArguments
         @Flag(help: "Exit after the first change.")
         var once = false
@@ -23,7 +24,8 @@ extension Kvctl {
 
         func run() async throws {
             try await arguments.follow(
-                exec.map { ["/bin/sh", "-c", $0] }, isOnce: once, display: display.form)
+                exec.map { ["/bin/sh", "-c", $0] }, on: connection, isOnce: once,
+                display: display.form)
         }
     }
 
@@ -32,6 +34,7 @@ extension Kvctl {
             commandName: "exec-watch", abstract: "Run a command for each change of a key.",
             discussion: "Like watch --exec, without a shell: kvctl exec-watch /key -- CMD ARGUMENTS"
         )
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: WatchArguments
         @Argument(parsing: .postTerminator, help: "The command, behind --.")
         var command: [String] = []
@@ -41,14 +44,13 @@ extension Kvctl {
                 throw CommandError.usage(
                     "no command is given: kvctl exec-watch \(key) -- CMD")
             }
-            try await arguments.follow(command, isOnce: false)
+            try await arguments.follow(command, on: connection, isOnce: false)
         }
     }
 }
 
 /// The key to watch and the index to start from.
-struct WatchArguments: KeyAndConnection {
-    @OptionGroup var connection: ConnectionOptions
+struct WatchArguments: ArgumentsWithKey {
     @Argument(help: "The key or the directory.", completion: KeyCompletion.kind)
     var key: String
     @Flag(name: .shortAndLong, help: "Everything below it, too.")
@@ -59,11 +61,14 @@ struct WatchArguments: KeyAndConnection {
     var after: UInt64?
 
     /// - Parameter command: the command to run for each change; nil to print the changes.
-    func follow(_ command: [String]?, isOnce: Bool, display: ValueDisplay = .bytes) async throws {
+    func follow(
+        _ command: [String]?, on connection: ConnectionOptions, isOnce: Bool,
+        display: ValueDisplay = .bytes
+    ) async throws {
         let follower = WatchFollower(command: command, output: connection.output, display: display)
         let client = try connection.client(learnsMembers: true)
         // The watch must not begin later because of the hint.
-        let hint = Task { [connection, key] in await connection.hintAtOtherAPI(key) }
+        let hint = Task { [key] in await connection.hintAtOtherAPI(key) }
         defer { hint.cancel() }
         guard !connection.isV3 else {
             return try await V3Watching(

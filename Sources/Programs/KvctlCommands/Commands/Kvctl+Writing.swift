@@ -7,6 +7,7 @@ extension Kvctl {
             abstract: "Write a key, replacing any existing value.",
             discussion: "With --if-value or --if-index it writes only if the key is unchanged.",
             aliases: ["put"])
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: WriteArguments
         @OptionGroup var condition: ComparisonOptions
 
@@ -29,6 +30,7 @@ extension Kvctl {
     struct Make: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "mk", abstract: "Create a key. Fails if it already exists.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: WriteArguments
         @Flag(help: "Add it to the directory <key>, under a name that sorts after all others.")
         var inOrder = false
@@ -55,6 +57,7 @@ extension Kvctl {
         static let configuration = CommandConfiguration(
             abstract: "Update an existing key.",
             discussion: "Without --ttl the key no longer expires.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: WriteArguments
 
         func run() async throws {
@@ -68,6 +71,7 @@ extension Kvctl {
     struct Remove: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm", abstract: "Delete a key.", aliases: ["del"])
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: KeyArguments
         @Flag(name: .shortAndLong, help: "Delete a directory and its contents.")
         var recursive = false
@@ -100,22 +104,24 @@ extension Kvctl {
     struct MakeDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "mkdir", abstract: "Create a directory. Fails if it already exists.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await arguments.report { try await $0.createDirectory($1, ttl: ttl.duration) }
+            try await report { try await $0.createDirectory($1, ttl: ttl.duration) }
         }
     }
 
     struct SetDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "setdir", abstract: "Create a directory, replacing a key of that name.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await arguments.report {
+            try await report {
                 try await $0.createDirectory($1, ttl: ttl.duration, replacesKey: true)
             }
         }
@@ -124,26 +130,28 @@ extension Kvctl {
     struct UpdateDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "updatedir", abstract: "Change or remove a directory's TTL.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: DirectoryArguments
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await arguments.report { try await $0.updateDirectory($1, ttl: ttl.duration) }
+            try await report { try await $0.updateDirectory($1, ttl: ttl.duration) }
         }
     }
 
     struct RemoveDirectory: GroupedKeyCommand {
         static let configuration = CommandConfiguration(
             commandName: "rmdir", abstract: "Delete an empty directory.")
+        @OptionGroup var connection: ConnectionOptions
         @OptionGroup var arguments: DirectoryArguments
 
         func run() async throws {
-            try await arguments.report { try await $0.deleteDirectory($1) }
+            try await report { try await $0.deleteDirectory($1) }
         }
     }
 }
 
-extension DirectoryArguments {
+extension GroupedKeyCommand where Arguments == DirectoryArguments {
     /// Applies `change` to the directory and reports the result.
     fileprivate func report(
         _ change: (KVClient, String) async throws -> KeysResponse
