@@ -75,7 +75,8 @@ import V3Model
 
     /// The first request waits for the hub, which then skips the deletion for lack of watchers.
     @Test func progressIsAnsweredAfterAllWatchersWereReplaced() throws {
-        let keys = try KeysCluster().keys
+        // A request may take two election timeouts, and a slow build needs them for the deletion.
+        let keys = try KeysCluster(["--election-timeout", "30000"]).keys
         try keys.fill("a", count: 30_000)
         let watches = try keys.watches()
         try watches.create(WatchCreateRequest(key: [1]))
