@@ -51,8 +51,8 @@ func module(
 }
 func program(_ path: String, _ below: [Target.Dependency]) -> Target {
     .executableTarget(
-        name: folderName(path), dependencies: below + ["COlderSystems"], path: path,
-        swiftSettings: strict)
+        name: folderName(path), dependencies: below + ["CDispatchGuard", "COlderSystems"],
+        path: path, swiftSettings: strict)
 }
 func tests(_ name: String, _ below: [Target.Dependency], exclude: [String] = []) -> Target {
     .testTarget(name: name, dependencies: below, exclude: exclude, swiftSettings: strict)
@@ -72,6 +72,7 @@ let otherTargets: [Target] = [
     cModule("Sources/Base/CGzip", linking: ["z"]),
     cModule("Sources/Base/CKvd"),
     .target(name: "CPriorityGuard", dependencies: ["CKvd"], path: "Sources/Base/CPriorityGuard"),
+    cModule("Sources/Base/CDispatchGuard"),
     cModule("Sources/Base/COlderSystems", linking: ["m"]),
     cModule("Sources/Base/CCrypto", linking: ["crypto"]),
     systemLibrary("Sources/Base/CLZ4", pkgConfig: "liblz4"),
@@ -310,8 +311,8 @@ let swiftTargets: [Target] = [
     tests(
         "BaseTests",
         [
-            "Addresses", "LogOutput", "Metrics", "Platform", "ProcessSupport", "ProtoWire",
-            "TestSupport", "TextFormats", log,
+            "Addresses", "CDispatchGuard", "LogOutput", "Metrics", "Platform", "ProcessSupport",
+            "ProtoWire", "TestSupport", "TextFormats", log,
         ]),
     tests(
         "DataDirToolsTests",
