@@ -2,7 +2,12 @@ import Glibc
 
 /// The real disk. It has no state, so copies are the same disk.
 public struct PosixStorage: FileStorage {
-    public init() {}
+    private let descriptorWait: Duration
+
+    public init() { descriptorWait = .zero }
+
+    /// - Parameter descriptorWait: how long a call waits if no file descriptor is free.
+    package init(descriptorWait: Duration) { self.descriptorWait = descriptorWait }
 
     public func open(_ path: String, for use: StorageUse) throws(StorageError) -> PosixFile {
         let flags: Int32 =
@@ -13,10 +18,22 @@ public struct PosixStorage: FileStorage {
             case .creatingIfMissing: O_RDWR | O_CREAT
             case .replacing: O_RDWR | O_CREAT | O_TRUNC
             }
-        let descriptor = try Posix.call(.open, path) {
-            Int(Glibc.open(path, flags | O_CLOEXEC, 0o600))
+        return PosixFile(path: path, descriptor: try openDescriptor(.open, path, flags: flags))
+    }
+
+    private func openDescriptor(
+        _ operation: StorageOperation, _ path: String, flags: Int32
+    ) throws(StorageError) -> Int32 {
+        let deadline = ContinuousClock.now + descriptorWait
+        while true {
+            do throws(StorageError) {
+                return try Int32(
+                    Posix.call(operation, path) { Int(Glibc.open(path, flags | O_CLOEXEC, 0o600)) })
+            } catch {
+                guard [EMFILE, ENFILE].contains(error.code), .now < deadline else { throw error }
+                usleep(1000)
+            }
         }
-        return PosixFile(path: path, descriptor: Int32(descriptor))
     }
 
     public func kind(of path: String) throws(StorageError) -> StorageKind? {
@@ -34,7 +51,9 @@ public struct PosixStorage: FileStorage {
     }
 
     public func list(_ directory: String) throws(StorageError) -> [String] {
-        guard let stream = opendir(directory) else {
+        let descriptor = try openDescriptor(.list, directory, flags: O_RDONLY | O_DIRECTORY)
+        guard let stream = fdopendir(descriptor) else {
+            defer { close(descriptor) }
             throw StorageError(.list, directory, code: errno)
         }
         defer { closedir(stream) }
@@ -65,12 +84,11 @@ public struct PosixStorage: FileStorage {
     }
 
     public func syncDirectory(_ directory: String) throws(StorageError) {
-        let descriptor = try Posix.call(.syncDirectory, directory) {
-            Int(Glibc.open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC))
-        }
-        defer { close(Int32(descriptor)) }
+        let descriptor = try openDescriptor(
+            .syncDirectory, directory, flags: O_RDONLY | O_DIRECTORY)
+        defer { close(descriptor) }
         do throws(StorageError) {
-            try Posix.call(.syncDirectory, directory) { Int(fsync(Int32(descriptor))) }
+            try Posix.call(.syncDirectory, directory) { Int(fsync(descriptor)) }
         } catch  where error.isUnsupported {
             // Shared folders and some network file systems have no such call.
         }

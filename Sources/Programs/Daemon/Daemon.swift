@@ -6,6 +6,8 @@
 ///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
 ///     StartupReservation,        take the locks and the ports before anything is written
 ///     ReservedPorts
+///     DescriptorLimit,           share the file descriptors among the log, peers and clients
+///     DescriptorReserve
 ///     Server                     starts and stops the parts in order
 ///     ProxyReason, ProxyHost,    run a proxy instead of a member
 ///     ProxyPlace
@@ -49,6 +51,9 @@ package enum Daemon {
         Heap.tune(processorCount: Processors.usableCount)
         // A file or a hash can block one of the pool's threads for seconds.
         NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
+        // Only DNS uses the shared group, and each loop takes file descriptors.
+        NIOSingletons.groupLoopCountSuggestion = 1
+        DescriptorLimit.raise()
         let arguments = commandLine()
         var machine = HostEnvironment.system { dataDirectory, walDirectory in
             DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
@@ -103,6 +108,8 @@ package enum Daemon {
                 "without /proc, kvd cannot see a container's memory limit or its own use of "
                     + "memory. Mount /proc if there is a limit")
         }
+        let threadCount = configuration.clientThreadCount(processorCount: Processors.usableCount)
+        findings.add(DescriptorLimit.findings(clientThreadCount: reason == nil ? threadCount : 0))
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)
         if reason == nil { findings.add(OutputChecks(configuration).findings) }
         var reservation: StartupReservation?

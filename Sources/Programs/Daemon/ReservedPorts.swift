@@ -34,11 +34,12 @@ struct ReservedPorts: Sendable {
         let deadline = ContinuousClock.now + patience
         let settings = configuration.ports
         func bind(
-            _ ports: [[EndpointURL]], _ group: any EventLoopGroup, holdsClients: Bool = true
+            _ ports: [[EndpointURL]], _ group: any EventLoopGroup,
+            _ role: ReservedPort.Role = .clients
         ) throws(StartError) -> [ReservedPort] {
             try ports.map { urls throws(StartError) in
                 try ReservedPort(
-                    urls, group, holdsClients: holdsClients, reusesPort: settings.reusesPort,
+                    urls, group, role, reusesPort: settings.reusesPort,
                     until: deadline)
             }
         }
@@ -48,12 +49,12 @@ struct ReservedPorts: Sendable {
             $0 != optionalClient || !settings.grpcURLs.isEmpty
         }
         let grpcURLs = settings.grpcURLs.filter { $0 != optionalClient }
-        peers = isProxy ? [] : try bind(peerURLs.map { [$0] }, loop, holdsClients: false)
+        peers = isProxy ? [] : try bind(peerURLs.map { [$0] }, loop, .peers)
         self.clients = try bind(clientURLs.byAddress, clients ?? loop)
         grpc = isProxy ? [] : try bind(grpcURLs.byAddress, clients ?? loop)
         var metrics: [ReservedPort] = []
         for urls in settings.metricsURLs.byAddress where !isProxy {
-            do throws(StartError) { metrics += try bind([urls], loop) } catch {
+            do throws(StartError) { metrics += try bind([urls], loop, .metrics) } catch {
                 guard configuration.mode.isLenient else { throw error }
                 let reason = error.notes.map(\.text).joined(separator: ". ")
                 Daemon.write([.unusedSetting("a metrics port is not opened: \(reason)")])
@@ -64,7 +65,7 @@ struct ReservedPorts: Sendable {
         for case let url? in [isProxy ? nil : optionalPeer, optionalClient] {
             do throws(StartError) {
                 if url == optionalPeer {
-                    peers += try bind([[url]], loop, holdsClients: false)
+                    peers += try bind([[url]], loop, .peers)
                 } else if settings.grpcURLs.isEmpty {
                     self.clients += try bind([[url]], clients ?? loop)
                 } else if !isProxy {
@@ -90,6 +91,8 @@ struct ReservedPorts: Sendable {
 
 /// A bound port. Its connections are not served before `serve`.
 struct ReservedPort: Sendable {
+    fileprivate enum Role { case clients, peers, metrics }
+
     let listener: Listener
     /// The port serves both HTTP and HTTPS. The listener has the `https` URL.
     private let isShared: Bool
@@ -98,20 +101,23 @@ struct ReservedPort: Sendable {
 
     /// - Parameter urls: at least one, all with the same address.
     fileprivate init(
-        _ urls: [EndpointURL], _ group: any EventLoopGroup, holdsClients: Bool, reusesPort: Bool,
+        _ urls: [EndpointURL], _ group: any EventLoopGroup, _ role: Role, reusesPort: Bool,
         until deadline: ContinuousClock.Instant
     ) throws(StartError) {
         let url = urls.first { $0.scheme == .https } ?? urls[0]
         isShared = urls.contains { $0.scheme != url.scheme }
+        let reserve: DescriptorReserve = role == .clients ? .ofClientPort : .ofOtherPort
         let take: Listener.Setup = { [setup] channel in
-            guard let setup = setup.closure else { return channel.close(promise: nil) }
+            guard let setup = setup.closure, reserve.admits(channel) else {
+                return channel.close(promise: nil)
+            }
             try setup(channel)
         }
         while true {
             do {
                 // The setup of `serve` adds TLS.
                 listener = try Listener.bind(
-                    url, on: group, isAccepting: !holdsClients, reusesPort: reusesPort,
+                    url, on: group, isAccepting: role == .peers, reusesPort: reusesPort,
                     secure: { _ in }, setup: take
                 ).wait()
                 return

@@ -79,17 +79,17 @@ extension ServerConfiguration {
         if clientTLS.isCertificateDemandedByFlag {
             port.http.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
-        // Each client thread has a pair of sockets for its long work.
-        let pairs = 2 * clientThreadCount(processorCount: Processors.usableCount)
+        let threadCount = clientThreadCount(processorCount: Processors.usableCount)
+        let pairs = threadCount * DescriptorLimit.perClientThread
         let kept = DescriptorLimit.kept + pairs + uncountedConnectionsMax
-        let room = (DescriptorLimit.raise() - kept) / descriptorsEach
+        let room = (DescriptorLimit.freeCount - kept) / descriptorsEach
         port.connections.connectionsMax = min(connectionsMax ?? .max, max(1, room))
         if let wanted = connectionsMax, wanted > room {
             Logger(label: "etcdmain").warning(
                 """
                 --max-connections=\(wanted) is more than the open file limit allows; using \
-                \(port.connections.connectionsMax). Raise the limit (ulimit -n, or LimitNOFILE= of \
-                the unit) to \(wanted * descriptorsEach + kept)
+                \(port.connections.connectionsMax). \
+                \(DescriptorLimit.advice(toAdd: (wanted - room) * descriptorsEach))
                 """)
         }
         return port

@@ -1,3 +1,4 @@
+import Dispatch
 import Logging
 import NIOCore
 import NIOPosix
@@ -30,9 +31,11 @@ struct StartupReservation {
         let path = configuration.dataDirectory
         var directory: DataDirectoryReservation<PosixStorage>?
         if !isProxy {
+            // A failed open can end the member, and a shortage from a burst of lookups soon passes.
+            let storage = PosixStorage(descriptorWait: .seconds(30))
             directory = try waiting { () throws(DataDirectoryError) in
                 try DataDirectoryReservation(
-                    path, storage: PosixStorage(), walPath: configuration.walDirectory)
+                    path, storage: storage, walPath: configuration.walDirectory)
             }
         }
         let group = startEngineThread()
@@ -48,6 +51,7 @@ struct StartupReservation {
                 loop.execute { WorkerThread.nameThis("kvd-client-\(number)") }
             }
         }
+        startSharedThreads()
         let peerURLs = isProxy ? [] : configuration.listenPeerURLs
         NameWait().require((peerURLs + configuration.listenClientURLs).hosts)
         // Another process may release its files before its ports.
@@ -63,10 +67,21 @@ struct StartupReservation {
         MainHeap.findThread {
             MultiThreadedEventLoopGroup(numberOfThreads: 1)
         } isServed: { group in
-            (try? group.next().submit { MainHeap.servesThisThread }.wait()) ?? true
+            guard DescriptorLimit.freeCount > DescriptorLimit.perEventLoop else { return true }
+            return (try? group.next().submit { MainHeap.servesThisThread }.wait()) ?? true
         } stop: { group in
             try? group.syncShutdownGracefully()
         }
+    }
+
+    /// Dispatch and the event loop for DNS trap if their first use finds no free file descriptor.
+    private static func startSharedThreads() {
+        _ = MultiThreadedEventLoopGroup.singleton
+        let fired = DispatchSemaphore(value: 0)
+        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + .milliseconds(1)) {
+            fired.signal()
+        }
+        _ = fired.wait(timeout: .now() + .seconds(1))
     }
 
     /// Releases a member's ports, and binds the client ports for a proxy, which has one thread.
