@@ -32,6 +32,7 @@ package enum MainHeap {
     }
 
     /// Runs `body` on a thread of the main heap, which may be the caller's, and waits for it.
+    /// At the thread limit, the caller runs it on its own heap.
     package static func run<Value, Failure>(
         named name: String, _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
@@ -44,9 +45,10 @@ package enum MainHeap {
 
     private static func run(named name: String, waitingFor body: () -> Void) {
         withoutActuallyEscaping(body) { body in
-            findThread(
-                start: { Candidate(named: name) }, isServed: \.isServed, stop: { $0.end(with: {}) }
-            ).end(with: body)
+            let found = findThread(
+                start: { Candidate(named: name) }, isServed: { $0?.isServed ?? true },
+                stop: { $0?.end(with: {}) })
+            if let found { found.end(with: body) } else { body() }
         }
     }
 
@@ -61,13 +63,15 @@ package enum MainHeap {
         private let job = SleepingLock<Job?>(nil)
         private let thread: WorkerThread
 
-        init(named name: String) {
+        init?(named name: String) {
             let answer = SleepingLock<Bool?>(nil)
-            thread = WorkerThread(named: name) { [job] in
+            let started = WorkerThread(ifAvailable: name) { [job] in
                 let isServed = servesThisThread
                 answer.withLockAndWake { $0 = isServed }
                 job.wait(upTo: nil, orElse: Job {}) { $0.take() }.run()
             }
+            guard let started else { return nil }
+            thread = started
             isServed = answer.wait(upTo: nil, orElse: false) { $0 }
         }
 

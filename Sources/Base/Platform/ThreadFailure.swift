@@ -2,6 +2,12 @@ import Glibc
 
 /// Ends the process if the system has no more threads. kvd cannot work without those it asks for.
 package enum ThreadFailure {
+    /// Ends the process unless it can start `count` more threads. SwiftNIO would trap instead.
+    package static func requireRoom(for count: Int) {
+        let started = WorkerPool(named: "kvd-trial", threadCount: count).threadCount
+        if started < count { end("\(started + 1) of \(count) more", code: EAGAIN) }
+    }
+
     /// - Parameter code: the result of `pthread_create`.
     package static func end(_ name: String, code: Int32) -> Never {
         let text = """

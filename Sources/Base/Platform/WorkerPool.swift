@@ -55,9 +55,10 @@ package final class WorkerPool {
     /// Without the owner's.
     package var threadCount: Int { threads.count }
 
+    /// Has fewer threads at the process's thread limit.
     package init(named name: String, threadCount: Int) {
-        threads = (0..<max(0, threadCount)).map { [shared] _ in
-            WorkerThread(named: name) { shared.serve() }
+        threads = (0..<max(0, threadCount)).compactMap { [shared] _ in
+            WorkerThread(ifAvailable: name) { shared.serve() }
         }
     }
 

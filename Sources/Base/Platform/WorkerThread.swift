@@ -17,8 +17,23 @@ package final class WorkerThread: Sendable {
 
     /// Starts the thread. Tools such as top show `name`, which has at most 15 bytes. Call `join` or
     /// `detach` once.
+    ///
+    /// Ends the process at its thread limit, so a member calls this only while it starts.
     package init(named name: String, _ run: @escaping @Sendable () -> Void) {
-        let body = Unmanaged.passRetained(Body(name: name, run: run))
+        let (id, code) = Self.start(Body(name: name, run: run))
+        guard code == 0 else { ThreadFailure.end(name, code: code) }
+        self.id = id
+    }
+
+    /// Returns nil at the thread limit, for work that the caller can do itself.
+    package init?(ifAvailable name: String, _ run: @escaping @Sendable () -> Void) {
+        let (id, code) = Self.start(Body(name: name, run: run))
+        guard code == 0 else { return nil }
+        self.id = id
+    }
+
+    private static func start(_ body: Body) -> (id: pthread_t, code: Int32) {
+        let body = Unmanaged.passRetained(body)
         var id = pthread_t()
         let code = pthread_create(
             &id, nil,
@@ -30,8 +45,8 @@ package final class WorkerThread: Sendable {
                 body.run()
                 return nil
             }, body.toOpaque())
-        guard code == 0 else { ThreadFailure.end(name, code: code) }
-        self.id = id
+        if code != 0 { body.release() }
+        return (id, code)
     }
 
     /// Names the calling thread, which another library started. At most 15 bytes.

@@ -32,7 +32,7 @@ final class LogVerification<IO: FileStorage> {
             }
         }
         guard snapshotBytes >= Self.threadBytesMin else { return }
-        thread = WorkerThread(named: "kvd-verify") { [verify, outcome] in
+        thread = WorkerThread(ifAvailable: "kvd-verify") { [verify, outcome] in
             let result = verify()
             // The snapshot's buffers may have taken the room, so the caller tries again.
             if case .failure(let error) = result, error.isShortage(of: memory) { return }

@@ -51,11 +51,12 @@ final class ReadAhead<Piece: Sendable>: Sendable {
         // The caller does not use what `give` holds until the thread has ended.
         nonisolated(unsafe) let give = give
         let (queues, failure) = (ReadAhead(), SleepingLock<Failure?>(nil))
-        let thread = WorkerThread(named: "kvd-read") {
+        let thread = WorkerThread(ifAvailable: "kvd-read") {
             let error = give(queues.deliver)
             failure.withLock { $0 = error }
             queues.filled.withLockAndWake { $0.isClosed = true }
         }
+        guard let thread else { return give(take) }
         queues.drain(blank: blank, into: take)
         thread.join()
         return failure.withLock { $0 }

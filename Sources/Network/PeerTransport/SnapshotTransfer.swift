@@ -37,13 +37,17 @@ package enum SnapshotTransfer {
     static let messageBytesMax = 1 << 20
     /// Transfers to this member at a time, one from each sender.
     static let receptionsMax = 2
+    package static let threadCount = 4
     /// Runs calls that block on the disk. Verifying a large snapshot takes seconds, which would
     /// hold up other users of NIO's shared pool.
     static let threads = {
-        let pool = NIOThreadPool(numberOfThreads: 4)
+        let pool = NIOThreadPool(numberOfThreads: threadCount)
         pool.start()
         return pool
     }()
+
+    /// Otherwise the first transfer starts them.
+    package static func startThreads() { _ = threads }
 }
 
 /// The part of a snapshot's file that a request carries, from `offset` to the end.

@@ -8,6 +8,7 @@
 ///     ReservedPorts
 ///     DescriptorLimit,           share the file descriptors among the log, peers and clients
 ///     DescriptorReserve
+///     SharedThreads              starts the threads of libraries before they are needed
 ///     Server                     starts and stops the parts in order
 ///     ProxyReason, ProxyHost,    run a proxy instead of a member
 ///     ProxyPlace
@@ -36,7 +37,6 @@
 import Glibc
 import Logging
 import LogOutput
-import NIOCore
 import Platform
 import ServerSettings
 import StateRecovery
@@ -49,10 +49,7 @@ package enum Daemon {
         StopSignals.block()
         InheritedState.resetChildSignal()
         Heap.tune(processorCount: Processors.usableCount)
-        // A file or a hash can block one of the pool's threads for seconds.
-        NIOSingletons.blockingPoolThreadCountSuggestion = max(2, Processors.usableCount)
-        // Only DNS uses the shared group, and each loop takes file descriptors.
-        NIOSingletons.groupLoopCountSuggestion = 1
+        SharedThreads.configure()
         DescriptorLimit.raise()
         let arguments = commandLine()
         var machine = HostEnvironment.system { dataDirectory, walDirectory in

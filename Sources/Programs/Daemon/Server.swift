@@ -102,13 +102,15 @@ final class Server: Sendable {
             loop.execute { [authenticator = security.authenticator] in
                 running.value.node.onceCaughtUp(authenticator.caughtUp)
             }
+            let scrubber = try startScrubbing(configuration, running, loop)
+            // A thread that cannot start ends the process, so all start before it serves.
+            let server = Server(
+                reservation, running: running, workers: seed.workers, scrubber: scrubber,
+                memory: memory, ceiling: configuration.presentCeiling, ended: seed.ended)
             try serve(reservation.ports, security, running, loop)
             loop.execute { running.value.node.oncePublished { ReadyLines.write(configuration) } }
             security.watchFiles(on: loop)
-            let scrubber = try startScrubbing(configuration, running, loop)
-            return Server(
-                reservation, running: running, workers: seed.workers, scrubber: scrubber,
-                memory: memory, ceiling: configuration.presentCeiling, ended: seed.ended)
+            return server
         } catch let failure as StartError {
             throw failure
         } catch {

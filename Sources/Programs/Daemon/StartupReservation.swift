@@ -1,4 +1,3 @@
-import Dispatch
 import Logging
 import NIOCore
 import NIOPosix
@@ -38,10 +37,11 @@ struct StartupReservation {
                     path, storage: storage, walPath: configuration.walDirectory)
             }
         }
-        let group = startEngineThread()
         let processorCount = Processors.usableCount
         let threadCount =
             isProxy ? 0 : configuration.clientThreadCount(processorCount: processorCount)
+        ThreadFailure.requireRoom(for: 1 + threadCount + SharedThreads.count(isProxy: isProxy))
+        let group = startEngineThread()
         let clientGroup =
             threadCount == 0 ? nil : MultiThreadedEventLoopGroup(numberOfThreads: threadCount)
         // Tools such as top show the names.
@@ -51,7 +51,7 @@ struct StartupReservation {
                 loop.execute { WorkerThread.nameThis("kvd-client-\(number)") }
             }
         }
-        startSharedThreads()
+        SharedThreads.start(isProxy: isProxy)
         let peerURLs = isProxy ? [] : configuration.listenPeerURLs
         NameWait().require((peerURLs + configuration.listenClientURLs).hosts)
         // Another process may release its files before its ports.
@@ -72,16 +72,6 @@ struct StartupReservation {
         } stop: { group in
             try? group.syncShutdownGracefully()
         }
-    }
-
-    /// Dispatch and the event loop for DNS trap if their first use finds no free file descriptor.
-    private static func startSharedThreads() {
-        _ = MultiThreadedEventLoopGroup.singleton
-        let fired = DispatchSemaphore(value: 0)
-        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + .milliseconds(1)) {
-            fired.signal()
-        }
-        _ = fired.wait(timeout: .now() + .seconds(1))
     }
 
     /// Releases a member's ports, and binds the client ports for a proxy, which has one thread.

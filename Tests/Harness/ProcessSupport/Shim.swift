@@ -1,12 +1,12 @@
 import Foundation
-import TestSupport
+package import TestSupport
 
 /// A library of `Tests/Shims`, compiled into a folder of its own.
-struct Shim {
-    let folder: TemporaryDirectory
+package struct Shim {
+    package let folder: TemporaryDirectory
     private let libraryName: String
 
-    init(_ name: String) throws {
+    package init(_ name: String) throws {
         (folder, libraryName) = (try TemporaryDirectory(), "\(name).so")
         let source = ProcessSupport.packageFolder.appendingPathComponent("Tests/Shims/\(name).c")
         try Invocation([
@@ -15,7 +15,7 @@ struct Shim {
     }
 
     /// The value of `LD_PRELOAD` that adds it.
-    var preload: String {
+    package var preload: String {
         // A second copy of the shim, from `Scripts/under`, would double each delay.
         let others = (ProcessInfo.processInfo.environment["LD_PRELOAD"] ?? "").split(separator: ":")
             .map(String.init).filter { !$0.hasSuffix("/" + libraryName) }
