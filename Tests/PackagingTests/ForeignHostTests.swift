@@ -50,6 +50,24 @@ struct ForeignHostTests {
             """)
     }
 
+    @Test func signalsThatEtcdSurvivesAreIgnored() throws {
+        try ScriptedHost.expect(
+            """
+            wrapper='env --default-signal'; up
+            for name in USR1 USR2 ALRM XCPU XFSZ VTALRM PROF IO PWR RTMAX; do kill -$name $pid; done
+            etcdctl put k v; has k v
+            """)
+    }
+
+    @Test func aLogFileAtTheSizeLimitDoesNotEndTheMember() throws {
+        try ScriptedHost.expect(
+            """
+            truncate -s 200M full.log
+            wrapper="env --default-signal prlimit --fsize=$((200 << 20))"
+            up --log-outputs full.log,stderr; etcdctl put k v; has k v
+            """)
+    }
+
     /// Hashing a password starts a thread of libdispatch.
     @Test(arguments: [true, false])
     func prioritiesAreSetOnlyIfTheFilterAllowsIt(forbids: Bool) throws {

@@ -39,8 +39,7 @@ struct ReservedPorts: Sendable {
         ) throws(StartError) -> [ReservedPort] {
             try ports.map { urls throws(StartError) in
                 try ReservedPort(
-                    urls, group, role, reusesPort: settings.reusesPort,
-                    until: deadline)
+                    urls, group, role, reusesPort: settings.reusesPort, until: deadline)
             }
         }
         let (optionalPeer, optionalClient) = configuration.optionalURLs

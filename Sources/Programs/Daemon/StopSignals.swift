@@ -13,10 +13,15 @@ import StorageIO
 /// `reference/cli.md` §1.
 enum StopSignals {
     private static let signals = [SIGTERM, SIGINT]
+    /// etcd survives these, so scripts may send them. The numbers are the real-time signals.
+    private static let ignored =
+        [SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGXCPU, SIGXFSZ, SIGVTALRM, SIGPROF, SIGIO, SIGPWR]
+        + Array<Int32>(35...64)
 
     /// To be called before any other thread starts, because threads inherit blocked signals.
     static func block() {
-        signal(SIGPIPE, SIG_IGN)
+        // A preloaded profiler keeps its handler.
+        for number in ignored where handler(of: number) == nil { signal(number, SIG_IGN) }
         var set = makeSet()
         sigaddset(&set, SIGHUP)
         pthread_sigmask(SIG_BLOCK, &set, nil)
@@ -29,10 +34,15 @@ enum StopSignals {
         let terminal = open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC)
         guard terminal >= 0 else { return false }
         close(terminal)
+        let address = unsafeBitCast(handler(of: SIGHUP), to: Int.self)
+        return getpid() != 1 && address != unsafeBitCast(SIG_IGN, to: Int.self)
+    }
+
+    /// Returns nil for the default action.
+    private static func handler(of signal: Int32) -> sig_t? {
         var action = sigaction()
-        guard getpid() != 1, sigaction(SIGHUP, nil, &action) == 0 else { return false }
-        let handler = unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self)
-        return handler != unsafeBitCast(SIG_IGN, to: Int.self)
+        sigaction(signal, nil, &action)
+        return action.__sigaction_handler.sa_handler
     }
 
     /// Gives SIGHUP its default effect, by way of the calling thread.
