@@ -39,6 +39,11 @@ import Testing
         try waitUntil("the client port") {
             (try? cluster.client(2).request("GET", "/version")) != nil
         }
+        // The log's thread starts this one, and no write has shown yet that it runs.
+        let tasks = "/proc/\(try #require(cluster.members[2]).processID)/task"
+        try waitUntil("the thread for segments") {
+            Invocation(["sh", "-c", "grep -qs kvd-wal-segment \(tasks)/*/comm"]).succeeds()
+        }
         try reachLimit()
     }
 
