@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 import NIOCore
 
@@ -17,6 +18,9 @@ enum DescriptorReserve {
     /// Logs a warning if it returns false. Call this on the channel's event loop.
     func admits(_ channel: any Channel) -> Bool {
         let limit = DescriptorLimit.current
+        // SwiftNIO takes microseconds to find the descriptor. A free low number shows that there is
+        // no shortage, or that one has just ended.
+        guard fcntl(CInt(clamping: limit / 2), F_GETFD) >= 0 else { return true }
         let count = self == .ofClientPort ? min(80, limit / 5) : min(48, limit / 8)
         let descriptor = try? channel.pipeline.syncOperations
             .withUnsafeTransportIfAvailable(of: CInt.self) { Int($0) }
