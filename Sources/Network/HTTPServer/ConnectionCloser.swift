@@ -25,10 +25,12 @@ extension ChannelHandlerContext {
         _ limit: CloseLimit, expectsInput: Bool = false, onStall: @escaping () -> Void = {}
     ) {
         flush()
-        guard let closer = ConnectionCloser.of(channel) else {
+        guard let queues = KernelQueues(of: channel), let closer = ConnectionCloser.of(channel)
+        else {
             return close(mode: .output, promise: nil)
         }
-        closer.begin(from: self, limit, expectsInput: expectsInput, onStall: onStall)
+        closer.begin(
+            from: self, limit, queues: queues, expectsInput: expectsInput, onStall: onStall)
     }
 
     /// Closes the connection at once, in the middle of a response. TLS sends no `close_notify`.
@@ -36,7 +38,9 @@ extension ChannelHandlerContext {
     /// - Parameter resets: the end of the connection would mark the end of the body, as in
     ///   HTTP/1.0, so only a reset shows the error.
     package func cutConnection(resets: Bool) {
-        guard let closer = ConnectionCloser.of(channel) else { return close(promise: nil) }
+        guard KernelQueues(of: channel) != nil, let closer = ConnectionCloser.of(channel) else {
+            return close(promise: nil)
+        }
         closer.closeNow(resets: resets)
     }
 }
@@ -88,9 +92,8 @@ private final class ConnectionCloser: ChannelDuplexHandler {
     private var ignoredBytes = 0
     private var isShutdownDue = false
 
-    /// Returns the channel's closer, and adds it if necessary. nil if the channel has no socket.
+    /// Returns the channel's closer, and adds it if necessary. The channel must have a socket.
     static func of(_ channel: any Channel) -> ConnectionCloser? {
-        guard channel.hasSocket else { return nil }
         let pipeline = channel.pipeline.syncOperations
         if let closer = try? pipeline.handler(type: ConnectionCloser.self) { return closer }
         let closer = ConnectionCloser()
@@ -98,16 +101,16 @@ private final class ConnectionCloser: ChannelDuplexHandler {
     }
 
     func begin(
-        from sender: ChannelHandlerContext, _ limit: CloseLimit, expectsInput: Bool,
-        onStall: @escaping () -> Void
+        from sender: ChannelHandlerContext, _ limit: CloseLimit, queues: KernelQueues,
+        expectsInput: Bool, onStall: @escaping () -> Void
     ) {
         guard let context else { return }
         let channel = context.channel
         (self.limit, self.onStall, since) = (limit, onStall, context.eventLoop.now)
         guard phase == .unused else { return }
-        if expectsInput || channel.hasUnreadInput {
+        if expectsInput || queues.hasUnreadInput {
             lastInputAt = since
-        } else if channel.undeliveredBytes == 0 {
+        } else if channel.queuedBytes == 0, queues.sendBytes == 0 {
             phase = .closing
             sender.close(mode: .output, promise: nil)
             return context.close(promise: nil)
