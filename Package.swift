@@ -167,7 +167,7 @@ let swiftTargets: [Target] = [
         ]),
     module(
         "Sources/Network/Sockets",
-        ["Addresses", "HTTPServer", "NameLookup", nioCore, nioHTTP, nioPosix]),
+        ["Addresses", "HTTPServer", "NameLookup", log, nioCore, nioHTTP, nioPosix]),
     module(
         "Sources/Network/TLS",
         [

@@ -13,13 +13,11 @@ package struct Listener: Sendable {
 
     /// The requested URL with the bound port: port 0 selects a free one.
     package let url: EndpointURL
-    private let channel: any Channel
+    private let socket: ListeningSocket
 
     /// Accepts the connections that wait in the system's queue, and all later ones. A port can so
     /// be bound before the server can respond on it.
-    package func startAccepting() -> EventLoopFuture<Void> {
-        channel.setOption(ChannelOptions.autoRead, value: true)
-    }
+    package func startAccepting() -> EventLoopFuture<Void> { socket.startAccepting() }
 
     /// Returns `setup`, after `secure` if the URL is `https`.
     package func connectionSetup(
@@ -34,10 +32,7 @@ package struct Listener: Sendable {
     }
 
     /// Stops accepting. Accepted connections stay open. Removes the file of a unix socket.
-    package func close() -> EventLoopFuture<Void> {
-        guard channel.isActive else { return channel.eventLoop.makeSucceededVoidFuture() }
-        return channel.close()
-    }
+    package func close() -> EventLoopFuture<Void> { socket.close() }
 
     /// Listens on `url`, and spreads the connections over the loops of `group`. Fails with a
     /// `ListenerError`. Can be called on any thread.
@@ -60,8 +55,8 @@ package struct Listener: Sendable {
             return loop.makeFailedFuture(ListenerError(.noTLS, url: url))
         }
         let securing = url.scheme == .https ? secure : nil
-        let bind: Bind = { address in
-            ServerBootstrap(group: group)
+        let bind: ListeningSocket.Bind = { address in
+            ServerBootstrap(group: loop, childGroup: group)
                 .serverChannelOption(.backlog, value: backlog)
                 .serverChannelOption(.autoRead, value: isAccepting)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -87,30 +82,29 @@ package struct Listener: Sendable {
         }
     }
 
-    private typealias Bind = @Sendable (SocketAddress) -> EventLoopFuture<any Channel>
-
     private static let backlog: Int32 = 1024
 
     private static func bindFirst(
         of addresses: ArraySlice<SocketAddress>, _ url: EndpointURL, on loop: any EventLoop,
-        bind: @escaping Bind
+        bind: @escaping ListeningSocket.Bind
     ) -> EventLoopFuture<Listener> {
         guard let address = addresses.first else {
             return loop.makeFailedFuture(ListenerError(.noSuchHost, url: url))
         }
         return bind(address).map { channel in
             let port = channel.localAddress?.port.flatMap(UInt16.init(exactly:)) ?? url.port
-            let bound = EndpointURL(scheme: url.scheme, host: url.host, port: port)
-            return Listener(url: port == url.port ? url : bound, channel: channel)
+            let bound =
+                port == url.port ? url : EndpointURL(scheme: url.scheme, host: url.host, port: port)
+            let socket = ListeningSocket(
+                channel, url: bound, address: channel.localAddress ?? address, bind: bind)
+            return Listener(url: bound, socket: socket)
         }.flatMapError { error in
             let number = (error as? IOError)?.errnoCode
             // Not if another program has the port: the next address may be only half of them.
             if addresses.count > 1, let number, isMissingAddress(number) {
                 return bindFirst(of: addresses.dropFirst(), url, on: loop, bind: bind)
             }
-            let code = number.map(ListenerError.Code.bind) ?? .other("\(error)")
-            return loop.makeFailedFuture(
-                ListenerError(code, url: url, address: url.isUnspecifiedHost ? nil : address))
+            return loop.makeFailedFuture(ListenerError(ofBind: error, url: url, address: address))
         }
     }
 

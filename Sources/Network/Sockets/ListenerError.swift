@@ -36,6 +36,11 @@ package struct ListenerError: Error, Equatable, CustomStringConvertible {
         self.address = tried ?? url.address
     }
 
+    init(ofBind error: any Error, url: EndpointURL, address: SocketAddress) {
+        let code = (error as? IOError).map { Code.bind(errno: $0.errnoCode) } ?? .other("\(error)")
+        self.init(code, url: url, address: url.isUnspecifiedHost ? nil : address)
+    }
+
     package var description: String {
         let start = "listen \(url.isUnixSocket ? "unix" : "tcp") \(address)"
         return switch code {

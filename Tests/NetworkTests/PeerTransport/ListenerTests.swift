@@ -55,6 +55,24 @@ private final class ActiveCounter: ChannelInboundHandler {
         try await bind("http://\(host):\(listener.url.port)").close().get()
     }
 
+    /// SwiftNIO closes the server channel in the same way after an error of `accept`.
+    @Test(arguments: ["127.0.0.1", "0.0.0.0"])
+    func replacesALostSocket(_ host: String) async throws {
+        let accepted = Counter()
+        let listener = try await Listener.bind(
+            EndpointURL("http://\(host):0"), on: group, isAccepting: false
+        ) { channel in
+            channel.parent?.close().whenSuccess { accepted.add() }
+        }.get()
+        try await listener.startAccepting().get()
+        let url = try EndpointURL("http://127.0.0.1:\(listener.url.port)")
+        try await eventually("three sockets have accepted") {
+            await (try? RawConnection.open(url))?.close()
+            return accepted.count >= 3
+        }
+        try? await listener.close().get()
+    }
+
     private func error(of text: String) async throws -> ListenerError? {
         do {
             let listener = try await bind(text)
