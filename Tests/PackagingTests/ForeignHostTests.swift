@@ -68,6 +68,26 @@ struct ForeignHostTests {
             """)
     }
 
+    /// The restart replays the transaction from the log.
+    @Test func aLowStackLimitAllowsNestedTransactions() throws {
+        try ScriptedHost.expect(
+            """
+            txn='{"success":[{"request_put":{"key":"aw==","value":"dg=="}}]}'
+            for _ in {1..120}; do txn='{"success":[{"request_txn":'$txn'}]}'; done
+            wrapper="prlimit --stack=$((256 << 10))"; up
+            curl -fsS -d "$txn" localhost:2379/v3/kv/txn; has k v
+            kill -9 $pid; wait $pid || true; up; has k v; down
+            """)
+    }
+
+    /// The limit leaves room for a sanitizer's shadow memory.
+    @Test func aLimitOfTheAddressSpaceGetsAWarning() throws {
+        try ScriptedHost.expect(
+            """
+            prlimit --data=$((1 << 50)) kvd --check >log 2>&1; grep 'ulimit -v or -d' log
+            """)
+    }
+
     /// Hashing a password starts a thread of libdispatch.
     @Test(arguments: [true, false])
     func prioritiesAreSetOnlyIfTheFilterAllowsIt(forbids: Bool) throws {

@@ -38,12 +38,13 @@ package enum MainHeap {
     ) throws(Failure) -> Value {
         guard !servesThisThread else { return try body() }
         var result: Result<Value, Failure>?
-        run(named: name, waitingFor: { result = Result(catching: body) })
+        runOnNewThread(named: name) { result = Result(catching: body) }
         guard let result else { preconditionFailure("the thread was joined") }
         return try result.get()
     }
 
-    private static func run(named name: String, waitingFor body: () -> Void) {
+    /// Like `run`, but uses the caller's thread only at the thread limit.
+    static func runOnNewThread(named name: String, _ body: () -> Void) {
         withoutActuallyEscaping(body) { body in
             let found = findThread(
                 start: { Candidate(named: name) }, isServed: { $0?.isServed ?? true },

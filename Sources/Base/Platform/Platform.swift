@@ -10,7 +10,7 @@
 ///     ControlGroup, Processors      the limits of a container
 ///     MemoryMeter                   the memory in use, against a limit
 ///     MemoryCeiling                 ends a load before that limit
-///     InheritedState                an ignored SIGCHLD, and a seccomp filter
+///     InheritedState                an ignored SIGCHLD, a seccomp filter, and ulimits
 ///     ProcessStart                  starts a child process
 ///     SplitMix64                    random numbers from a seed
 ///

@@ -67,7 +67,7 @@ package enum Daemon {
             }
             InheritedState.probePriorities()
             machine.resolve = NameWait(isPatient: !configuration.isCheckOnly).address
-            run(configuration, machine)
+            InheritedState.withUsualStacks { run(configuration, machine) }
         }
     }
 
@@ -100,11 +100,7 @@ package enum Daemon {
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
         var findings = configuration.findings(machine)
         findings.add(logProblems)
-        if configuration.memoryBytesMax == nil, access("/proc/self/cgroup", R_OK) != 0 {
-            findings.warn(
-                "without /proc, kvd cannot see a container's memory limit or its own use of "
-                    + "memory. Mount /proc if there is a limit")
-        }
+        if configuration.memoryBytesMax == nil { findings.add(MemoryWatcher.unwatchedLimits) }
         let threadCount = configuration.clientThreadCount(processorCount: Processors.usableCount)
         findings.add(DescriptorLimit.findings(clientThreadCount: reason == nil ? threadCount : 0))
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)

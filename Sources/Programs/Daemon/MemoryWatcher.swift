@@ -1,6 +1,8 @@
 import ClientPort
+import Glibc
 import Logging
 import Platform
+import ServerSettings
 
 /// Measures this process's memory against its limit, on a thread of its own.
 ///
@@ -29,6 +31,22 @@ final class MemoryWatcher: Sendable {
     func stop() {
         isStopping.withLockAndWake { $0 = true }
         thread.join()
+    }
+
+    /// Has a warning for each limit that a member could reach before it refuses writes.
+    static var unwatchedLimits: ConfigurationProblems {
+        var findings = ConfigurationProblems()
+        if access("/proc/self/cgroup", R_OK) != 0 {
+            findings.warn(
+                "without /proc, kvd cannot see a container's memory limit or its own use of "
+                    + "memory. Mount /proc if there is a limit")
+        }
+        if let bytes = InheritedState.addressSpaceLimit {
+            findings.warn(
+                "ulimit -v or -d limits the address space to \(bytes >> 20) MB, and kvd crashes "
+                    + "if it needs more. Use --max-memory-bytes or a cgroup's limit instead")
+        }
+        return findings
     }
 
     /// Returns a time in which even 2 GB a second would not reach the limit.
