@@ -54,8 +54,12 @@ package struct LogSearch {
             finds.append(Find(path: standard, way: .defaultLogDirectory, overlaps: true))
         }
         let children = directories(in: dataDirectory)
-        let grandchildren = children.lazy.flatMap { directories(in: $0) }.prefix(Self.namesMax)
-        let near = lookalikes(of: dataDirectory) + children + Array(grandchildren)
+        // A lazy collection would list them several times, and trap if they changed.
+        var grandchildren: [String] = []
+        for child in children where grandchildren.count < Self.namesMax {
+            grandchildren += directories(in: child)
+        }
+        let near = lookalikes(of: dataDirectory) + children + grandchildren.prefix(Self.namesMax)
         finds += (near + [parentPath(of: dataDirectory)]).compactMap(member(in:))
         finds += (logDirectoriesNearby + children).filter(holdsLog).map {
             Find(path: $0, way: .logDirectory($0), overlaps: false)

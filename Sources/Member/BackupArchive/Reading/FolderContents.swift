@@ -42,7 +42,7 @@ struct FolderContents<IO: FileStorage> {
         (stretches, strays) = ArchiveStretch.all(of: files, in: folder)
         owner =
             folder.owner
-            ?? files.lazy.compactMap(folder.header).first
+            ?? files.reduce(nil) { $0 ?? folder.header($1) }
             .map { WALMetadata(memberID: $0.member, clusterID: $0.cluster) }
             ?? WALMetadata(memberID: .none, clusterID: ClusterID(0))
         for file in files.reversed() where file.kind == .log {
