@@ -6,7 +6,8 @@ public struct PosixStorage: FileStorage {
 
     public init() { descriptorWait = .zero }
 
-    /// - Parameter descriptorWait: how long a call waits if no file descriptor is free.
+    /// - Parameter descriptorWait: how long a call waits if no file descriptor is free, or the
+    ///   kernel has no memory for one.
     package init(descriptorWait: Duration) { self.descriptorWait = descriptorWait }
 
     public func open(_ path: String, for use: StorageUse) throws(StorageError) -> PosixFile {
@@ -30,7 +31,9 @@ public struct PosixStorage: FileStorage {
                 return try Int32(
                     Posix.call(operation, path) { Int(Glibc.open(path, flags | O_CLOEXEC, 0o600)) })
             } catch {
-                guard [EMFILE, ENFILE].contains(error.code), .now < deadline else { throw error }
+                guard [EMFILE, ENFILE, ENOMEM].contains(error.code), .now < deadline else {
+                    throw error
+                }
                 usleep(1000)
             }
         }

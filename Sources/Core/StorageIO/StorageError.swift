@@ -43,6 +43,8 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
     public var isOutOfSpace: Bool { code == ENOSPC || code == EDQUOT }
     public var isLocked: Bool { operation == .lock && code == EWOULDBLOCK }
     public var isMissing: Bool { code == ENOENT }
+    /// Whether permissions, or a file in a directory's place, block the path.
+    package var isDenied: Bool { code == EACCES || code == EPERM || code == ENOTDIR }
     /// Whether the file system does not support the call.
     var isUnsupported: Bool { code == EINVAL || code == ENOTSUP || code == ENOSYS }
 
@@ -68,6 +70,8 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
             "Stop that process, or give this one a separate data dir."
         case ENOLCK where operation == .lock, _ where operation == .lock && isUnsupported:
             "Mount the file system with locks (NFS 3 needs rpc.statd), or use a local disk."
+        case _ where isOutOfSpace && (operation == .open || operation == .createDirectory):
+            "Free space or inodes (df -i) on that file system, or move the data dir."
         case ENOSPC, EDQUOT:
             "Free space on that file system, or move the data dir to a bigger one."
         case EACCES, EPERM:

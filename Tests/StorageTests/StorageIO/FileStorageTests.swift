@@ -210,6 +210,7 @@ import Testing
             full.description == "cannot write /p/f: No space left on device (ENOSPC). "
                 + "Free space on that file system, or move the data dir to a bigger one.")
         #expect(full.isOutOfSpace)
+        #expect(StorageError(.open, "/p/f", code: ENOSPC).advice.contains("inodes"))
     }
 
     /// The kernel returns EINVAL there, as for shared folders.
