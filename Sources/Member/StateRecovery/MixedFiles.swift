@@ -76,7 +76,10 @@ package struct MixedFiles<IO: FileStorage> {
             throw RecoveryError(
                 "etcdserver", "the log is from a restore, but \(database) is not. \(advice)")
         }
-        guard (try? storage.kind(of: directory.markPath)) != nil else { return }
+        let mark = try RecoveryError.disk { () throws(StorageError) in
+            try storage.kind(of: directory.markPath)
+        }
+        guard mark != nil else { return }
         if !isEtcds, try !isUnstarted(log.snapshot) { return }
         options.logger.notice(
             "the log is from a restore, so the previous member's metadata is discarded")
@@ -142,10 +145,10 @@ package struct MixedFiles<IO: FileStorage> {
         // Without that sign, the log may have lost all that kvd wrote. `Recovery` reports it.
         guard isPutBack || mark <= end else { return }
         let names = try names()
-        let isWhole = (try? storage.list(directory.walPath))?.contains {
-            WALSegmentName($0)?.sequence == 0
+        let isWhole = try RecoveryError.disk { () throws(StorageError) in
+            try storage.list(directory.walPath).contains { WALSegmentName($0)?.sequence == 0 }
         }
-        guard isWhole == true || names.contains(where: { $0.format == .etcd }) else { return }
+        guard isWhole || names.contains(where: { $0.format == .etcd }) else { return }
         try setAside(
             names.filter { $0.format == .kvd }, because: "etcd has written the last log entries")
         guard isPutBack else { return }

@@ -27,7 +27,7 @@ package struct ModeFile<IO: FileStorage>: Sendable {
             return EtcdMode.Record(String(decoding: try file.readAll(), as: UTF8.self)) ?? strict
         } catch {
             // The start reports a data dir that it cannot enter.
-            return (try? storage.kind(of: path)) == nil ? EtcdMode.Record() : strict
+            return error.operation == .inspect && error.isDenied ? EtcdMode.Record() : strict
         }
     }
 

@@ -17,6 +17,9 @@ package struct RecoveryError: Error, CustomStringConvertible {
     /// Whether the data exceed `Recovery.Options.memory`. `MemoryNeed` tells by how much.
     package private(set) var isMemoryShortage = false
 
+    /// Whether a disk operation failed that could succeed the next time.
+    package var mayPass: Bool { !isDamage && storage?.isMissing == false }
+
     static var memoryShortage: RecoveryError {
         var error = RecoveryError("etcdmain", "\(MemoryShortage())")
         error.isMemoryShortage = true

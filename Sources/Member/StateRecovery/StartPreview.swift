@@ -60,7 +60,7 @@ package struct StartPreview {
                 damaged.append(" Skipped: \(problem)")
             }
         } catch {
-            guard !error.isMemoryShortage else { throw error }
+            guard !error.isMemoryShortage, !error.mayPass else { throw error }
             // A start logs these before it refuses.
             throw RecoveryError(error.label, error.description + damaged.joined())
         }

@@ -4,6 +4,7 @@
 ///     LogSetup, ReadyLines       open the log, and write the lines that tools wait for
 ///     DataDirectoryChecks        finds a misplaced log, and for --check what would end a start
 ///     Etcd3DataDirectory         refuses or warns if an etcd 3 left v3 keys or v3 users
+///     StartProbe                 ends a start that cannot tell whether a file exists
 ///     StartupReservation,        take the locks and the ports before anything is written
 ///     ReservedPorts
 ///     DescriptorLimit,           share the file descriptors among the log, peers and clients
@@ -53,7 +54,10 @@ package enum Daemon {
         DescriptorLimit.raise()
         let arguments = commandLine()
         var machine = HostEnvironment.system { dataDirectory, walDirectory in
-            DataDirectory.holdsWAL(dataDirectory, storage: PosixStorage(), walPath: walDirectory)
+            StartProbe.finds { () throws(StorageError) in
+                try DataDirectory.findsWAL(
+                    dataDirectory, storage: PosixStorage(), walPath: walDirectory)
+            }
         }
         machine.image = ImageLayout.enter(arguments: arguments, environment: environment())
         machine.resolve = { NameWait().lookUp([$0]).addresses[$0] }
@@ -112,9 +116,9 @@ package enum Daemon {
         }
         // The reservation has waited for an etcd that is ending.
         if let etcd3 { findings.add(etcd3.findings) }
-        if reason == nil, Etcd3DataDirectory.isV2Closed(configuration) {
+        if reason == nil, let cause = Etcd3DataDirectory.reasonToCloseV2(configuration) {
             configuration.servesV2 = false
-            log.notice("the v2 API is off, as etcd had v3 auth here; --enable-v2 enables it")
+            log.notice("the v2 API is off, as \(cause); --enable-v2 enables it")
         }
         // A start that will fail only checks the certificates and makes none.
         var checked = configuration

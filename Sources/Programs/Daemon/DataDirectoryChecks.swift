@@ -24,7 +24,9 @@ struct DataDirectoryChecks {
     private var path: String { configuration.dataDirectory }
 
     private var hasLog: Bool {
-        DataDirectory.holdsWAL(path, storage: storage, walPath: configuration.walDirectory)
+        StartProbe.finds { () throws(StorageError) in
+            try DataDirectory.findsWAL(path, storage: storage, walPath: configuration.walDirectory)
+        }
     }
 
     /// Blocks. For `--check` it reads the whole log, and finds what a start finds as it goes on.

@@ -1,5 +1,6 @@
 import Cluster
 import EtcdFiles
+import Glibc
 import Logging
 import Platform
 import ServerSettings
@@ -22,24 +23,43 @@ struct Etcd3DataDirectory {
     init?(_ configuration: ServerConfiguration) {
         databasePath = EtcdDatabaseName.etcdsPath(in: configuration.dataDirectory)
         self.configuration = configuration
-        guard EtcdDatabaseName.current.exists(in: snapPath, storage) else { return nil }
+        guard Self.isDatabase(databasePath) else { return nil }
     }
 
     /// Returns the file that shows that an etcd 3 has used the data dir, or nil.
     static func sign(in path: String) -> String? {
-        let snapPath = "\(path)/member/snap"
-        return EtcdDatabaseName.all(in: snapPath, PosixStorage()).first?.path(in: snapPath)
+        let paths = EtcdDatabaseName.allCases.map { $0.path(in: "\(path)/member/snap") }
+        return paths.first(where: isDatabase)
     }
 
-    /// Whether etcd let no caller in without a password: it had v3 auth, and no `--enable-v2`.
-    static func isV2Closed(_ configuration: ServerConfiguration) -> Bool {
-        guard !configuration.setFlags.contains("enable-v2") else { return false }
-        let (snapPath, storage) = ("\(configuration.dataDirectory)/member/snap", PosixStorage())
-        return EtcdDatabaseName.all(in: snapPath, storage).contains { name in
-            name == .emptiedWithAuth
-                || (try? EtcdDatabase(name.path(in: snapPath), storage: storage))?.isAuthEnabled
-                    == true
+    /// Returns a reason if etcd may have let no caller in without a password: it had v3 auth, and
+    /// no `--enable-v2`.
+    static func reasonToCloseV2(_ configuration: ServerConfiguration) -> String? {
+        guard !configuration.setFlags.contains("enable-v2") else { return nil }
+        for name in EtcdDatabaseName.allCases {
+            let path = name.path(in: "\(configuration.dataDirectory)/member/snap")
+            guard isDatabase(path) else { continue }
+            let hasAuth = (try? EtcdDatabase(path, storage: PosixStorage()))?.isAuthEnabled
+            if hasAuth == true || name == .emptiedWithAuth { return "etcd had v3 auth here" }
+            if hasAuth == nil, !mayBePlaceholder(path) {
+                return "\(path) cannot be read, and etcd may have had v3 auth here"
+            }
         }
+        return nil
+    }
+
+    private static func isDatabase(_ path: String) -> Bool {
+        isFile(path) && !DatabasePlaceholder.exists(at: path, PosixStorage())
+    }
+
+    /// A damaged placeholder is renamed like a database, but is smaller than one of its pages.
+    private static func mayBePlaceholder(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_size < 1024
+    }
+
+    private static func isFile(_ path: String) -> Bool {
+        StartProbe.finds { () throws(StorageError) in try PosixStorage().kind(of: path) == .file }
     }
 
     /// Undoes kvd's changes after its stop, and logs how to go on. Blocks.
@@ -66,9 +86,7 @@ struct Etcd3DataDirectory {
     }
 
     /// Whether kvd has never run here. Only kvd writes the vote record.
-    var isUntouched: Bool {
-        (try? storage.kind(of: "\(configuration.dataDirectory)/member/vote")) != .file
-    }
+    var isUntouched: Bool { !Self.isFile("\(configuration.dataDirectory)/member/vote") }
 
     /// Reads the database's first pages, and possibly the log. Blocks.
     var findings: ConfigurationProblems {

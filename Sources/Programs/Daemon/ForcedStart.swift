@@ -31,7 +31,10 @@ struct ForcedStart {
         Array((ownURLs + [configuration.dataDirectory, ""]).joined(separator: "\n").utf8)
     }
 
-    private var isNoted: Bool { (try? storage.open(notePath, for: .reading).readAll()) == place }
+    private func isNoted() throws(StorageError) -> Bool {
+        guard try storage.kind(of: notePath) != nil else { return false }
+        return try storage.open(notePath, for: .reading).readAll() == place
+    }
 
     /// Logs why the flag has no effect. Blocks.
     func takesEffect(asking client: PeerClient) throws(StartError) -> Bool {
@@ -48,7 +51,7 @@ struct ForcedStart {
     /// Notes for the next start whether this one had the flag.
     func remember() throws(StorageError) {
         if configuration.forcesNewCluster {
-            guard !isNoted else { return }
+            guard (try? isNoted()) != true else { return }
             let file = try storage.open(notePath, for: .replacing)
             try file.write(place, at: 0)
             try file.sync()
@@ -62,7 +65,11 @@ struct ForcedStart {
     private func objection(_ client: PeerClient) throws(StartError) -> String? {
         let preview = try StartMemory(configuration).previewMembers()
         guard preview?.peers.isEmpty != true else { return nil }
-        if isNoted { return "the previous start also used it" }
+        do throws(StorageError) {
+            if try isNoted() { return "the previous start also used it" }
+        } catch {
+            throw StartError("etcdmain", "\(error)")
+        }
         guard let preview,
             preview.membership[preview.identity.memberID]?.peerURLs.contains(
                 where: ownURLs.contains) == true

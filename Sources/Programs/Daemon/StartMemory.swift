@@ -28,10 +28,10 @@ struct StartMemory {
             store: options.store, within: options.memory, storage: storage)
     }
 
-    /// Returns the members, or nil if the log cannot be read, which the start reports.
+    /// Returns the members, or nil if the log is missing or damaged, which the start handles.
     func previewMembers() throws(StartError) -> StartPreview? {
         do { return try preview(importsEtcdData: false) } catch {
-            guard error.isMemoryShortage else { return nil }
+            guard error.isMemoryShortage || error.mayPass else { return nil }
             throw StartError(error)
         }
     }

@@ -89,7 +89,12 @@ import Testing
 
     @Test func aDamagedRecordLetsNoCallerIn() throws {
         try running(try start(["--logger", "zap"])) {}
-        try Data("api=v3 rul".utf8).write(to: URL(filePath: bench.folder.path("data/member/mode")))
+        let path = bench.folder.path("data/member/mode")
+        try Data("api=v3 rul".utf8).write(to: URL(filePath: path))
+        try running(try start()) { try expect([0, 0], nil) }
+        // A link to itself makes `stat` fail.
+        try FileManager.default.removeItem(atPath: path)
+        try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: "mode")
         try running(try start()) { try expect([0, 0], nil) }
     }
 

@@ -68,9 +68,16 @@ public struct DataDirectory<IO: FileStorage>: Sendable {
 
     /// Like `hasWAL`, without opening the dir. Returns false if it cannot be read.
     public static func holdsWAL(_ path: String, storage: IO, walPath: String? = nil) -> Bool {
+        (try? findsWAL(path, storage: storage, walPath: walPath)) ?? false
+    }
+
+    /// Like `holdsWAL`, but throws if the dir cannot be read.
+    package static func findsWAL(_ path: String, storage: IO, walPath: String?) throws(StorageError)
+        -> Bool
+    {
         let walPath = walPath ?? "\(path)/member/wal"
-        guard case .directory? = try? storage.kind(of: walPath) else { return false }
-        return (try? hasWAL(walPath, storage)) ?? false
+        guard try storage.kind(of: walPath) == .directory else { return false }
+        return try hasWAL(walPath, storage)
     }
 
     /// Returns names that neither kvd nor etcd uses, for a warning. `fixtures` has the certificates

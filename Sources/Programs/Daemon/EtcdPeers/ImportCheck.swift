@@ -18,8 +18,12 @@ struct ImportCheck {
         throws(StartError)
     {
         defer { Heap.trim() }
-        // The start reports a dir that cannot be read.
-        guard let preview = try? memory.preview(as: release) else { return }
+        let preview: StartPreview
+        do { preview = try memory.preview(as: release) } catch {
+            // The start reports any lasting fault.
+            guard error.mayPass else { return }
+            throw StartError(error)
+        }
         let check = ImportCheck(keys: preview.keys, client: client)
         let peers = preview.peers.compactMap(Peer.init)
         var results = peers.map(check.matches)
