@@ -9,7 +9,7 @@ struct ReadErrorTests {
         """
         clang -shared -fPIC "$project/Tests/Shims/opens.c" -o opens.so -ldl
         export SHIM_PATHS='\(paths)' SHIM_ERRNO=\(code) SHIM_PERIOD=\(period)
-        wrapper="env LD_PRELOAD=$top/opens.so"
+        wrapper="env LD_PRELOAD=${LD_PRELOAD:+$LD_PRELOAD:}$top/opens.so"
         """
     }
 
