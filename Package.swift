@@ -366,7 +366,9 @@ let swiftTargets: [Target] = [
             "StateMachine", "Storage", "StorageIO", "TLS", "TestSupport", "V3Model", httpClient,
             log, nioCore, nioHTTP, nioPosix, nioSSL,
         ]),
-    tests("PackagingTests", ["ProcessSupport", "ServerSettings", "TestSupport", "TextFormats"]),
+    tests(
+        "PackagingTests",
+        ["ProcessSupport", "ServerSettings", "TestSupport", "TestTraits", "TextFormats"]),
     tests(
         "RaftTests",
         ["Models", "Platform", "ProtoWire", "Raft", "RaftModel", "TestSupport", protobuf]),

@@ -1,3 +1,4 @@
+import TestTraits
 import Testing
 
 /// kvd starts under the scripts and units that etcd starts under.
@@ -69,22 +70,15 @@ struct ForeignHostTests {
     }
 
     /// The restart replays the transaction from the log.
-    @Test func aLowStackLimitAllowsNestedTransactions() throws {
+    @Test(arguments: ["--stack=\(256 << 10)"] + (isSanitized ? [] : ["--data=\(400 << 20)"]))
+    func aLowLimitAllowsNestedTransactions(limit: String) throws {
         try ScriptedHost.expect(
             """
             txn='{"success":[{"request_put":{"key":"aw==","value":"dg=="}}]}'
             for _ in {1..120}; do txn='{"success":[{"request_txn":'$txn'}]}'; done
-            wrapper="prlimit --stack=$((256 << 10))"; up
+            wrapper="prlimit \(limit)"; up
             curl -fsS -d "$txn" localhost:2379/v3/kv/txn; has k v
             kill -9 $pid; wait $pid || true; up; has k v; down
-            """)
-    }
-
-    /// The limit leaves room for a sanitizer's shadow memory.
-    @Test func aLimitOfTheAddressSpaceGetsAWarning() throws {
-        try ScriptedHost.expect(
-            """
-            prlimit --data=$((1 << 50)) kvd --check >log 2>&1; grep 'ulimit -v or -d' log
             """)
     }
 

@@ -59,7 +59,7 @@ struct MemoryReport {
             UInt64(engine.memory.isFull ? 1 : 0))
         guard let use = engine.memory.use else { return }
         page.gauge(
-            "kvd_memory_limit_bytes", "The memory limit, of the cgroup or --max-memory-bytes.",
+            "kvd_memory_limit_bytes", "The memory limit, of the cgroup, a ulimit or the flag.",
             UInt64(clamping: use.limitBytes))
         page.gauge(
             "kvd_memory_used_bytes", "Memory in use. The store stops growing at 75 % of the limit.",

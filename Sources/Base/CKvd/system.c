@@ -85,13 +85,10 @@ int64_t kvd_boottime_nanoseconds(void) { return nanoseconds(CLOCK_BOOTTIME); }
 
 int64_t kvd_monotonic_nanoseconds(void) { return nanoseconds(CLOCK_MONOTONIC); }
 
-void kvd_enlarge_thread_stacks(size_t bytes) {
+void kvd_set_thread_stacks(size_t bytes) {
     pthread_attr_t attributes;
     if (pthread_getattr_default_np(&attributes) != 0) return;
-    size_t usual;
-    if (pthread_attr_getstacksize(&attributes, &usual) == 0 && usual < bytes &&
-        pthread_attr_setstacksize(&attributes, bytes) == 0)
-        pthread_setattr_default_np(&attributes);
+    if (pthread_attr_setstacksize(&attributes, bytes) == 0) pthread_setattr_default_np(&attributes);
     pthread_attr_destroy(&attributes);
 }
 

@@ -29,7 +29,8 @@ package struct Heap: Equatable, Sendable {
     /// quarter more memory.
     package static func tune(processorCount: Int) {
         kvd_heap_disable_fast_bins()
-        kvd_heap_limit_arenas(Int32(clamping: min(countMax, max(1, processorCount / 4))))
+        let count = min(countMax, processorCount / 4, AddressSpace.limited?.heapCountMax ?? .max)
+        kvd_heap_limit_arenas(Int32(clamping: max(1, count)))
     }
 
     /// Executes the program again with larger caches of free blocks, because glibc reads their size

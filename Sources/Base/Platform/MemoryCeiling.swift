@@ -55,7 +55,11 @@ package final class MemoryCeiling: Sendable {
     package var isLimited: Bool { bytesMax < .max }
 
     /// Measures the bytes that are left. They are negative above the ceiling.
-    package func roomBytes() -> Int { bytesMax - (residentBytes() ?? 0) }
+    package func roomBytes() -> Int {
+        let room = bytesMax - (residentBytes() ?? 0)
+        guard isLimited, let unmapped = AddressSpace.limited?.roomBytes() else { return room }
+        return min(room, unmapped - Self.marginBytes(of: bytesMax))
+    }
 
     /// Whether a load can afford buffers of `bytes` that only make it faster. A store that has
     /// filled the limit must still fit beside them.

@@ -19,6 +19,11 @@ package struct MemoryUse: Equatable, Sendable {
 
     /// From this resident share on, the heap is trimmed, so its free part lies in small pieces.
     package var isFragmented: Bool { residentBytes >= bytes(percent: 80) }
+
+    /// Counts all but `bytes` as resident, because a trim returns pages but not their addresses.
+    package mutating func limitRoom(to bytes: Int) {
+        residentBytes = max(residentBytes, limitBytes - bytes)
+    }
 }
 
 /// The calls that `MemoryMeter` makes. Tests replace them.
@@ -37,12 +42,13 @@ package struct ProcessMemory: MemorySource {
     package var nanoseconds: Int64 { MachineClock.monotonicNanoseconds }
 
     /// Leaves out pages of files, which the kernel drops when it needs room.
-    package func residentBytes() -> Int? {
-        let pages = KernelFile.read("/proc/self/statm")?.split(separator: " ") ?? []
-        guard pages.count > 2, let all = Int(pages[1]), let ofFiles = Int(pages[2]) else {
-            return nil
-        }
-        return (all - ofFiles) * sysconf(Int32(_SC_PAGESIZE))
+    package func residentBytes() -> Int? { Self.sizes().map { $0[1] - $0[2] } }
+
+    /// Returns the seven columns of `/proc/self/statm` in bytes.
+    static func sizes() -> [Int]? {
+        let words = KernelFile.read("/proc/self/statm")?.split { $0.isWhitespace } ?? []
+        let pages = words.compactMap { Int($0) }
+        return pages.count < 7 ? nil : pages.map { $0 * Int(getpagesize()) }
     }
 
     package func measureHeap() -> Heap { .measure() }

@@ -8,7 +8,8 @@
 ///     MainHeap                      the heap that holds the keys, and threads that use it
 ///     HeapPrefaulter                maps the pages of a growing heap on another thread
 ///     ControlGroup, Processors      the limits of a container
-///     MemoryMeter                   the memory in use, against a limit
+///     MemoryLimit, AddressSpace     the limit of a flag, the cgroup or ulimit
+///     MemoryMeter                   the memory in use, against that limit
 ///     MemoryCeiling                 ends a load before that limit
 ///     InheritedState                an ignored SIGCHLD, a seccomp filter, and ulimits
 ///     ProcessStart                  starts a child process

@@ -104,7 +104,7 @@ package enum Daemon {
         let etcd3 = reason == nil ? Etcd3DataDirectory(configuration) : nil
         var findings = configuration.findings(machine)
         findings.add(logProblems)
-        if configuration.memoryBytesMax == nil { findings.add(MemoryWatcher.unwatchedLimits) }
+        findings.add(MemoryWatcher.unwatchedLimits)
         let threadCount = configuration.clientThreadCount(processorCount: Processors.usableCount)
         findings.add(DescriptorLimit.findings(clientThreadCount: reason == nil ? threadCount : 0))
         findings.add(DataDirectoryChecks(configuration, isProxy: reason != nil).findings)

@@ -6,7 +6,7 @@ import ServerSettings
 
 /// Measures this process's memory against its limit, on a thread of its own.
 ///
-/// The limit is `--max-memory-bytes`, or else that of the cgroup, which can change at any time.
+/// It follows the `MemoryLimit`, because that of a cgroup can change at any time.
 final class MemoryWatcher: Sendable {
     private let isStopping = SleepingLock(false)
     private let thread: WorkerThread
@@ -33,18 +33,13 @@ final class MemoryWatcher: Sendable {
         thread.join()
     }
 
-    /// Has a warning for each limit that a member could reach before it refuses writes.
+    /// Has a warning if a member could reach a limit before it refuses writes.
     static var unwatchedLimits: ConfigurationProblems {
         var findings = ConfigurationProblems()
         if access("/proc/self/cgroup", R_OK) != 0 {
             findings.warn(
                 "without /proc, kvd cannot see a container's memory limit or its own use of "
                     + "memory. Mount /proc if there is a limit")
-        }
-        if let bytes = InheritedState.addressSpaceLimit {
-            findings.warn(
-                "ulimit -v or -d limits the address space to \(bytes >> 20) MB, and kvd crashes "
-                    + "if it needs more. Use --max-memory-bytes or a cgroup's limit instead")
         }
         return findings
     }
@@ -63,16 +58,15 @@ private struct MemorySampler {
     private let flag: Int?
     private let group = ControlGroup()
     private var meter = MemoryMeter(ProcessMemory())
-    private var limit: Int?
+    private var limit: MemoryLimit?
     private var limitReadAt = MachineClock.monotonicNanoseconds
     private let log = Logger(label: "etcdmain")
 
     init(flag: Int?) {
         self.flag = flag
-        let ofGroup = group.memoryLimit()
-        limit = flag ?? ofGroup
+        limit = .ofServer(flag: flag)
         if limit != nil { writeLimit() }
-        guard let flag, let ofGroup, flag > ofGroup else { return }
+        guard let flag, let ofGroup = group.memoryLimit(), flag > ofGroup else { return }
         log.warning(
             """
             --max-memory-bytes is above the cgroup's limit of \(ofGroup >> 20) MB: the kernel may \
@@ -84,10 +78,11 @@ private struct MemorySampler {
         let now = MachineClock.monotonicNanoseconds
         if flag == nil, now - limitReadAt >= Self.limitInterval {
             let old = limit
-            (limit, limitReadAt) = (group.memoryLimit(), now)
+            (limit, limitReadAt) = (.ofServer(flag: nil, group: group), now)
             if limit != old { writeLimit() }
         }
-        let use = limit.flatMap { meter.measure(limitBytes: $0) }
+        var use = limit.flatMap { meter.measure(limitBytes: $0.bytes) }
+        if let room = AddressSpace.limited?.roomBytes() { use?.limitRoom(to: room) }
         // Requests must feel it even while the engine's thread is busy.
         Budget.fit(to: use)
         return use
@@ -95,7 +90,6 @@ private struct MemorySampler {
 
     private func writeLimit() {
         guard let limit else { return log.info("the cgroup has no memory limit any more") }
-        let source = flag == nil ? "the cgroup" : "--max-memory-bytes"
-        log.info("the memory limit is \(limit >> 20) MB, set by \(source)")
+        log.info("the memory limit is \(limit)")
     }
 }

@@ -37,12 +37,12 @@ extension ServerConfiguration {
     }
 
     /// The memory limit at this moment, or nil.
-    var memoryLimit: Int? { memoryBytesMax ?? ControlGroup().memoryLimit() }
+    var memoryLimit: Int? { MemoryLimit.ofServer(flag: memoryBytesMax)?.bytes }
 
     /// Reads the limit at each call, because a cgroup's can change.
     var presentCeiling: @Sendable () -> MemoryCeiling {
         { [memoryBytesMax] in
-            .ofProcess(limitBytes: memoryBytesMax ?? ControlGroup().memoryLimit())
+            .ofProcess(limitBytes: MemoryLimit.ofServer(flag: memoryBytesMax)?.bytes)
         }
     }
 

@@ -59,19 +59,18 @@ struct StartMemory {
     /// Reads all files once more, so the state of the refused load must be freed first.
     var refusal: String {
         Heap.trim()
-        let limit = configuration.memoryLimit ?? 0
-        let source = configuration.memoryBytesMax == nil ? "the cgroup" : "--max-memory-bytes"
+        let limit = MemoryLimit.ofServer(flag: configuration.memoryBytesMax)
         let estimate = try? MemoryEstimate(
             dataDirectory: path, walPath: configuration.walPath, holdsLog: holdsLog,
             within: configuration.recoveryOptions.memory, storage: storage)
-        let need = estimate.map { " \(MemoryNeed($0, limitBytes: limit))." } ?? ""
+        let need = estimate.map { " \(MemoryNeed($0, limitBytes: limit?.bytes ?? 0))." } ?? ""
         let advice =
             Etcd3DataDirectory(configuration)?.isUntouched == true
             ? "Raise the limit, or delete keys and compact with etcd first"
             : "Raise the limit, at least temporarily, to delete keys and compact"
         return """
-            the keys in \(path) do not fit into the memory limit of \(limit >> 20) MB, set by \
-            \(source).\(need) \(advice). The data is unchanged
+            the keys in \(path) do not fit into the memory limit of \
+            \(limit?.description ?? "the cgroup").\(need) \(advice). The data is unchanged
             """
     }
 }

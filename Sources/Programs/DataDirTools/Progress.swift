@@ -11,8 +11,8 @@ package final class Progress: ReadProgress {
     private var total = 0
     private var hasShown = false
 
-    private static let limitBytes = ControlGroup().memoryLimit()
-    static let ceiling = MemoryCeiling.ofProcess(limitBytes: limitBytes) { exitAtLimit() }
+    private static let limit = MemoryLimit.ofTool()
+    static let ceiling = MemoryCeiling.ofProcess(limitBytes: limit?.bytes) { exitAtLimit() }
     private static let firstAfter: Int64 = 1_000_000_000
     private static let interval: Int64 = 200_000_000
 
@@ -53,7 +53,7 @@ package final class Progress: ReadProgress {
         // A terminal may show a line of progress.
         let text = """
             \(isatty(STDERR_FILENO) == 1 ? "\n" : "")error: the keys do not fit into the memory \
-            limit of \((limitBytes ?? 0) >> 20) MB, set by the cgroup. This command loads all \
+            limit of \(limit?.description ?? "the cgroup"). This command loads all \
             keys: give it the limit of a member\n
             """
         _ = write(STDERR_FILENO, text, text.utf8.count)

@@ -1,11 +1,10 @@
 internal import Addresses
+internal import Platform
 
 /// etcd's checks after parsing, in its order. Source: `reference/cli.md` §3.
 enum ConflictChecks {
     /// The longest election timeout that etcd accepts, in milliseconds.
     static let electionTimeoutMillisecondsMax: UInt64 = 50_000
-    /// An empty member needs a quarter of this. A smaller number was meant as megabytes.
-    private static let memoryBytesMin = 32 << 20
 
     /// Returns the faults, and sets URL flags from the old address flags that replace them.
     ///
@@ -96,9 +95,10 @@ enum ConflictChecks {
         return [ConfigurationError(.check, text, second: second, advice: advice)]
     }
 
+    /// A smaller number was meant as megabytes.
     private static func memoryLimit(_ values: FlagValues) -> [ConfigurationError] {
-        guard let bytes = values.maxMemoryBytes, bytes < memoryBytesMin else { return [] }
-        let text = "-max-memory-bytes[\(bytes)] should be 0, or at least \(memoryBytesMin)"
+        guard let bytes = values.maxMemoryBytes, bytes < MemoryLimit.bytesMin else { return [] }
+        let text = "-max-memory-bytes[\(bytes)] should be 0, or at least \(MemoryLimit.bytesMin)"
         return [ConfigurationError(.check, text, advice: "It counts bytes: 1 GiB is \(1 << 30).")]
     }
 

@@ -54,8 +54,8 @@ const char *kvd_errno_text(int code);
 int64_t kvd_boottime_nanoseconds(void);
 int64_t kvd_monotonic_nanoseconds(void);
 
-// Gives later threads, also those of libraries, a stack of at least this size.
-void kvd_enlarge_thread_stacks(size_t bytes);
+// Gives later threads, also those of libraries, a stack of this size.
+void kvd_set_thread_stacks(size_t bytes);
 
 // Names the calling thread, as top and gdb show it: 15 bytes at most.
 void kvd_name_thread(const char *name);
