@@ -5,6 +5,7 @@ import NIOPosix
 import RaftModel
 import Synchronization
 import ProcessSupport
+import TestSupport
 import Testing
 
 @testable import PeerTransport
@@ -59,8 +60,10 @@ private final class ActiveCounter: ChannelInboundHandler {
     @Test(arguments: ["127.0.0.1", "0.0.0.0"])
     func replacesALostSocket(_ host: String) async throws {
         let accepted = Counter()
+        // Another test could take an ephemeral port while it is closed.
+        let port = try FreePorts.take(1)[0]
         let listener = try await Listener.bind(
-            EndpointURL("http://\(host):0"), on: group, isAccepting: false
+            EndpointURL("http://\(host):\(port)"), on: group, isAccepting: false
         ) { channel in
             channel.parent?.close().whenSuccess { accepted.add() }
         }.get()
