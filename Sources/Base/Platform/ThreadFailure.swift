@@ -10,9 +10,10 @@ package enum ThreadFailure {
 
     /// - Parameter code: the result of `pthread_create`.
     package static func end(_ name: String, code: Int32) -> Never {
+        let stacks = AddressSpace.limited == nil ? "" : ". Stacks also count for ulimit -v and -d"
         let text = """
             cannot start thread \(name): \(String(cString: strerror(code))). Raise the limit of \
-            threads: TasksMax= of the unit, pids.max of the container, or ulimit -u\n
+            threads: TasksMax= of the unit, pids.max of the container, or ulimit -u\(stacks)\n
             """
         let bytes = Array(text.utf8)
         _ = write(STDERR_FILENO, bytes, bytes.count)
