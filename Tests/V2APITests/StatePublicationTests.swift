@@ -124,6 +124,8 @@ import Testing
 
 extension ReadView {
     fileprivate func numbered(_ number: UInt64) -> ReadView {
-        ReadView(v2Tree: v2Tree, v3: v3, authRevision: number, isV2Used: false, lacksKeys: false)
+        ReadView(
+            v2Tree: v2Tree, v3: v3, authRevision: number, isV2Used: false, closesV2Keys: false,
+            lacksKeys: false)
     }
 }

@@ -28,8 +28,8 @@ package struct ClientServerConfiguration: Sendable {
 
     /// Without it, the routes of etcd's v2 API answer 404. See `Endpoint.isOfV2`.
     package var servesV2 = true
-    /// Whether `--enable-v2` is given. Then v3 auth does not close keys that were never used.
-    package var opensUnusedKeys = false
+    /// Whether `--enable-v2` is given. Then v3 auth does not close the v2 keys.
+    package var opensKeys = false
 
     /// False if common names stand only for users of the v3 API.
     package var hasCommonNamesForV2 = true

@@ -63,6 +63,7 @@ package final class Engine {
     private var confChanges: ConfChanges
     private var learners = Learners()
     private(set) var publication = Publication()
+    private var v2Closure = V2ClosureDuty()
     private var versions: VersionMonitor
     private(set) var leaders: LeaderTracker
     private(set) var disk: DiskHealth
@@ -296,6 +297,9 @@ extension Engine {
             proposals.add(
                 publication.begin(configuration, state), owner: .publication, now: now)
         }
+        if isPublished, v2Closure.isDue(state, configuration.v3, now: now) {
+            proposeAtOnce(.closeV2)
+        }
         let isLeading = isEstablishedLeader
         if isLeading { syncIfDue() }
         if versions.beginCheck(isLeading: isLeading, now: now) { effects.wantsVersions = true }
@@ -494,7 +498,7 @@ extension Engine {
     private func proposeAtOnce(_ command: ClusterCommand, owner: Proposals.Owner? = nil) {
         let entry = Entry(data: command.entryData(id: proposals.nextID(for: owner, now: now)))
         do throws(ProposalError) { try raft.propose([entry]) } catch {
-            configuration.raftLog.debug("a clock command was dropped: \(error)")
+            configuration.raftLog.debug("a command was dropped: \(error)")
         }
     }
 

@@ -35,6 +35,7 @@
 /// Threads: one event loop runs the engine and talks to peers. It also serves the clients, unless
 /// they have threads of their own (`ServerConfiguration.clientThreadCount`). The log's writer,
 /// snapshots and integrity checks have their own threads.
+import Cluster
 import Glibc
 import Logging
 import LogOutput
@@ -118,7 +119,8 @@ package enum Daemon {
         if let etcd3 { findings.add(etcd3.findings) }
         if reason == nil, let cause = Etcd3DataDirectory.reasonToCloseV2(configuration) {
             configuration.servesV2 = false
-            log.notice("the v2 API is off, as \(cause); --enable-v2 enables it")
+            configuration.mode.start.databaseHasAuth = cause.isCertain
+            log.notice("the v2 API is off, as \(cause.text); --enable-v2 enables it")
         }
         // A start that will fail only checks the certificates and makes none.
         var checked = configuration

@@ -34,15 +34,19 @@ struct Etcd3DataDirectory {
 
     /// Returns a reason if etcd may have let no caller in without a password: it had v3 auth, and
     /// no `--enable-v2`.
-    static func reasonToCloseV2(_ configuration: ServerConfiguration) -> String? {
+    static func reasonToCloseV2(_ configuration: ServerConfiguration)
+        -> (text: String, isCertain: Bool)?
+    {
         guard !configuration.setFlags.contains("enable-v2") else { return nil }
         for name in EtcdDatabaseName.allCases {
             let path = name.path(in: "\(configuration.dataDirectory)/member/snap")
             guard isDatabase(path) else { continue }
             let hasAuth = (try? EtcdDatabase(path, storage: PosixStorage()))?.isAuthEnabled
-            if hasAuth == true || name == .emptiedWithAuth { return "etcd had v3 auth here" }
+            if hasAuth == true || name == .emptiedWithAuth {
+                return ("etcd had v3 auth here", true)
+            }
             if hasAuth == nil, !mayBePlaceholder(path) {
-                return "\(path) cannot be read, and etcd may have had v3 auth here"
+                return ("\(path) cannot be read, and etcd may have had v3 auth here", false)
             }
         }
         return nil

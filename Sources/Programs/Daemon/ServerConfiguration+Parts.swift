@@ -32,7 +32,8 @@ extension ServerConfiguration {
             ?? keySpace.retainedRevisions.map { .revisions($0) }
         (duties.quotaBytes, duties.learnersMax) = (keySpace.quotaBytes, keySpace.learnersMax)
         duties.checkpointInterval = keySpace.writesLeaseCheckpoints ? .seconds(300) : nil
-        duties.writesV2BesideEtcd = setFlags.contains("enable-v2") && servesV2
+        duties.asksForV2 = setFlags.contains("enable-v2") && servesV2
+        duties.etcdHadAuth = mode.start.databaseHasAuth
         return duties
     }
 
@@ -75,7 +76,7 @@ extension ServerConfiguration {
         port.webPage = webPage
         port.hasCommonNamesForV2 = mode.hasCommonNamesForV2
         port.servesV2 = servesV2
-        port.opensUnusedKeys = setFlags.contains("enable-v2")
+        port.opensKeys = setFlags.contains("enable-v2")
         if clientTLS.isCertificateDemandedByFlag {
             port.http.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }

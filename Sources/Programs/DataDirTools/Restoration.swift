@@ -254,6 +254,9 @@ package struct Restoration {
             request.previousExists = false
             apply(request, to: state.v2Store)
         }
+        if state.hasClosedKeysOfEtcd {
+            apply(Request(method: .put, path: Array(StorePath.v2Closed.utf8)), to: state.v2Store)
+        }
         let image = state.image(confState: ConfState(members: members.map(\.id)))
         let check = MemberState()
         check.restore(image, monotonic: 0)

@@ -17,6 +17,8 @@ package struct EtcdMode: Equatable, Sendable {
         package var decisiveFlag: String?
         /// The file that shows that an etcd 3 has used the data dir.
         package var database: String?
+        /// v2 is off, because that database is known to have v3 auth.
+        package var databaseHasAuth = false
 
         package init() {}
     }

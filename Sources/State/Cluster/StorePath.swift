@@ -9,6 +9,8 @@ package enum StorePath {
     package static let members = "/0/members"
     package static let removedMembers = "/0/removed_members"
     package static let version = "/0/version"
+    /// Exists if v3 auth closes the v2 keys although they were used.
+    package static let v2Closed = "/0/kvd/v2-closed"
 
     /// States of learners, see `Learner`.
     package static let learners = "/0/kvd/newcomers"

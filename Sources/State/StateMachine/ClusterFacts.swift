@@ -6,8 +6,10 @@ import RaftModel
 struct ClusterFacts {
     private(set) var membership = Membership()
     private(set) var version: SemanticVersion?
+    let isV2Closed: Bool
 
     init(_ tree: Tree) {
+        isV2Closed = Self.node(at: StorePath.v2Closed, tree) != nil
         var removed: Set<MemberID> = []
         for id in Self.ids(below: StorePath.removedMembers, tree) { removed.insert(id) }
         var members: [Member] = []

@@ -36,7 +36,8 @@ package final class MemberState {
     /// mean nothing then.
     package private(set) var historyNumber: UInt64 = 0
     /// See `ReadView.isV2Used`.
-    private var isV2Used = false
+    package private(set) var isV2Used = false
+    package private(set) var v2Closure = V2Closure.open
     /// See `dropKeys`.
     package private(set) var lacksKeys = false
     var ledger = FactLedger()
@@ -49,7 +50,7 @@ package final class MemberState {
     package var readView: ReadView {
         ReadView(
             v2Tree: v2Store.tree, v3: v3.view, authRevision: authRevision, isV2Used: isV2Used,
-            lacksKeys: lacksKeys)
+            closesV2Keys: v2Closure != .open || !logMode.isOwn, lacksKeys: lacksKeys)
     }
 
     /// See `ReadView.storeIndex`.
@@ -262,6 +263,7 @@ package final class MemberState {
         if path == StorePath.version {
             return versionChanged(String(decoding: view.value, as: UTF8.self))
         }
+        if path == StorePath.v2Closed { v2Closure = .recorded }
         if let id = StorePath.learner(at: path) { return learnerChanged(id, view) }
         guard let id = StorePath.memberPublished(at: path) else { return nil }
         guard let attributes = try? MemberJSON.attributes(from: Array(view.value)) else {
@@ -368,7 +370,15 @@ package final class MemberState {
         }
     }
 
+    /// Whether the state still follows an etcd 3, and has v2 keys beside v3 auth.
+    package var hasClosedKeysOfEtcd: Bool { !logMode.isOwn && isV2Used && v3.users.isEnabled }
+
+    private func findClosure() {
+        if v2Closure == .open, hasClosedKeysOfEtcd { v2Closure = .found }
+    }
+
     private func adoptEtcdData() {
+        findClosure()
         v3.switchOn()
         ledger = FactLedger()
         relistLearners()
@@ -503,6 +513,7 @@ package final class MemberState {
     ///   - monotonic: this machine's clock, from which the cluster's clock continues.
     ///   - isContinuation: whether `image` is a later version of this state. See `Store.restore`.
     package func restore(_ image: StateImage, monotonic: Int64, isContinuation: Bool = true) {
+        if image.v3.skipsThrough == 0 { findClosure() }
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
         isV2Used = isV2Used || v2Store.hasTracesOfClients
@@ -516,6 +527,7 @@ package final class MemberState {
         let facts = ClusterFacts(v2Store.tree)
         membership = facts.membership
         clusterVersion = facts.version
+        if facts.isV2Closed { v2Closure = .recorded }
         if v3.isShareable { membership.limitVoters(to: image.confState.members) }
         ledger = FactLedger()
         authRevision += 1

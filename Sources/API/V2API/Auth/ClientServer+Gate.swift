@@ -32,7 +32,7 @@ extension ClientServer {
                 }
                 return true
             }
-            return instead ?? checkUnusedKeys(request, ticket: ticket)
+            return instead ?? checkClosedKeys(request, ticket: ticket)
         } catch {
             return .answer(keysAnswer(to: error))
         }
@@ -82,7 +82,7 @@ extension ClientServer {
         refreshGate()
         switch gate.mode {
         case .off:
-            if !isAlone, !areUnusedKeysClosed { gate.openRevision = gate.revision }
+            if !isAlone, !areKeysClosed { gate.openRevision = gate.revision }
             return nil
         case .unreadable(let fault): throw .unreadable(fault)
         case .on: break

@@ -48,24 +48,29 @@ extension ClientServer {
     }
 
     /// Whether v3 auth closes the v2 keys. It does until they are used or get auth of their own, so
-    /// that a cluster which v3 auth protects has no open door.
-    var areUnusedKeysClosed: Bool {
-        guard case .off = gate.mode, !configuration.opensUnusedKeys else { return false }
+    /// that a cluster which v3 auth protects has no open door. Keys that etcd 3 did not serve stay
+    /// closed though they were used.
+    var areKeysClosed: Bool {
+        guard case .off = gate.mode, !configuration.opensKeys else { return false }
         let view = engine.view
-        return view.v3.users.isEnabled && !view.isV2Used
+        return view.v3.users.isEnabled && (!view.isV2Used || view.closesV2Keys)
     }
 
     /// For requests of keys that v2 auth has let pass.
-    func checkUnusedKeys(_ request: ClientRequest, ticket: Ticket) -> Handling? {
-        guard areUnusedKeysClosed else { return nil }
+    func checkClosedKeys(_ request: ClientRequest, ticket: Ticket) -> Handling? {
+        guard areKeysClosed else { return nil }
         switch checkRoot(of: engine.view.v3.users, request, ticket) {
         case .isRoot: return nil
         case .waits: return .waitsForCheck
         case .busy: return .answer(keysAnswer(to: .mustWait(seconds: 1)))
         case .isNotRoot:
+            let reason =
+                engine.view.isV2Used
+                ? "v2 is closed as in etcd 3. Use"
+                : "v2 has never had a key. Use the v3 API, write a key with"
             let cause =
-                "v3 auth is on, and v2 has never had a key. Use the v3 API, write a key with the "
-                + "password of v3's root, or start the members with --enable-v2"
+                "v3 auth is on, and \(reason) the password of v3's root, or start the members "
+                + "with --enable-v2"
             return .answer(keysError(.unauthorized, cause: cause, index: 0))
         }
     }

@@ -16,7 +16,7 @@ struct SharedLogDuties {
     private var adoptionTerm: UInt64 = 0
 
     init(_ configuration: EngineConfiguration) {
-        (member, servesV2) = (configuration.member, configuration.v3.writesV2BesideEtcd)
+        (member, servesV2) = (configuration.member, configuration.v3.asksForV2)
     }
 
     /// Whether all members can apply an entry of the v2 API.

@@ -17,7 +17,9 @@ package struct V3DutySettings: Sendable {
     /// `--max-learners`: the limit that this member's additions of learners name.
     package var learnersMax = Defaults.learnersMax
     /// `--enable-v2`. An etcd without it may end at a snapshot with v2 keys.
-    package var writesV2BesideEtcd = false
+    package var asksForV2 = false
+    /// etcd's database in the data dir has v3 auth.
+    package var etcdHadAuth = false
     /// `--corrupt-check-time`, which also lets a leader raise CORRUPT for an etcd.
     package var corruptCheckInterval: Duration?
 

@@ -16,6 +16,8 @@ package enum ClusterCommand {
     case setLearner(MemberID, context: [UInt8], replacing: Member?)
     case removeLearner(MemberID)
     case reportHash(HashReport)
+    /// Records the `V2Closure`.
+    case closeV2
     /// Changes nothing. It marks a position in the log.
     case barrier
     /// Runs with all rights. It must not be proposed before v3 is on.
@@ -57,6 +59,7 @@ package enum ClusterCommand {
             }
             return request
         case .removeLearner(let id): return Self.put(StorePath.learner(id), Learner.removedValue)
+        case .closeV2: return Self.put(StorePath.v2Closed, [])
         case .reportHash(let report): return report.request
         case .v3, .announce: preconditionFailure("`entryData` encodes it")
         case .barrier:

@@ -8,6 +8,8 @@ package struct ReadView: Sendable {
     package let authRevision: UInt64
     /// Whether clients have written v2 keys, which may all be gone by now.
     package let isV2Used: Bool
+    /// Whether v3 auth closes those keys nevertheless: see `V2Closure`.
+    package let closesV2Keys: Bool
     /// No key may be read: see `MemberState.dropKeys`.
     package let lacksKeys: Bool
 
