@@ -32,6 +32,10 @@ struct AddressSpaceTests {
                 """)
     }
 
+    @Test func aSoftDataLimitOfZeroIsNone() throws {
+        try ScriptedHost.expect("wrapper='prlimit --data=0:'; up; etcdctl put k v; has k v")
+    }
+
     @Test func aDirThatDoesNotFitIsRefused() throws {
         try ScriptedHost.expect(
             helpers + """

@@ -25,6 +25,8 @@ package enum InheritedState {
     static func limit(of resource: __rlimit_resource) -> Int? {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(resource.rawValue), &limit) == 0 else { return nil }
+        // Linux then applies the hard limit to mappings.
+        if resource == RLIMIT_DATA, limit.rlim_cur == 0 { limit.rlim_cur = limit.rlim_max }
         // RLIM_INFINITY does not fit.
         return Int(exactly: limit.rlim_cur)
     }
