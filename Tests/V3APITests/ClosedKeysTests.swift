@@ -47,15 +47,67 @@ struct ClosedKeysTests {
         try cluster.put("k", on: 0)
     }
 
+    private func deleteDatabase() throws {
+        let database = cluster.folder.path("m0.etcd/member/snap/db.imported")
+        try cluster.wait("the database's new name") { unlink(database) == 0 }
+    }
+
     private func join(_ n: Int) throws {
         try cluster.add(n, asLearner: false, through: 0)
         try cluster.start(n, asKvd: true)
     }
 
+    /// Opens a stream. The closure returns its next part.
+    private func watch(as user: String? = nil) throws -> () throws -> String {
+        let connection = try HTTPConnection(port: cluster.setups[0].clientPort)
+        let headers = user.map(Self.authorization) ?? ""
+        try connection.send("GET", "/v2/keys/k?wait=true&stream=true", headers: headers)
+        try #require(try connection.head().status == 200)
+        return { String(decoding: try connection.chunk() ?? [], as: UTF8.self) }
+    }
+
+    private func writeSecret() throws {
+        let response = try HTTPConnection(port: cluster.setups[0].clientPort).request(
+            "PUT", "/v2/keys/k", form: "value=secret", headers: Self.authorization("root"))
+        try #require(response.status == 200)
+    }
+
+    private static func authorization(_ user: String) -> String {
+        "Authorization: Basic \(MixedCluster.bytes("\(user):pw"))\r\n"
+    }
+
+    @Test(arguments: [1, 2])
+    func aWatchEndsWithItsAccess(clientThreads: Int) throws {
+        try replaceEtcd()
+        try deleteDatabase()
+        cluster.flags.append("--client-threads=\(clientThreads)")
+        try cluster.restart(0, after: SIGTERM)
+        let (root, denied) = (try watch(as: "root"), #""errorCode":110"#)
+
+        try cluster.call("auth/disable", on: 0)
+        let guest = try watch()
+        try cluster.call("auth/enable", on: 0, or: "user name is empty")
+        try writeSecret()
+        #expect(try guest().contains(denied))
+        #expect(try root().contains("secret"))
+
+        let losses = [
+            ("revoke", ["name": "u", "role": "root"]),
+            ("changepw", ["name": "u", "password": "x"]),
+        ]
+        for (call, body) in losses {
+            try cluster.call("auth/user/grant", ["user": "u", "role": "root"], on: 0)
+            let user = try watch(as: "u")
+            try cluster.call("auth/user/\(call)", body, on: 0, or: "not granted")
+            try writeSecret()
+            #expect(try user().contains(denied), "after \(call)")
+            #expect(try root().contains("secret"))
+        }
+    }
+
     @Test func theyStayClosedWithoutEtcdsDatabase() throws {
         try replaceEtcd()
-        let database = cluster.folder.path("m0.etcd/member/snap/db.imported")
-        try cluster.wait("the database's new name") { unlink(database) == 0 }
+        try deleteDatabase()
         try join(1)
         try expectClosed(on: 1)
         try cluster.restart(0, after: SIGKILL)

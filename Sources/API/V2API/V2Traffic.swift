@@ -38,7 +38,7 @@ extension ClientServer {
         for connection in traffic.isWatched ? events.connections : [] {
             guard let watch = connection.watch else { continue }
             var user: [UInt8]?
-            if case .user(let name, _)? = watch.access?.identity { user = name }
+            if case .v2(.user(let name, _), _, _)? = watch.access { user = name }
             watch.path.withUnsafeBytes { path in
                 traffic.countWatch(connection.client(as: user), key: ByteWriter.clientKey(path))
             }

@@ -41,10 +41,10 @@ struct AuthGate {
 }
 
 /// The access of a watch. It is checked again whenever a user, a role or the switch changes.
-struct WatchAccess {
-    var identity: AuthDirectory.Identity
-    var key: [UInt8]
-    var isRecursive: Bool
+enum WatchAccess {
+    case v2(AuthDirectory.Identity, key: [UInt8], isRecursive: Bool)
+    /// v3 auth had closed the keys when the watch began.
+    case v3(V3Root)
 }
 
 /// Why a client may not make a request.

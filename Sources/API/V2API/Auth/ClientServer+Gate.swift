@@ -27,8 +27,7 @@ extension ClientServer {
                     return false
                 }
                 if keys.operation == .watch {
-                    gate.watchAccess = WatchAccess(
-                        identity: identity, key: Array(key), isRecursive: keys.isRecursive)
+                    gate.watchAccess = .v2(identity, key: Array(key), isRecursive: keys.isRecursive)
                 }
                 return true
             }
@@ -220,12 +219,12 @@ extension ClientServer {
 
     /// - Parameter access: nil if the watch was opened while auth was off.
     private func isAllowed(_ access: WatchAccess?) -> Bool {
-        if case .off = gate.mode { return true }
-        guard case .on = gate.mode, let access else { return false }
-        return access.key.withUnsafeBytes { key in
+        if case .off = gate.mode { return isAllowedByV3Auth(access) }
+        guard case .on = gate.mode, case .v2(let identity, let key, let isRecursive)? = access
+        else { return false }
+        return key.withUnsafeBytes { key in
             let isAllowed = try? gate.directory.allows(
-                access.identity, .init(key: key, isWrite: false, isRecursive: access.isRecursive),
-                gate.tree)
+                identity, .init(key: key, isWrite: false, isRecursive: isRecursive), gate.tree)
             return isAllowed ?? false
         }
     }

@@ -23,7 +23,10 @@ import V3Store
 ///
 /// v2's users are among these routes: a client that could change them would become v2's root.
 extension ClientServer {
-    private enum RootCheck { case isRoot, isNotRoot, waits, busy }
+    private enum RootCheck: Equatable {
+        case isRoot(V3Root)
+        case isNotRoot, waits, busy
+    }
 
     /// For requests that only the role root may make.
     func checkRoot(_ request: ClientRequest, ticket: Ticket) -> Handling? {
@@ -38,7 +41,7 @@ extension ClientServer {
         guard engine.isReadable() || !engine.view.v3.isOn else { return waitForStore(ticket) }
         guard users.isEnabled else { return nil }
         let check = checkRoot(of: users, request, ticket)
-        if check == .isRoot { return nil }
+        if case .isRoot = check { return nil }
         if check == .waits { return .waitsForCheck }
         refreshGate()
         if case .on = gate.mode { return checkRootOfV2(request, ticket: ticket) }
@@ -60,7 +63,9 @@ extension ClientServer {
     func checkClosedKeys(_ request: ClientRequest, ticket: Ticket) -> Handling? {
         guard areKeysClosed else { return nil }
         switch checkRoot(of: engine.view.v3.users, request, ticket) {
-        case .isRoot: return nil
+        case .isRoot(let root):
+            gate.watchAccess = .v3(root)
+            return nil
         case .waits: return .waitsForCheck
         case .busy: return .answer(keysAnswer(to: .mustWait(seconds: 1)))
         case .isNotRoot:
@@ -75,30 +80,34 @@ extension ClientServer {
         }
     }
 
+    /// Whether a watch may go on while v2 auth is off. Keys that are closed only because they were
+    /// never used end no watch, as their first event opens them.
+    func isAllowedByV3Auth(_ access: WatchAccess?) -> Bool {
+        guard areKeysClosed, engine.view.closesV2Keys else { return true }
+        guard case .v3(let root)? = access else { return false }
+        return root.isUnchanged(in: engine.view.v3.users)
+    }
+
     private func checkRoot(of users: UserTable, _ request: ClientRequest, _ ticket: Ticket)
         -> RootCheck
     {
-        func passwordOfRoot(_ name: [UInt8]) -> [UInt8]? {
-            let name = String(exactBytes: name)
-            let isRoot = (try? users.authorizeRoot(Caller(timeless: name))) != nil
-            return isRoot ? users.user(name)?.password : nil
-        }
         guard let header = request.head.authorization else {
-            return commonName(of: request, ticket).flatMap(passwordOfRoot) == nil
-                ? .isNotRoot : .isRoot
+            let root = commonName(of: request, ticket).flatMap { V3Root($0, in: users) }
+            return root.map(RootCheck.isRoot) ?? .isNotRoot
         }
         guard let credentials = BasicCredentials(header: header),
-            let hash = passwordOfRoot(credentials.name)
+            let root = V3Root(credentials.name, in: users)
         else { return .isNotRoot }
-        if let checked = request.checked, checked.hash == hash {
-            return checked.isRight ? .isRoot : .isNotRoot
+        if let checked = request.checked, checked.hash == root.passwordHash {
+            return checked.isRight ? .isRoot(root) : .isNotRoot
         }
-        return check(credentials, against: hash, ticket)
+        return check(credentials, of: root, ticket)
     }
 
-    private func check(_ credentials: BasicCredentials, against hash: [UInt8], _ ticket: Ticket)
+    private func check(_ credentials: BasicCredentials, of root: V3Root, _ ticket: Ticket)
         -> RootCheck
     {
+        let hash = root.passwordHash
         let server = NIOLoopBound(self, eventLoop: eventLoop)
         let name = String(decoding: credentials.name, as: UTF8.self)
         let verdict = configuration.v3Passwords.check(
@@ -113,7 +122,7 @@ extension ClientServer {
         }
         return switch verdict {
         case nil: .waits
-        case .right: .isRoot
+        case .right: .isRoot(root)
         case .wrong: .isNotRoot
         case .busy: .busy
         }
