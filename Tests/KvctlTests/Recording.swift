@@ -86,7 +86,7 @@ final class RecordingSession {
         watched() {
             until curl -s "$CLIENT/v2/stats/store" | grep -q '"watchers":[1-9]'; do :; done
         }
-        ids() { sed -E 's/[0-9]{15,20}/ID/g;s/(raft_term":|RaftTerm" : )[0-9]+/\\1T/g'; }
+        ids() { sed -E 's/[0-9]{13,20}/ID/g;s/(raft_term":|RaftTerm" : )[0-9]+/\\1T/g'; }
         code() { "$@" >/dev/null 2>&1; echo "code $?"; }
         refused() { "$@" 2>&1 >/dev/null | tail -1; echo "code ${PIPESTATUS[0]}"; }
 
@@ -109,7 +109,8 @@ final class RecordingSession {
         let bytes = try Data(contentsOf: URL(fileURLWithPath: folder.path(name)))
         var text = String(decoding: bytes, as: UTF8.self)
         for name in names { text = text.replacing(name.own, with: name.common) }
-        text = text.replacing(/\b[0-9a-f]{14,16}\b/, with: "ID")
+        // An id is printed without its leading zeros.
+        text = text.replacing(/\b[0-9a-f]{11,16}\b/, with: "ID")
             .replacing(/"expiration":"[^"]*"/, with: "\"expiration\":\"TIME\"")
             // Normalizes a TTL of 500 seconds that has partly elapsed.
             .replacing(/\b4[89]\d\b/, with: "500")
