@@ -22,6 +22,14 @@ import V3Model
         #expect(Set(run.report.gaps.keys) == Set(options.firstFaults.map(\.kind)))
     }
 
+    @Test func aRoundEndsWhenTheSmallDiskHasNoMember() throws {
+        var options = ChaosRun.Options(seed: 1)
+        (options.firstFaults, options.rounds) = ([.replace(.any(0)), .fullDisk], 2)
+        let run = ChaosRun(options) { print($0) }
+        try run.run()
+        #expect(run.report.rounds == 2)
+    }
+
     @Test func damagesAreRecoveredOrRefused() throws {
         let report = try DamageTrials.run(count: 24, seed: 20_261_128) { print($0) }
         #expect(report.recovered > 0 && report.refused > 0)

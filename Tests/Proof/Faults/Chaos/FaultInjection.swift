@@ -215,7 +215,11 @@ struct FaultInjection {
             let member = cluster.members.first(where: {
                 $0.setup.dataDirectory.hasPrefix(disk.path)
             })
-        else { return " (its member is gone)" }
+        else {
+            // The round waits for a write after the start of its fault.
+            during {}
+            return " (its member is gone)"
+        }
         try during { try disk.fill() }
         let value = String(repeating: "full ", count: 100_000)
         var isFull = false
