@@ -114,7 +114,7 @@ package struct KeyValue: WireMessage {
     @usableFromInline package var keyBounds: Range<Int> {
         guard bytes.count > 2, bytes[0] == 0x0a else { return 0..<0 }
         if bytes[1] < 0x80 { return 2..<(2 + Int(bytes[1])) }
-        let count = withFields(\.key.count)
+        let count = withFields { $0.key.count }
         let start = 1 + WireSize.varint(UInt64(count))
         return start..<(start + count)
     }

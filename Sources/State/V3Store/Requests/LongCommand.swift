@@ -130,7 +130,8 @@ struct LongCommand {
 extension TxnRequest {
     /// Whether each compare and operation concerns one key, and copies no value of the store.
     package var isShort: Bool {
-        compare.allSatisfy(\.rangeEnd.isEmpty) && success.allSatisfy(\.isShort)
+        // The runtime would interpret a key path of two components for each compare.
+        compare.allSatisfy { $0.rangeEnd.isEmpty } && success.allSatisfy(\.isShort)
             && failure.allSatisfy(\.isShort)
     }
 }

@@ -36,7 +36,7 @@ package enum RequestCheck {
     {
         let count = max(request.compare.count, request.success.count, request.failure.count)
         if count > operationsMax { throw .tooManyOperations }
-        if request.compare.contains(where: \.key.isEmpty) { throw .emptyKey }
+        if request.compare.contains(where: { $0.key.isEmpty }) { throw .emptyKey }
         func check(branch: [RequestOp]) throws(V3Error) {
             for operation in branch {
                 switch operation {
