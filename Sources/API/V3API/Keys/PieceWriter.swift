@@ -26,7 +26,8 @@ struct MessagePart {
 struct PieceWriter {
     /// The size of a piece while the calls are short of memory.
     static let shortBytes = 1 << 10
-    private static let usualBytes = 32 << 10
+    /// A buffer's capacity is a power of two, and the head of a piece's last field must fit, too.
+    private static let usualBytes = (32 << 10) - 16
 
     fileprivate var bytesLeft: Int
     private var rest: ArraySlice<UInt8> = []
@@ -39,6 +40,7 @@ struct PieceWriter {
     ) -> Bool {
         let start = buffer.writerIndex
         let end = start + min(bytesLeft, isShort ? Self.shortBytes : Self.usualBytes)
+        buffer.reserveCapacity(end)
         while buffer.writerIndex < end {
             let part = rest.isEmpty ? next() : MessagePart(bytes: exchange(&rest, with: []))
             guard let part else { return false }
