@@ -49,14 +49,16 @@ struct SharedEvent {
     }
 
     private mutating func frame() {
-        let text = scratch.writer.bytes
-        bytes = ByteBuffer()
-        bytes.reserveCapacity(text.count + 32)
-        bytes.writeString(String(text.count, radix: 16))
-        bytes.writeString("\r\n")
-        json = bytes.writerIndex..<bytes.writerIndex + text.count
-        bytes.writeBytes(text)
-        bytes.writeString("\r\n")
+        let count = scratch.writer.bytes.count
+        // The size precedes the text, but is known only now. A `String` would format it slowly.
+        scratch.writer.append(hex: UInt64(count))
+        let written = scratch.writer.bytes
+        bytes = ByteBufferAllocator().buffer(capacity: count + 32)
+        bytes.writeBytes(UnsafeRawBufferPointer(rebasing: written[count...]))
+        bytes.writeStaticString("\r\n")
+        json = bytes.writerIndex..<bytes.writerIndex + count
+        bytes.writeBytes(UnsafeRawBufferPointer(rebasing: written[..<count]))
+        bytes.writeStaticString("\r\n")
         chunkEnd = bytes.writerIndex
         bytes.writeString(ChunkEnd.text)
     }
