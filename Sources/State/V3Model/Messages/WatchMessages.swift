@@ -1,3 +1,5 @@
+package import ProtoWire
+
 /// One message of a client on a watch stream.
 package enum WatchRequest: WireMessage {
     case empty
@@ -105,6 +107,19 @@ package struct WatchEvent: WireMessage {
         fields.field(1, "type", &kind)
         fields.field(2, "kv", &kv)
         fields.field(3, "prev_kv", optional: &prevKv)
+    }
+
+    /// Each event is measured three times for each watcher, so it does not use `describe`.
+    package var encodedSize: Int {
+        (kind.isOmitted ? 0 : WireSize.varintField(1, kind.varint))
+            + WireSize.bytesField(2, count: kv.encodedSize)
+            + (prevKv.map { WireSize.bytesField(3, count: $0.encodedSize) } ?? 0)
+    }
+
+    package func encode(to writer: inout WireWriter) {
+        if !kind.isOmitted { writer.varintField(1, kind.varint) }
+        writer.bytesField(2, kv.bytes)
+        if let prevKv { writer.bytesField(3, prevKv.bytes) }
     }
 }
 
