@@ -1,3 +1,4 @@
+import Foundation
 import ProcessSupport
 import TestSupport
 import Testing
@@ -49,6 +50,27 @@ import Testing
         try dirs.restoreBackup()
         try dirs.start()
         try dirs.compareAnswers()
+    }
+
+    /// That release served no v2 in the first case, but its backup has no record of it.
+    @Test(arguments: zip(["closed", "written"], [401, 200]))
+    func aRestoreKeepsTheV2KeysOfEtcdAsTheyWere(kind: String, status: Int) throws {
+        let folder = try TemporaryDirectory()
+        let setup = try MemberSetup("m1", in: folder, dataDirectory: folder.path("m1"))
+        let backup = "\(ProcessSupport.packageFolder.path)/Fixtures/kvd/30aaea1b-v3-\(kind).ksnap"
+        let output = try Invocation([
+            ProcessSupport.executable("kvd-dump").path, "restore", backup, "--to",
+            folder.path("m1"), "--name", "m1", "--initial-cluster", "m1=\(setup.peerURL)",
+        ]).output()
+        #expect(output.contains("--enable-v2") == (status == 401))
+        for (flags, status) in [([], status), (["--enable-v2"], 200)] {
+            let member = try setup.start(.otherFlags, adding: flags)
+            defer { member.stop(SIGTERM) }
+            try member.waitReady()
+            let client = try HTTPConnection(port: member.clientPort)
+            #expect(try client.request("GET", "/v2/keys/k").status == status)
+        }
+        withExtendedLifetime(folder) {}
     }
 
     @Test(arguments: withV3 + ["30aaea1b"]) func anArchiveIsRestored(commit: String) throws {

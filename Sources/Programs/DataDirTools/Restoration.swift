@@ -114,6 +114,13 @@ package struct Restoration {
                 "\(source): nothing was committed by then, so there is nothing to restore.")
         }
         let members = try newMembers().all
+        var notes = notes
+        if !dropsV3, state.mayLackV2Closure {
+            Self.closeV2Keys(of: state)
+            notes.append(
+                "v3 auth is on, and no client has written the v2 keys since etcd 3, so they are "
+                    + "closed. To serve them, start the members with --enable-v2")
+        }
         var image = try Self.image(of: state, with: members)
         // The new cluster has no entries of etcd, so it has nothing to adopt.
         let view = image.v3
@@ -254,9 +261,7 @@ package struct Restoration {
             request.previousExists = false
             apply(request, to: state.v2Store)
         }
-        if state.hasClosedKeysOfEtcd {
-            apply(Request(method: .put, path: Array(StorePath.v2Closed.utf8)), to: state.v2Store)
-        }
+        if state.hasClosedKeysOfEtcd { closeV2Keys(of: state) }
         let image = state.image(confState: ConfState(members: members.map(\.id)))
         let check = MemberState()
         check.restore(image, monotonic: 0)
@@ -268,6 +273,10 @@ package struct Restoration {
                     + "\(StorePath.cluster) that no kvd or etcd writes there.")
         }
         return image
+    }
+
+    private static func closeV2Keys(of state: MemberState) {
+        apply(Request(method: .put, path: Array(StorePath.v2Closed.utf8)), to: state.v2Store)
     }
 
     private static func apply(_ request: Request, to store: Store) {

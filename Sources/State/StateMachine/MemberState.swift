@@ -373,6 +373,13 @@ package final class MemberState {
     /// Whether the state still follows an etcd 3, and has v2 keys beside v3 auth.
     package var hasClosedKeysOfEtcd: Bool { !logMode.isOwn && isV2Used && v3.users.isEnabled }
 
+    /// Whether v2 keys that may have been closed lack their record. The releases that named no
+    /// history made none, so only the events tell that the keys are those of an etcd 3.
+    package var mayLackV2Closure: Bool {
+        history == .inherited && logMode.isOwn && v2Closure != .recorded && isV2Used
+            && v3.users.isEnabled && v2Store.isUnwrittenSinceEtcd3
+    }
+
     private func findClosure() {
         if v2Closure == .open, hasClosedKeysOfEtcd { v2Closure = .found }
     }

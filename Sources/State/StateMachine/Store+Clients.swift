@@ -1,3 +1,4 @@
+internal import Cluster
 internal import V2Store
 
 extension Store {
@@ -10,5 +11,19 @@ extension Store {
         return (0..<UInt64(history.count)).contains { age in
             history[history.lastIndex - age]?.withKey { !$0.isOutsideClientNamespace } == true
         }
+    }
+
+    /// Whether the history shows the end of an etcd 3, and no later write of a client.
+    var isUnwrittenSinceEtcd3: Bool {
+        for age in 0..<UInt64(history.count) {
+            guard let event = history[history.lastIndex - age], event.action != .expire else {
+                continue
+            }
+            guard event.withKey({ $0.isOutsideClientNamespace }) else { return false }
+            guard event.withKey({ $0.elementsEqual(StorePath.version.utf8) }) else { continue }
+            let old = event.withPreviousValue { String(decoding: $0, as: UTF8.self) }
+            if SemanticVersion(old).map(ClusterVersion.isOfEtcd3) == true { return true }
+        }
+        return false
     }
 }
