@@ -118,8 +118,8 @@ package struct Restoration {
         if !dropsV3, state.mayLackV2Closure {
             Self.closeV2Keys(of: state)
             notes.append(
-                "v3 auth is on, and no client has written the v2 keys since etcd 3, so they are "
-                    + "closed. To serve them, start the members with --enable-v2")
+                "v3 auth is on, and the backup shows no client of the v2 API since etcd 3, so its "
+                    + "keys are closed. To serve them, start the members with --enable-v2")
         }
         var image = try Self.image(of: state, with: members)
         // The new cluster has no entries of etcd, so it has nothing to adopt.

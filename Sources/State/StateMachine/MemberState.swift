@@ -374,10 +374,12 @@ package final class MemberState {
     package var hasClosedKeysOfEtcd: Bool { !logMode.isOwn && isV2Used && v3.users.isEnabled }
 
     /// Whether v2 keys that may have been closed lack their record. The releases that named no
-    /// history made none, so only the events tell that the keys are those of an etcd 3.
+    /// history made none, so only a client's write to kvd proves that the keys were open.
     package var mayLackV2Closure: Bool {
-        history == .inherited && logMode.isOwn && v2Closure != .recorded && isV2Used
-            && v3.users.isEnabled && v2Store.isUnwrittenSinceEtcd3
+        guard history == .inherited, logMode.isOwn, v2Closure != .recorded, isV2Used,
+            v3.users.isEnabled
+        else { return false }
+        return clusterVersion.map(ClusterVersion.isOfEtcd3) == true || !v2Store.isWrittenSinceEtcd3
     }
 
     private func findClosure() {

@@ -13,16 +13,16 @@ extension Store {
         }
     }
 
-    /// Whether the history shows the end of an etcd 3, and no later write of a client.
-    var isUnwrittenSinceEtcd3: Bool {
+    /// Whether the history shows a client's write, and no later end of an etcd 3.
+    var isWrittenSinceEtcd3: Bool {
         for age in 0..<UInt64(history.count) {
             guard let event = history[history.lastIndex - age], event.action != .expire else {
                 continue
             }
-            guard event.withKey({ $0.isOutsideClientNamespace }) else { return false }
+            guard event.withKey({ $0.isOutsideClientNamespace }) else { return true }
             guard event.withKey({ $0.elementsEqual(StorePath.version.utf8) }) else { continue }
             let old = event.withPreviousValue { String(decoding: $0, as: UTF8.self) }
-            if SemanticVersion(old).map(ClusterVersion.isOfEtcd3) == true { return true }
+            if SemanticVersion(old).map(ClusterVersion.isOfEtcd3) == true { return false }
         }
         return false
     }

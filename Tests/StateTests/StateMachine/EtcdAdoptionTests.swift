@@ -108,6 +108,20 @@ import V3Store
         #expect(state.etcdReplay.takeDoubts().map(\.index) == [3])
     }
 
+    @Test func onlyAClientsWriteToKvdShowsThatTheV2KeysWereOpen() throws {
+        let users = UserTable(isEnabled: true, revision: 5, users: [], roles: [])
+        let state = try imported([], users: users)
+        let write = Request(method: .put, path: Array("/1/k".utf8), value: [1]).encoded()
+        for data in [write, EtcdAdoption.entryData] { apply(data, to: state) }
+        #expect(state.mayLackV2Closure)
+        apply(Self.version(2, 3), to: state)
+        #expect(state.mayLackV2Closure)
+        apply(write, to: state)
+        #expect(!state.mayLackV2Closure)
+        for _ in 0..<StateOptions().historyEventsMax { apply(Self.version(2, 3), to: state) }
+        #expect(state.mayLackV2Closure)
+    }
+
     /// etcd 3.6 numbers the v2 store of each snapshot anew.
     @Test func membersOfEtcd36GetTheSameV2Indices() throws {
         let announcement: [UInt8] = [0xa2, 0x06, 2, 8, 1, 0xa2, 0x51, 7, 0x0a, 5] + "3.6.0".utf8
