@@ -2,13 +2,16 @@ import Glibc
 
 /// The real disk. It has no state, so copies are the same disk.
 public struct PosixStorage: FileStorage {
-    private let descriptorWait: Duration
+    /// Returns whether a call goes on waiting after this error and time.
+    package typealias Patience = @Sendable (StorageError, _ waited: Duration) -> Bool
 
-    public init() { descriptorWait = .zero }
+    private let descriptorWait: Patience?
 
-    /// - Parameter descriptorWait: how long a call waits if no file descriptor is free, or the
-    ///   kernel has no memory for one.
-    package init(descriptorWait: Duration) { self.descriptorWait = descriptorWait }
+    public init() { descriptorWait = nil }
+
+    /// - Parameter descriptorWait: is asked while no file descriptor is free, or the kernel has no
+    ///   memory for one.
+    package init(descriptorWait: @escaping Patience) { self.descriptorWait = descriptorWait }
 
     public func open(_ path: String, for use: StorageUse) throws(StorageError) -> PosixFile {
         let flags: Int32 =
@@ -25,15 +28,15 @@ public struct PosixStorage: FileStorage {
     private func openDescriptor(
         _ operation: StorageOperation, _ path: String, flags: Int32
     ) throws(StorageError) -> Int32 {
-        let deadline = ContinuousClock.now + descriptorWait
+        let start = ContinuousClock.now
         while true {
             do throws(StorageError) {
                 return try Int32(
                     Posix.call(operation, path) { Int(Glibc.open(path, flags | O_CLOEXEC, 0o600)) })
             } catch {
-                guard [EMFILE, ENFILE, ENOMEM].contains(error.code), .now < deadline else {
-                    throw error
-                }
+                guard [EMFILE, ENFILE, ENOMEM].contains(error.code),
+                    descriptorWait?(error, .now - start) == true
+                else { throw error }
                 usleep(1000)
             }
         }

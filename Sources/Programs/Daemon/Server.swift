@@ -378,7 +378,7 @@ final class Server: Sendable {
 
     /// Waits for a reason to end, then stops everything.
     func waitForEnd() -> End {
-        let end = ended.wait()
+        let end = DescriptorWait.withoutLimit(ended.wait)
         if end == .removed { Self.sayRemoved() }
         let running = self.running
         if case .signal = end { retire() }

@@ -30,8 +30,7 @@ struct StartupReservation {
         let path = configuration.dataDirectory
         var directory: DataDirectoryReservation<PosixStorage>?
         if !isProxy {
-            // A failed open can end the member, and a shortage from a burst of lookups soon passes.
-            let storage = PosixStorage(descriptorWait: .seconds(30))
+            let storage = PosixStorage(descriptorWait: DescriptorWait.goesOn)
             directory = try waiting { () throws(DataDirectoryError) in
                 try DataDirectoryReservation(
                     path, storage: storage, walPath: configuration.walDirectory)

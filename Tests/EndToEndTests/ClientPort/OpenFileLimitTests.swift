@@ -92,6 +92,18 @@ import Testing
         try expectSnapshot(member)
     }
 
+    @Test func aRunningMemberOutlastsALongShortage() throws {
+        let member = try start(after: "ulimit -n 1024")
+        try member.waitReady()
+        let writer = try cluster.client(0)
+        try #require(try writer.request("GET", "/version").status == 200)
+        try setSoftLimit(of: member, to: 3)
+        for _ in 0..<60 { try writer.send("PUT", "/v2/keys/a?value=1") }
+        try member.waitForLog("waiting to open", within: .seconds(60))
+        try setSoftLimit(of: member, to: 1024)
+        try member.waitForLog("saved snapshot")
+    }
+
     @Test(arguments: [(1, 14), (64, 100)])
     func aStartNamesTheLimitThatItNeeds(threads: Int, limit: Int) throws {
         let refused = try start(after: "ulimit -n \(limit)", threads: threads)

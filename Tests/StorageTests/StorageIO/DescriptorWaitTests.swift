@@ -33,7 +33,7 @@ import Testing
     }
 
     private static func calls(waiting time: Duration) -> [() throws -> Void] {
-        let storage = PosixStorage(descriptorWait: time)
+        let storage = PosixStorage { _, waited in waited < time }
         return [
             { _ = try storage.open("/dev/null", for: .reading) },
             { _ = try storage.list("/dev") },
