@@ -54,8 +54,11 @@ final class StreamedReplay {
         let inputBytes = memory.canSpare(aheadBytes) ? stored.sizeBytes : 0
         // One processor reads, and one applies.
         let threadCount = min(max(1, Processors.usableCount - 2), 4)
-        let prefaulter = HeapPrefaulter(
-            inputBytes: inputBytes, on: WorkerPool(named: "kvd-load", threadCount: threadCount))
+        let isLarge = inputBytes >= HeapPrefaulter.inputBytesMin
+        let pool = WorkerPool(named: "kvd-load", threadCount: isLarge ? threadCount : 0)
+        let prefaulter = HeapPrefaulter(inputBytes: inputBytes, on: pool)
+        var hashing = ReplayHashing(of: state, on: pool)
+        defer { hashing.finish() }
         try ReadAhead.run(inputBytes: inputBytes, blank: EntryPiece()) {
             [memory] deliver throws(RecoveryError) in
             try Self.read(stored, from: storage, within: memory, into: deliver) { entry in
@@ -64,7 +67,13 @@ final class StreamedReplay {
                 return isInTail || entry.index > commit
             }
         } consume: { piece throws(RecoveryError) in
-            if self.memory.canSpare() { prefaulter?.advance() }
+            if self.memory.canSpare() {
+                prefaulter?.advance()
+                hashing.advance(bytes: piece.sizeBytes)
+            } else {
+                // A job can keep versions that a compaction has dropped.
+                hashing.finish()
+            }
             try self.apply(piece, nextBytesMax: stored.recordBytesMax)
             self.report(lastIndex: lastIndex)
         }

@@ -11,6 +11,8 @@ package final class RevisionStore {
     private var garbage: RevisionView?
     /// The paths that `prefetch` has guessed for the next puts. The next one is the last.
     private var guesses: [TreePath] = []
+    /// The end of the changes that `takeUnsummed` has returned.
+    private var takenEnd = 0
 
     /// A deletion of more keys is worth a copy of the store.
     private static let shortDeletionMax = 64
@@ -19,7 +21,7 @@ package final class RevisionStore {
 
     package init() {}
 
-    package func restore(_ view: RevisionView) { (self.view, pending) = (view, nil) }
+    package func restore(_ view: RevisionView) { (self.view, pending, takenEnd) = (view, nil, 0) }
 
     /// Whether a command has begun and waits for more budget.
     package var isWithinCommand: Bool { pending != nil }
@@ -67,6 +69,22 @@ package final class RevisionStore {
         guesses = view.space.prefetch(keys)
         guesses.reverse()
     }
+
+    /// Leaves the hashing of later writes to `ChangeSums`, until `finishSums`. Returns the changes
+    /// since the last call. Sizes and hashes stay right, but cost the changes that were not added.
+    package func takeUnsummed() -> ChangeSums {
+        assert(pending == nil, "a long command's copy of the store would miss `finishSums`")
+        view.space.postponeSums()
+        let start = max(takenEnd, view.space.firstUnsummed ?? 0)
+        takenEnd = view.space.history.end
+        return ChangeSums(from: start, of: view.space.history.log)
+    }
+
+    /// The sums must have run, and be of this store.
+    package func add(_ sums: ChangeSums) { view.space.add(sums) }
+
+    /// Hashes the changes that were not added, and each later write at once.
+    package func finishSums() { view.space.finishSums() }
 
     private func longForm(of command: V3Command, budget: Int) -> LongCommand? {
         let countMax = min(budget, Self.shortDeletionMax)

@@ -18,6 +18,8 @@
 // The usual write is a `PlainWrite`, which is applied from the bytes of its entry. Watchers read a
 // `HistoryView`, which holds no tree.
 //
+// A replay leaves the hashing of its writes to other threads (`ChangeSums`).
+//
 // A command that may visit many keys goes in steps (`LongCommand`), and leaves the ranges of its
 // response unread (`DeferredResult`). `MemoryCost` says what the store allocates.
 //

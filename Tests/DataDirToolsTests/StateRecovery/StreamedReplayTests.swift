@@ -6,6 +6,8 @@ import StateRecovery
 import Storage
 import StorageIO
 import Testing
+import V3Model
+import V3Store
 
 @Suite struct StreamedReplayTests {
     private static let ids = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(0xc1))
@@ -70,6 +72,26 @@ import Testing
         let found = try start(entries.map { [$0] }, commit: 103)
         #expect(found.log.entries == entries.suffix(20))
         #expect(found.state.contentHash == Self.state(after: entries.dropLast(20)).contentHash)
+    }
+
+    /// A log of this size is hashed on other threads. The last compaction needs their sums.
+    @Test func aLargeV3LogGivesTheSameHash() throws {
+        let commands = (1...400).map { (number: Int) -> V3Command in
+            let (key, value) = ([UInt8(number % 7 + 1)], UInt8(number % 256))
+            if number % 150 == 0 { return .compaction(.init(revision: Int64(number - 60))) }
+            if number % 11 == 0 { return .deleteRange(DeleteRangeRequest(key: key)) }
+            return .put(PutRequest(key: key, value: Array(repeating: value, count: 100_000)))
+        }
+        func entries(_ commands: [V3Command]) -> [Entry] {
+            let proposals = [Proposal(.v3Switch)] + commands.map { Proposal(.v3(V3Entry($0))) }
+            return zip(4..., proposals).map { Entry(term: 1, index: $0, data: $1.entryData(id: 1)) }
+        }
+        let all = entries(commands + [.compaction(.init(revision: 350))])
+        let found = try start(all.dropLast().map { [$0] }, commit: 404)
+        #expect(found.state.contentHash == Self.state(after: all.dropLast()).contentHash)
+        _ = found.state.apply(try #require(all.last), monotonic: 0, wall: 0)
+        #expect(found.state.v3.view.keys.compactRevision == 350)
+        #expect(found.state.contentHash == Self.state(after: all).contentHash)
     }
 
     @Test func theVotersFollowTheAppliedEntries() throws {

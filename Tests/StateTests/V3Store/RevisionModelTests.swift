@@ -48,6 +48,32 @@ import V3Store
         #expect(Set(kept.map(\.0.contentHash)).count == kept.count)
     }
 
+    /// Sums come late, and some of them after a compaction that needed them.
+    @Test(arguments: [(1, 3), (2, 30), (3, 120), (4, 700)])
+    func postponedSumsChangeNoHashOrSize(seed: UInt64, keysCount: Int) throws {
+        var requests = RandomV3Requests(random: SplitMix64(seed: seed), keysCount: keysCount)
+        let (store, postponing) = (RevisionStore(), RevisionStore())
+        var jobs: [ChangeSums] = []
+        for step in 0..<3000 {
+            let command = Self.command(&requests, hasAlarms: !store.view.alarms.isEmpty)
+            for each in [store, postponing] { _ = try? each.apply(command) }
+            (requests.revision, requests.compactRevision) =
+                (store.revision, store.view.compactRevision)
+            var budget = requests.pick([0, 0, 1, 40])
+            postponing.tidy(budget: &budget)
+            if requests.oneIn(20) { jobs.append(postponing.takeUnsummed()) }
+            if requests.oneIn(20), !jobs.isEmpty {
+                jobs[0].run()
+                postponing.add(jobs.removeFirst())
+            }
+            if requests.oneIn(300) { postponing.finishSums() }
+            try #require(postponing.view.contentHash == store.view.contentHash, "step \(step)")
+            try #require(postponing.bytesCount == store.bytesCount, "step \(step)")
+        }
+        postponing.finishSums()
+        #expect(postponing.view.brokenInvariant == nil)
+    }
+
     /// Readers must see nothing of the command before its last step.
     private static func applyInSteps(
         _ command: V3Command, to store: RevisionStore, _ requests: inout RandomV3Requests

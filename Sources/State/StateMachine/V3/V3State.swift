@@ -176,6 +176,12 @@ package final class V3State {
         while tidy() {}
     }
 
+    /// For a change of the store that no command makes.
+    func changeStore<Result>(_ body: (RevisionStore) -> Result) -> Result {
+        newest = nil
+        return body(store)
+    }
+
     /// Users stay, so that the member does not look open. Watchers are told nothing.
     func dropKeys() {
         guard isOn else { return }

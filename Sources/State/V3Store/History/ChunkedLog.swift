@@ -11,7 +11,8 @@ struct ChunkedLog {
 
     struct Chunk {
         var changes: [Change] = []
-        /// The garbage of all changes from position 0 to this chunk's end.
+        /// The garbage of all changes from position 0 to this chunk's end. While sums are
+        /// postponed, it ends before the first unsummed change, and is undefined in later chunks.
         var garbage = Garbage()
     }
 
@@ -62,11 +63,19 @@ struct ChunkedLog {
         return page == pages.count ? openPage[index] : pages[page][index]
     }
 
-    mutating func append(_ change: Change) {
+    /// Returns the changes from `start` on, cut at the ends of the chunks.
+    func parts(from start: Int) -> [ArraySlice<Change>] {
+        sequence(first: start, next: Self.chunkEnd).prefix { $0 < end }.map {
+            chunk(at: $0).changes[($0 % Self.chunkSize)...]
+        }
+    }
+
+    /// - Parameter isSummed: if false, its garbage must come by `add`.
+    mutating func append(_ change: Change, isSummed: Bool) {
         // A shared array is copied here once, and not again when it grows.
         openChunk.changes.reserveCapacity(Self.chunkSize)
         openChunk.changes.append(change)
-        openChunk.garbage.add(change)
+        if isSummed { openChunk.garbage.add(change) }
         end += 1
         guard end % Self.chunkSize == 0 else { return }
         openPage.append(openChunk)
@@ -74,6 +83,20 @@ struct ChunkedLog {
         guard openPage.count == Self.chunksPerPage else { return }
         pages.append(openPage)
         openPage = []
+    }
+
+    /// Adds the garbage of the first unsummed changes.
+    mutating func add(_ sums: ChangeSums) {
+        assert(sums.garbage.count == sums.parts.count, "the sums have run")
+        var position = sums.positions.lowerBound
+        var total = chunk(at: position).garbage
+        for (part, garbage) in zip(sums.parts, sums.garbage) {
+            total.replaced += garbage.replaced
+            total.events += garbage.events
+            modifyChunk(at: position) { $0.garbage = total }
+            position += part.count
+        }
+        modifyChunk(at: position) { $0.garbage = total }
     }
 
     mutating func modify(_ positions: Range<Int>, _ body: (inout Change) -> Void) {

@@ -45,8 +45,8 @@ struct History {
         return low
     }
 
-    /// Appends the change that made `slot` of `old`.
-    mutating func append(_ slot: Slot, replacing old: Slot?, main: Int64) {
+    /// Appends the change that made `slot` of `old`. See `ChunkedLog.append` for `isSummed`.
+    mutating func append(_ slot: Slot, replacing old: Slot?, main: Int64, isSummed: Bool) {
         assert(main >= lastMain && main > compactRevision, "changes come in order of revision")
         assert(slot.position == end && old?.position ?? -1 < end, "a slot names its own change")
         if main != lastMain { (lastMain, lastMainStart) = (main, end) }
@@ -60,8 +60,10 @@ struct History {
                 change.skip = change.skip >= start ? log.skip(at: change.skip) : -1
             }
         }
-        log.append(change)
+        log.append(change, isSummed: isSummed)
     }
+
+    mutating func add(_ sums: ChangeSums) { log.add(sums) }
 
     /// Returns a key's first change from `horizon` on, given one at `position` that is not before.
     func firstChange(from horizon: Int, ofKeyChangedAt position: Int) -> Change {

@@ -6,6 +6,8 @@ struct KeySpace {
     private(set) var history = History()
     /// The sum of all records ever written.
     private var written = ContentSum()
+    /// While sums are postponed, the position of the first change that they lack.
+    private(set) var firstUnsummed: Int?
     /// A read of the newest keys sees no change from this position on. See `Moment`.
     var horizonMax = Int.max
 
@@ -14,6 +16,7 @@ struct KeySpace {
     /// The sum of the records that no compaction has dropped.
     var content: ContentSum {
         var sum = written
+        if let rest = restOfSums() { sum += rest.written }
         sum -= history.dropped
         assert(sum.bytesCount >= 0, "a compaction drops only what was written")
         return sum
@@ -60,14 +63,14 @@ struct KeySpace {
         _ make: (KeyValue?) -> KeyValue
     ) -> (old: KeyValue?, new: KeyValue) {
         let (old, new) = write(key, at: path, main: main, sub: sub, isLive: true, make)
-        written += sum ?? .of(new, sub: sub)
+        if firstUnsummed == nil { written += sum ?? .of(new, sub: sub) }
         return (old, new)
     }
 
     /// Returns the version that the deletion replaces.
     mutating func delete(_ key: UnsafeRawBufferPointer, main: Int64, sub: UInt32) -> KeyValue? {
         let event = KeyValue(deletionOf: key, at: main)
-        written += .of(event, sub: sub)
+        if firstUnsummed == nil { written += .of(event, sub: sub) }
         return write(key, at: nil, main: main, sub: sub, isLive: false) { $0 ?? event }.old
     }
 
@@ -81,7 +84,8 @@ struct KeySpace {
         let update = tree.update(key, at: path) {
             Slot(make($0?.live), sub: sub, isLive: isLive, at: position, replacing: $0)
         }
-        history.append(update.new, replacing: update.old, main: main)
+        let isSummed = firstUnsummed == nil
+        history.append(update.new, replacing: update.old, main: main, isSummed: isSummed)
         return (update.old?.live, update.new.kv)
     }
 
@@ -114,7 +118,10 @@ struct KeySpace {
         return old?.kv
     }
 
-    mutating func compact(at revision: Int64) { history.compact(at: revision) }
+    mutating func compact(at revision: Int64) {
+        if let rest = restOfSums() { add(rest) }
+        history.compact(at: revision)
+    }
 
     mutating func tidy(budget: inout Int) {
         var deletions: [(kv: KeyValue, position: Int)] = []
@@ -125,5 +132,29 @@ struct KeySpace {
             }
             deletions.removeAll(keepingCapacity: true)
         }
+    }
+
+    // MARK: - Postponed sums
+
+    mutating func postponeSums() { firstUnsummed = firstUnsummed ?? history.end }
+
+    /// Ignores sums that a compaction could not wait for.
+    mutating func add(_ sums: ChangeSums) {
+        guard sums.positions.lowerBound == firstUnsummed else { return }
+        written += sums.written
+        history.add(sums)
+        firstUnsummed = sums.positions.upperBound
+    }
+
+    mutating func finishSums() {
+        if let rest = restOfSums() { add(rest) }
+        firstUnsummed = nil
+    }
+
+    private func restOfSums() -> ChangeSums? {
+        guard let firstUnsummed else { return nil }
+        let sums = ChangeSums(from: firstUnsummed, of: history.log)
+        sums.run()
+        return sums
     }
 }
