@@ -74,11 +74,11 @@ import V3Store
         #expect(found.state.contentHash == Self.state(after: entries.dropLast(20)).contentHash)
     }
 
-    /// A log of this size is hashed on other threads. The last compaction needs their sums.
+    /// A log of this size is hashed on other threads. Each compaction needs their sums.
     @Test func aLargeV3LogGivesTheSameHash() throws {
         let commands = (1...400).map { (number: Int) -> V3Command in
             let (key, value) = ([UInt8(number % 7 + 1)], UInt8(number % 256))
-            if number % 150 == 0 { return .compaction(.init(revision: Int64(number - 60))) }
+            if number % 150 == 0 { return .compaction(.init(revision: Int64(number - 2))) }
             if number % 11 == 0 { return .deleteRange(DeleteRangeRequest(key: key)) }
             return .put(PutRequest(key: key, value: Array(repeating: value, count: 100_000)))
         }

@@ -79,7 +79,8 @@ import Testing
         #expect(member.log.contains("nearly all of the 200 file descriptors are in use"))
     }
 
-    @Test func filesWaitForAFreeDescriptor() throws {
+    /// Starts a member, takes its free descriptors, and sends the writes for a snapshot.
+    private func startWithoutDescriptors() throws -> (KvdProcess, writer: HTTPConnection) {
         let member = try start(after: "ulimit -n 1024")
         try member.waitReady()
         let writer = try cluster.client(0)
@@ -87,20 +88,24 @@ import Testing
         try setSoftLimit(of: member, to: 3)
         // Any write can wait for a file, so the test does not wait for the responses.
         for _ in 0..<60 { try writer.send("PUT", "/v2/keys/a?value=1") }
+        return (member, writer)
+    }
+
+    @Test func filesWaitForAFreeDescriptor() throws {
+        let (member, writer) = try startWithoutDescriptors()
         while !writer.isSilent(milliseconds: 1000) { _ = try writer.response() }
         try setSoftLimit(of: member, to: 1024)
         try expectSnapshot(member)
     }
 
     @Test func aRunningMemberOutlastsALongShortage() throws {
-        let member = try start(after: "ulimit -n 1024")
-        try member.waitReady()
-        let writer = try cluster.client(0)
-        try #require(try writer.request("GET", "/version").status == 200)
-        try setSoftLimit(of: member, to: 3)
-        for _ in 0..<60 { try writer.send("PUT", "/v2/keys/a?value=1") }
+        let (member, writer) = try startWithoutDescriptors()
         try member.waitForLog("waiting to open", within: .seconds(60))
         try setSoftLimit(of: member, to: 1024)
+        // The first writes may have timed out.
+        for _ in 0..<60 { _ = try writer.response() }
+        try waitUntil("a write") { try writer.request("PUT", "/v2/keys/a").status < 300 }
+        try writeUntilASnapshotIsDue(writer)
         try member.waitForLog("saved snapshot")
     }
 
