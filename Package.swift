@@ -107,7 +107,7 @@ let swiftTargets: [Target] = [
             "CCrypto", "Cluster", "Platform", "ProtoWire", "RaftModel", "StateMachine", "StorageIO",
             "TextFormats", "V2Store", "V3Model", "V3Store",
         ]),
-    module("Sources/State/Passwords", ["CCrypto"]),
+    module("Sources/State/Passwords", ["CCrypto", "Platform"]),
     module(
         "Sources/State/StateMachine",
         ["Cluster", "Platform", "ProtoWire", "RaftModel", "V2Store", "V3Model", "V3Store"]),
@@ -151,7 +151,7 @@ let swiftTargets: [Target] = [
             "Platform", "ProtoWire", "RouteServer", deque, log, nioCore, nioHTTP,
         ]),
     module("Sources/Network/HTTPServer", ["Platform", "TextFormats", nioCore, nioHTTP]),
-    module("Sources/Network/NameLookup", ["TextFormats", nioCore, nioPosix]),
+    module("Sources/Network/NameLookup", ["Platform", "TextFormats", nioCore, nioPosix]),
     module(
         "Sources/Network/PeerTransport",
         [

@@ -82,7 +82,7 @@ struct ForeignHostTests {
             """)
     }
 
-    /// Hashing a password starts a thread of libdispatch.
+    /// kvctl's tasks run on threads of libdispatch.
     @Test(arguments: [true, false])
     func prioritiesAreSetOnlyIfTheFilterAllowsIt(forbids: Bool) throws {
         try ScriptedHost.expect(

@@ -3,6 +3,7 @@
 ///     MachineClock, WallClock       time since boot, monotonic time, time of day
 ///     WorkerThread, SerialWorker    a thread; a thread that runs jobs in order
 ///     WorkerPool, JobQueue          threads that share the jobs of one owner
+///     SideThread                    runs a rare job, also at the thread limit
 ///     SleepingLock                  a lock with a condition to wait for
 ///     Heap, HeapTrimPolicy          free memory of malloc, and when to return it
 ///     MainHeap                      the heap that holds the keys, and threads that use it

@@ -1,5 +1,5 @@
-internal import Dispatch
 package import NIOCore
+internal import Platform
 internal import Synchronization
 
 /// Runs blocking lookups, each on a thread of its own, and remembers their results.
@@ -54,7 +54,7 @@ package final class LookupTable<Record: Sendable>: Sendable {
     private let source: Source
     private let lifetime: TimeAmount
 
-    /// Dispatch has 255 threads for serial queues, which two tables share.
+    /// Limits the threads that a silent name server can hold.
     static var runningMax: Int { 120 }
     static var entriesMax: Int { 1024 }
     private static var healthyTime: TimeAmount { .milliseconds(250) }
@@ -146,7 +146,7 @@ package final class LookupTable<Record: Sendable>: Sendable {
             return !entry.records.isEmpty
         }
         guard let isKnown else { return }
-        DispatchQueue(label: "kvd.lookup").async { self.finish(name, self.source(name, isKnown)) }
+        SideThread.run(named: "kvd-lookup") { self.finish(name, self.source(name, isKnown)) }
     }
 
     /// Forgets the name that has been out of use longest.

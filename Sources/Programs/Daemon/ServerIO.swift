@@ -1,5 +1,4 @@
 import ClientPort
-import Dispatch
 import Monitoring
 import Cluster
 import MemberEngine
@@ -100,9 +99,8 @@ final class ServerIO: MemberIO {
             let result = job()
             loop.execute { then.value(result) }
         }
-        // A snapshot may take a minute, which is too long for these.
         if kind == .noteAppliedIndex || kind == .upkeep {
-            DispatchQueue.global(qos: .utility).async(execute: work)
+            workers.upkeep.submit(work)
         } else if kind == .readLog {
             workers.logReader.submit(work)
         } else {

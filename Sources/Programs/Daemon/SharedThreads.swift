@@ -1,4 +1,3 @@
-import Dispatch
 import NIOCore
 import NIOPosix
 import PeerTransport
@@ -12,8 +11,6 @@ enum SharedThreads {
     private static let blockingCount = min(16, max(2, Processors.usableCount))
     /// Only DNS uses the shared event loops.
     private static let loopCount = 1
-    /// The thread for timers, and the first two workers.
-    private static let dispatchCount = 3
 
     /// Call this before anything uses SwiftNIO.
     static func configure() {
@@ -22,18 +19,13 @@ enum SharedThreads {
     }
 
     static func count(isProxy: Bool) -> Int {
-        blockingCount + loopCount + dispatchCount + (isProxy ? 0 : SnapshotTransfer.threadCount)
+        blockingCount + loopCount + (isProxy ? 0 : SnapshotTransfer.threadCount)
     }
 
     static func start(isProxy: Bool) {
         _ = NIOThreadPool.singleton
         _ = MultiThreadedEventLoopGroup.singleton
         if !isProxy { SnapshotTransfer.startThreads() }
-        // Dispatch opens its descriptors for the first timer.
-        let fired = DispatchSemaphore(value: 0)
-        DispatchQueue.global(qos: .utility).asyncAfter(deadline: .now() + .milliseconds(1)) {
-            fired.signal()
-        }
-        _ = fired.wait(timeout: .now() + .seconds(1))
+        SideThread.reserve()
     }
 }

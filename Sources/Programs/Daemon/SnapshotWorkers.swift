@@ -8,6 +8,8 @@ final class SnapshotWorkers: Sendable {
     let files = SerialWorker(named: "kvd-snapshot", .background)
     /// Reads the log for followers. A quorum can wait for it, so it has the usual priority.
     let logReader = SerialWorker(named: "kvd-catch-up", .usual)
+    /// Runs short jobs that cannot wait for a snapshot.
+    let upkeep = SerialWorker(named: "kvd-upkeep", .usual)
     private let idle = SerialWorker(named: "kvd-idle", .idle)
     private let urgent = SerialWorker(named: "kvd-urgent", .usual)
 
@@ -22,6 +24,7 @@ final class SnapshotWorkers: Sendable {
     /// Returns when the current job has ended. Drops the jobs that wait.
     func stop() {
         logReader.stop()
+        upkeep.stop()
         files.stop()
         idle.stop()
         urgent.stop()

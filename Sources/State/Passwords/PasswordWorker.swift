@@ -1,4 +1,4 @@
-internal import Dispatch
+internal import Platform
 internal import Synchronization
 
 /// Hashes passwords for all event loops, one at a time. Each takes about 50 ms.
@@ -16,28 +16,35 @@ package final class PasswordWorker: Sendable {
         case hash([UInt8]?)
     }
 
-    private let queue = DispatchQueue(label: "kvd.passwords", qos: .utility)
     private let waitingMax: Int
     private let cost: Int
-    private let waitingCount = Atomic(0)
+    /// The first one is running.
+    private let waiting = Mutex<[(job: Job, done: @Sendable (Result) -> Void)]>([])
 
     /// - Parameter cost: of new hashes.
     package init(waitingMax: Int, cost: Int = PasswordHash.usualCost) {
         (self.waitingMax, self.cost) = (waitingMax, cost)
     }
 
-    /// Calls `done` on the worker's thread, or returns false if too many passwords wait.
+    /// Calls `done` on another thread, or returns false if too many passwords wait.
     package func submit(_ job: Job, done: @escaping @Sendable (Result) -> Void) -> Bool {
-        guard waitingCount.wrappingAdd(1, ordering: .relaxed).newValue <= waitingMax else {
-            waitingCount.wrappingSubtract(1, ordering: .relaxed)
-            return false
+        let count: Int? = waiting.withLock { waiting in
+            guard waiting.count < waitingMax else { return nil }
+            waiting.append((job, done))
+            return waiting.count
         }
-        queue.async { [self] in
+        if count == 1 { start(job) }
+        return count != nil
+    }
+
+    /// Each job asks for a thread anew, so that passwords cannot occupy the reserved one.
+    private func start(_ job: Job) {
+        SideThread.run(named: "kvd-password") { [self] in
             let result = carryOut(job)
-            waitingCount.wrappingSubtract(1, ordering: .relaxed)
+            let (done, next) = waiting.withLock { ($0.removeFirst().done, $0.first?.job) }
             done(result)
+            if let next { start(next) }
         }
-        return true
     }
 
     private func carryOut(_ job: Job) -> Result {

@@ -4,7 +4,7 @@ import TestSupport
 import TestTraits
 import Testing
 
-/// A thread limit can refuse a start, but does not end a member that serves.
+/// A thread limit can refuse a start, but neither ends nor stalls a member that serves.
 @Suite(.long, .serialized, .timeLimit(.minutes(5 * Patience.factor))) struct ThreadLimitTests {
     private let shim: Shim
     private let value = String(repeating: "v", count: 900_000)
@@ -55,6 +55,12 @@ import Testing
         }
     }
 
+    private func put(json: String, at path: String, _ client: HTTPConnection) throws -> Int {
+        let head = "PUT \(path) HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n"
+        try client.send(Array("\(head)Content-Length: \(json.utf8.count)\r\n\r\n\(json)".utf8))
+        return try client.response(to: "PUT").status
+    }
+
     @Test func aStartNamesTheLimit() throws {
         try reachLimit()
         let cluster = try start(size: 1)
@@ -67,6 +73,34 @@ import Testing
         try cluster.waitReady()
         try reachLimit()
         #expect(try cluster.client(0).request("GET", "/v2/admin/backup").status == 200)
+    }
+
+    @Test func passwordsAndTheLargestKeysNeedNoNewThread() throws {
+        let cluster = try start(size: 1)
+        try cluster.waitReady()
+        try reachLimit()
+        let (client, user) = (try cluster.client(0), #"{"user":"root","password":"r"}"#)
+        try #require(try put(json: user, at: "/v2/auth/users/root", client) == 201)
+        try put("large", in: cluster)
+        try waitUntil("the largest key") {
+            try client.request("GET", "/v2/admin/top").text.contains(#""name":"/large""#)
+        }
+    }
+
+    @Test func aNameLookupNeedsNoNewThread() throws {
+        let cluster = try start(size: 2)
+        try cluster.waitReady()
+        try reachLimit()
+        let client = try cluster.client(0)
+        let members = try client.request("GET", "/v2/members").text
+        let id = try #require(members.firstMatch(of: /"id":"(\w+)","name":"m2"/)).1
+        let urls = #"{"peerURLs":["http://localhost:\#(cluster.peerPorts[1])"]}"#
+        try #require(try put(json: urls, at: "/v2/members/\(id)", client) == 204)
+        // The first member has to connect anew, by name.
+        cluster.killNine(1)
+        try cluster.start(1)
+        try put("k", in: cluster)
+        #expect(try client.request("GET", "/v2/keys/k").status == 200)
     }
 
     /// The store is large enough for the threads that map pages and read ahead.

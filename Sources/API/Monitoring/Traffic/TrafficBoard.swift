@@ -1,4 +1,3 @@
-import Dispatch
 import Platform
 package import StateMachine
 import Synchronization
@@ -72,7 +71,7 @@ package final class TrafficBoard: Sendable {
             return (shared.report, shared.largest, isDue)
         }
         guard let view else { return last }
-        if isDue { DispatchQueue.global(qos: .utility).async { [self] in search(view) } }
+        if isDue { SideThread.run(named: "kvd-largest") { [self] in search(view) } }
         var report = last
         report.isReady = report.isReady && largest != nil
         for row in largest ?? [] { report.add(row, to: .largest) }

@@ -1,6 +1,6 @@
-import Dispatch
 package import NIOCore
 import NIOPosix
+import Platform
 
 /// Asks DNS servers, one after the other, until one answers.
 ///
@@ -33,9 +33,11 @@ package struct DNSResolver: Sendable {
     /// As `targets(of:)`, for a few services at once.
     package func targets(ofEach names: [String]) -> [Result<[ServiceTarget], DNSError>] {
         let lookups = names.map { name in
-            DispatchQueue(label: "kvd.lookup").asyncWithFuture(eventLoop: eventLoop) {
-                Result { () throws(DNSError) in try targets(of: name) }
+            let promise = eventLoop.makePromise(of: Result<[ServiceTarget], DNSError>.self)
+            SideThread.run(named: "kvd-lookup") {
+                promise.succeed(Result { () throws(DNSError) in try targets(of: name) })
             }
+            return promise.futureResult
         }
         return lookups.compactMap { try? $0.wait() }
     }

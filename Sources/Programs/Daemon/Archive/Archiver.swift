@@ -1,5 +1,4 @@
 import BackupArchive
-import Dispatch
 import Logging
 import Platform
 import ServerSettings
@@ -100,7 +99,7 @@ final class Archiver: Sendable {
     func dropStalledSnapshots(now: Int64) {
         guard let state = states.withLock({ $0.first { $0.isStalled(now: now) } }) else { return }
         states.withLock { $0.removeAll { $0 === state } }
-        DispatchQueue.global(qos: .utility).async { state.drop() }
+        SideThread.run(named: "kvd-garbage") { state.drop() }
     }
 
     /// Waits some seconds for the last log, and ends the commands. The next start does the rest.
