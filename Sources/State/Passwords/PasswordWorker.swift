@@ -37,7 +37,7 @@ package final class PasswordWorker: Sendable {
         return count != nil
     }
 
-    /// Each job asks for a thread anew, so that passwords cannot occupy the reserved one.
+    /// Each job requests its own thread, so a queue of passwords cannot block the reserved one.
     private func start(_ job: Job) {
         SideThread.run(named: "kvd-password") { [self] in
             let result = carryOut(job)

@@ -96,7 +96,7 @@ import Testing
         let id = try #require(members.firstMatch(of: /"id":"(\w+)","name":"m2"/)).1
         let urls = #"{"peerURLs":["http://localhost:\#(cluster.peerPorts[1])"]}"#
         try #require(try put(json: urls, at: "/v2/members/\(id)", client) == 204)
-        // The first member has to connect anew, by name.
+        // The restart makes the first member look up the name.
         cluster.killNine(1)
         try cluster.start(1)
         try put("k", in: cluster)
