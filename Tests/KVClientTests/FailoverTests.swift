@@ -1,6 +1,7 @@
 import Foundation
 import KVClient
 import ProcessSupport
+import Synchronization
 import TestSupport
 import Testing
 
@@ -146,6 +147,36 @@ import Testing
         for value in ["1", "2", "3"] { try await client.set("/w/a", to: value) }
         #expect(try await reading.value == ["1", "2", "3"])
         #expect(proxy.isRunning)
+    }
+
+    /// etcd drops the watcher of a slow client, and leaves its connection open.
+    @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+    func aWatchResumesWhenEtcdStopsItsStream() async throws {
+        let etcd = try KvdCluster(
+            size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd)
+        ).started()
+        let client = try client(etcd, 0)
+        let start = try await client.set("/w", to: "").storeIndex
+        var written = [try await client.set("/w", to: "").storeIndex]
+        var events = client.watch("/w", after: start).makeAsyncIterator()
+        _ = try await events.next()
+
+        let (writer, form) = (try etcd.client(0), "value=" + String(repeating: "x", count: 30_000))
+        repeat {
+            try #require(written.count < 1000, "etcd still serves the stream")
+            let node = try writer.request("PUT", "/v2/keys/w", form: form).json["node"]
+            written.append(try #require((node as? [String: Any])?["modifiedIndex"] as? UInt64))
+        } while try writer.request("GET", "/v2/stats/store").json["watchers"] as? Int != 0
+
+        let seen = Mutex<[UInt64]>([])
+        let reading = Task(executorPreference: OwnThreads.executor) {
+            while case .change(let change)? = try await events.next() {
+                seen.withLock { $0.append(change.node.modifiedIndex) }
+            }
+        }
+        defer { reading.cancel() }
+        try await Poll.until("the last event") { seen.withLock { $0.last } == written.last }
+        #expect(seen.withLock { $0 } == Array(written.dropFirst()))
     }
 
     @Test func aWatchReportsMissedEvents() async throws {

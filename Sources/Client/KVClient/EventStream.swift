@@ -11,13 +11,24 @@ struct EventStream {
     /// Nil if a proxy buffers whole responses. The watch then uses only long polls.
     private let stream: HTTPStream?
     private let client: KVClient
+    private let isKvd: Bool
     private var lines = LineSplitter()
+    private var eventCount = 0
 
     private static let quietTime = Duration.seconds(5)
     /// The limit is short, because a server sends the headers of a stream immediately.
     private static let beginningTimeMax = Duration.seconds(2)
 
+    /// When more events than these wait for a client, etcd sends them and stops the stream, but
+    /// leaves it open.
+    private static let etcdQueueLength = 100
+    /// The limit is short, because etcd's history must still have the events that were dropped.
+    private static let suspectSilenceMax = Duration.milliseconds(500)
+
     var isHeldBack: Bool { stream == nil }
+
+    /// A stopped stream looks like a quiet one, so the watch replaces it when it falls silent.
+    private var mayHaveStopped: Bool { !isKvd && eventCount >= Self.etcdQueueLength }
 
     /// After this time without an event, the watch checks that its member is not frozen.
     private var silenceMax: Duration { min(client.configuration.answerTimeout, .seconds(3600)) * 3 }
@@ -44,8 +55,9 @@ struct EventStream {
     ) async throws(WatchInterruption) {
         let client = watch.client
         self.client = client
+        isKvd = try await Self.isKvd(client, endpoint)
         // kvd's streams begin with the history.
-        let isWhole = if after == nil { true } else { try await Self.isKvd(client, endpoint) }
+        let isWhole = isKvd || after == nil
         let start = if let after { after } else { try await Self.index(watch, endpoint) }
         var request = Self.request(watch, after: isWhole ? after : nil)
         request.query.add("stream", "true")
@@ -100,15 +112,14 @@ struct EventStream {
                 guard let change = Self.change(line) else {
                     throw .lost(.notEtcd(EndpointFailure(endpoint, "a broken event")))
                 }
+                eventCount += 1
                 return change
             }
             let waitsSince = ContinuousClock.now
             var hasStalled = false
             defer { wasQuiet = !hasStalled && ContinuousClock.now - waitsSince >= Self.quietTime }
             do throws(TransportError) {
-                let chunk = try await stream?.next(
-                    within: silenceMax, orWhile: client.livenessCheck(of: endpoint))
-                guard let chunk else { return nil }
+                guard let chunk = try await nextChunk() else { return nil }
                 // A watch may outlive all the members that existed when it started.
                 client.learnMembersIfDue()
                 lines.append(chunk)
@@ -118,6 +129,12 @@ struct EventStream {
                 throw Self.interruption(error, endpoint)
             }
         }
+    }
+
+    private func nextChunk() async throws(TransportError) -> [UInt8]? {
+        if mayHaveStopped { return try await stream?.next(within: Self.suspectSilenceMax) }
+        return try await stream?.next(
+            within: silenceMax, orWhile: client.livenessCheck(of: endpoint))
     }
 
     /// Returns the first event after an index. Waits for it if the history has none.
