@@ -31,6 +31,32 @@ import Testing
         #expect(write?.description.hasPrefix("the write may or may not be applied") == true)
     }
 
+    /// `kvctl undo` writes what this history says.
+    @Test(arguments: [0, 1, 2]) func aStallDoesNotEndTheHistory(afterChanges count: Int)
+        async throws
+    {
+        let member = try StallingHistory(changes: [5, 6, 8], storeIndex: 9) {
+            $0.prefix(count).joined()
+        }
+        defer { member.stop() }
+        let past = try await member.client().pastChanges(of: "/a", recursive: true, in: 5...9)
+        #expect(past.changes.map(\.storeIndex) == [5, 6, 8])
+    }
+
+    @Test(arguments: [(9, 20), (8, 0)]) func aDoubtfulHistoryIsAnError(storeIndex: Int, bytes: Int)
+        async throws
+    {
+        let member = try StallingHistory(changes: [5, 6, 8], storeIndex: storeIndex) {
+            String($0[0].prefix(bytes))
+        }
+        defer { member.stop() }
+        let client = try member.client(answerTimeout: .seconds(2) * Patience.factor)
+        let error = await #expect(throws: KVClientError.self) {
+            try await client.pastChanges(of: "/a", recursive: true, in: 5...9)
+        }
+        #expect(error?.description.contains("the history was interrupted") == true)
+    }
+
     @Test func aWatchLeavesAFrozenMember() async throws {
         let cluster = try KvdCluster(size: 3).started()
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }

@@ -23,13 +23,11 @@ extension KVClient {
     ) async throws(KVClientError) -> (changes: [KeysResponse], first: UInt64) {
         // An etcd's stream ends after one past change.
         _ = try await status(of: members.inOrder[0])
+        let path = keys("GET", key).path + "?wait=true&stream=true&recursive=\(recursive)"
         var first = indices.lowerBound
         while first <= indices.upperBound {
-            let path =
-                keys("GET", key).path + "?wait=true&stream=true&recursive=\(recursive)"
-                + "&waitIndex=\(first)"
             do throws(KVClientError) {
-                return (try await changes(in: download(path), through: indices.upperBound), first)
+                return (try await changes(at: path, in: first...indices.upperBound), first)
             } catch {
                 // The cause ends with `[OLDEST/REQUESTED]`.
                 guard case .etcd(let refusal) = error, refusal.code == .eventIndexCleared,
@@ -44,28 +42,54 @@ extension KVClient {
         return ([], first)
     }
 
-    /// Past changes follow the headers at once, so a second of silence ends them.
-    private func changes(in stream: HTTPStream, through last: UInt64) async throws(KVClientError)
-        -> [KeysResponse]
+    /// Only silence marks the end of the past, and a stalled link is silent, too. So the past ends
+    /// when a further stream, which begins after the last change, has nothing either.
+    private func changes(at path: String, in indices: ClosedRange<UInt64>)
+        async throws(KVClientError) -> [KeysResponse]
     {
+        let last = indices.upperBound
+        var found = try await stream(at: path, in: indices, isFirst: true)
+        while found.last?.storeIndex ?? 0 < last {
+            let next = found.last.map { $0.storeIndex + 1 } ?? indices.lowerBound
+            let more = try await stream(at: path, in: next...last, isFirst: false)
+            guard !more.isEmpty else { break }
+            found += more
+        }
+        return found.filter { $0.storeIndex <= last }
+    }
+
+    /// Reads one stream until it has passed the indices, or falls silent between two changes.
+    private func stream(at path: String, in indices: ClosedRange<UInt64>, isFirst: Bool)
+        async throws(KVClientError) -> [KeysResponse]
+    {
+        let stream = try await download(path + "&waitIndex=\(indices.lowerBound)")
+        let silence: Duration = isFirst ? .milliseconds(200) : .seconds(1)
+        // The silence of a member that lags behind proves nothing.
+        let hasAll = stream.headers["X-Etcd-Index"].flatMap(UInt64.init) ?? 0 >= indices.upperBound
         var (lines, found) = (LineSplitter(), [KeysResponse]())
         let broken = KVClientError.unreachable([
             EndpointFailure(members.inOrder[0], "the history was interrupted; try again")
         ])
-        while found.last?.storeIndex ?? 0 < last {
+        while found.last?.storeIndex ?? 0 < indices.upperBound {
             let chunk: [UInt8]?
-            do throws(TransportError) { chunk = try await stream.next(within: .seconds(1)) } catch {
-                guard error.kind == .timedOut else { throw broken }
+            do throws(TransportError) {
+                chunk = try await stream.next(
+                    within: lines.isEmpty ? silence : configuration.answerTimeout)
+            } catch {
+                guard error.kind == .timedOut, lines.isEmpty, isFirst || hasAll else {
+                    throw broken
+                }
                 break
             }
             guard let chunk else { throw broken }
             lines.append(chunk)
             while let line = lines.next() {
                 guard !line.isEmpty else { continue }
-                guard let change = EventStream.change(line) else { throw broken }
+                guard let change = EventStream.change(line), change.storeIndex >= indices.lowerBound
+                else { throw broken }
                 found.append(change)
             }
         }
-        return found.filter { $0.storeIndex <= last }
+        return found
     }
 }

@@ -5,6 +5,8 @@ struct LineSplitter {
     /// The unread bytes before this offset contain no newline.
     private var searched = 0
 
+    var isEmpty: Bool { start == bytes.count }
+
     mutating func append(_ chunk: [UInt8]) {
         if start > 0 {
             bytes.removeFirst(start)
