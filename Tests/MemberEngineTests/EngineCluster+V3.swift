@@ -1,5 +1,6 @@
 import MemberDriver
 import MemberEngine
+import Platform
 import StateMachine
 import Testing
 import V3Model
@@ -56,6 +57,12 @@ extension EngineCluster {
 
     func hasLease(_ id: Int64, on i: Int) -> Bool { keys(on: i).lease(id) != nil }
 
+    func measureMemory(percent: Int, of limitBytes: Int, on i: Int) {
+        let bytes = limitBytes / 100 * percent
+        members[i].driver?.memoryMeasured(
+            MemoryUse(limitBytes: limitBytes, usedBytes: bytes, residentBytes: bytes))
+    }
+
     func tick(times: Int) { for _ in 0..<times { tick() } }
 
     /// Returns the ticks until a member has lost the lease.
@@ -63,5 +70,11 @@ extension EngineCluster {
         let start = monotonic
         _ = tick(until: { !hasLease(id, on: i) }, limit: 400)
         return Int((monotonic - start) / 100_000_000)
+    }
+}
+
+extension V3Command {
+    static func puts(_ numbers: Range<Int>) -> V3Command {
+        .txn(TxnRequest(success: numbers.map { .put(PutRequest(key: Array("k\($0)".utf8))) }))
     }
 }

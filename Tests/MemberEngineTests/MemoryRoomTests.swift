@@ -13,13 +13,7 @@ import V3Store
     private static let limitBytes = 10_000_000
 
     private func measure(percent: Int, on i: Int, _ cluster: EngineCluster) {
-        let bytes = Self.limitBytes / 100 * percent
-        cluster.members[i].driver?.memoryMeasured(
-            MemoryUse(limitBytes: Self.limitBytes, usedBytes: bytes, residentBytes: bytes))
-    }
-
-    private func puts(_ numbers: Range<Int>) -> V3Command {
-        .txn(TxnRequest(success: numbers.map { .put(PutRequest(key: Array("k\($0)".utf8))) }))
+        cluster.measureMemory(percent: percent, of: Self.limitBytes, on: i)
     }
 
     private func refusals(of commands: [V3Command], on i: Int, _ cluster: EngineCluster)
@@ -33,7 +27,7 @@ import V3Store
     @Test func writesInFlightCountByTheirGrowthAndNotByTheirSize() throws {
         let (cluster, leader) = try EngineCluster.withV3()
         measure(percent: 55, on: leader, cluster)
-        let burst = (0..<4).map { puts($0 * 1000..<$0 * 1000 + 1000) }
+        let burst = (0..<4).map { V3Command.puts($0 * 1000..<$0 * 1000 + 1000) }
         let full = Refusal.tooManyBytes(limit: Self.limitBytes / 10)
         #expect(refusals(of: burst, on: leader, cluster) == [nil, nil, full, full])
         #expect(refusals(of: [burst[2]], on: leader, cluster) == [nil])
@@ -63,7 +57,7 @@ import V3Store
 
     @Test func manySmallKeysLeaveRoomForTheirDeletion() throws {
         let (cluster, leader) = try EngineCluster.withV3(size: 1)
-        cluster.run(puts(0..<20_000), on: leader)
+        cluster.run(.puts(0..<20_000), on: leader)
         measure(percent: 55, on: leader, cluster)
         #expect(cluster[leader].memory.isFull)
 
@@ -85,13 +79,13 @@ import V3Store
 
     @Test func anEmptiedStoreTakesThePutThatItsNextCompactionNeeds() throws {
         let (cluster, leader) = try EngineCluster.withV3(size: 1)
-        cluster.run(puts(0..<2), on: leader)
+        cluster.run(.puts(0..<2), on: leader)
         cluster.run(.deleteRange(DeleteRangeRequest(key: [0], rangeEnd: [0])), on: leader)
         cluster.run(.compaction(CompactionRequest(revision: 3)), on: leader)
         measure(percent: 78, on: leader, cluster)
-        #expect(refusals(of: [puts(0..<1)], on: leader, cluster) == [nil])
+        #expect(refusals(of: [.puts(0..<1)], on: leader, cluster) == [nil])
         #expect(
-            refusals(of: [puts(1..<2)], on: leader, cluster) == [.memoryFull(cluster.ids[leader])])
+            refusals(of: [.puts(1..<2)], on: leader, cluster) == [.memoryFull(cluster.ids[leader])])
     }
 
     @Test func leasesCountAgainstTheQuota() throws {
@@ -109,79 +103,11 @@ import V3Store
         let index = try #require(cluster.members[follower].unsavedIndex)
         cluster.members[follower].timesShortWaits = true
         measure(percent: 90, on: follower, cluster)
-        cluster.run(puts(0..<1), on: leader)
+        cluster.run(.puts(0..<1), on: leader)
         cluster.tick(times: 2)
         #expect(cluster.keys(on: follower).keyCount == 0)
         cluster[follower].snapshotFailed(index: index)
         cluster.tick(times: 2)
         #expect(cluster.keys(on: follower).keyCount == 1)
-    }
-
-    // MARK: A snapshot that does not fit
-
-    /// Returns a follower that has given up its keys, and waits for their memory.
-    private func withDroppedKeys() throws -> (EngineCluster, leader: Int, follower: Int) {
-        let (cluster, leader) = try EngineCluster.withV3 {
-            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
-        }
-        let follower = (leader + 1) % 3
-        cluster.run(puts(0..<50), on: leader)
-        _ = cluster.put("/old", "v", on: leader)
-        cluster.tick()
-        cluster.cutOff = [follower]
-        for number in 50..<150 { cluster.run(puts(number..<number + 1), on: leader) }
-        _ = cluster.put("/new", "v", on: leader)
-        cluster.tick()
-        cluster[leader].wantSnapshot()
-        cluster.tick()
-        measure(percent: 85, on: follower, cluster)
-        cluster.cutOff = []
-        try #require(cluster.tick(until: { cluster[follower].state.lacksKeys }))
-        return (cluster, leader, follower)
-    }
-
-    private func requireCatchingUp(_ follower: Int, _ cluster: EngineCluster) throws {
-        try #require(cluster.tick(until: { cluster.value(of: "/new", on: follower) != nil }))
-        cluster.tick(times: 3)
-        let leader = try #require(cluster.leader)
-        #expect(cluster[follower].state.contentHash == cluster[leader].state.contentHash)
-        #expect(cluster[follower].isReadable && !cluster.members[follower].wasVoid)
-    }
-
-    @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {
-        let (cluster, _, follower) = try withDroppedKeys()
-        #expect(
-            cluster.keys(on: follower).keyCount == 0
-                && cluster.value(of: "/old", on: follower) == nil)
-        let (read, write) = (cluster.nextTicket(), cluster.put("/k", "v", on: follower))
-        cluster[follower].whenReadable(ticket: read)
-        cluster.tick(times: 5)
-        #expect(cluster.answer(read, on: follower) == nil && !cluster[follower].isDamaged)
-        #expect(cluster.answer(write, on: follower)?.refusal == .loadingSnapshot)
-
-        measure(percent: 10, on: follower, cluster)
-        try requireCatchingUp(follower, cluster)
-        #expect(cluster.answer(read, on: follower)?.isReadable == true)
-        #expect(cluster.members[follower].installedCount == 1)
-    }
-
-    @Test func aCrashWithoutKeysLosesNothing() throws {
-        let (cluster, _, follower) = try withDroppedKeys()
-        cluster.cutOff = [follower]
-        cluster.crash(follower)
-        cluster.restart(follower)
-        cluster.tick()
-        #expect(cluster.keys(on: follower).keyCount == 50)
-        cluster.cutOff = []
-        try requireCatchingUp(follower, cluster)
-    }
-
-    @Test func aFollowerWithoutKeysVotesAndAsksTheNextLeader() throws {
-        let (cluster, leader, follower) = try withDroppedKeys()
-        cluster.crash(leader)
-        try #require(cluster.tick(until: { cluster.leader != nil }))
-        #expect(cluster.leader != follower)
-        measure(percent: 10, on: follower, cluster)
-        try requireCatchingUp(follower, cluster)
     }
 }

@@ -63,10 +63,7 @@ extension MemberDriver {
             the leader's snapshot at index \(metadata.index) does not fit beside this member's \
             keys: they are freed first, and reads wait until it is loaded
             """)
-        let usedMax = engine.memory.use.map {
-            max($0.bytes(percent: 25), $0.usedBytes - engine.state.keyBytes / 4 * 3)
-                + (message.snapshot?.data.count ?? 0)
-        }
+        let usedMax = usedBytesWithoutKeys.map { $0 + (message.snapshot?.data.count ?? 0) }
         let old = HandedOver(engine.dropKeys(for: message))
         files.incoming.setRoom(bytes: 0)
         // This member's own snapshot keeps the keys, too. The job waits for it.
@@ -77,6 +74,15 @@ extension MemberDriver {
         } then: { [weak self] in
             self?.load(job, of: message, usedMax: usedMax ?? .max, pausesLeft: Self.pausesMax)
         }
+    }
+
+    /// The use that shows that no reader holds the keys any more. Buffers can grow meanwhile and
+    /// stay, so this is nil if the keys are too small to show beside them.
+    private var usedBytesWithoutKeys: Int? {
+        guard let use = engine.memory.use else { return nil }
+        let bufferBytes = max(use.bytes(percent: 5), 2 * engine.catchUpBufferBytes)
+        let freedBytes = engine.state.keyBytes / 4 * 3 - bufferBytes
+        return freedBytes > 0 ? max(use.bytes(percent: 25), use.usedBytes - freedBytes) : nil
     }
 
     private func load(

@@ -1,0 +1,96 @@
+import MemberDriver
+import MemberEngine
+import Platform
+import RaftModel
+import StateMachine
+import Testing
+import V3Model
+import V3Store
+
+/// A follower frees its keys for a snapshot that does not fit beside them.
+@Suite struct ReloadTests {
+    private static let limitBytes = 1_000_000
+
+    private func measure(percent: Int, on i: Int, _ cluster: EngineCluster) {
+        cluster.measureMemory(percent: percent, of: Self.limitBytes, on: i)
+    }
+
+    /// Returns a follower that has just given up its keys, at a use of 85 %.
+    private func withDroppedKeys(ofPercent percent: Int = 20) throws -> (
+        EngineCluster, leader: Int, follower: Int
+    ) {
+        let (cluster, leader) = try EngineCluster.withV3 {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
+        }
+        let follower = (leader + 1) % 3
+        cluster.run(.puts(0..<50), on: leader)
+        _ = cluster.put(
+            "/old", String(repeating: "v", count: Self.limitBytes / 100 * percent), on: leader)
+        cluster.tick()
+        cluster.cutOff = [follower]
+        for number in 50..<150 { cluster.run(.puts(number..<number + 1), on: leader) }
+        _ = cluster.put("/new", "v", on: leader)
+        cluster.tick()
+        cluster[leader].wantSnapshot()
+        cluster.tick()
+        measure(percent: 85, on: follower, cluster)
+        (cluster.cutOff, cluster.isDelayed) = ([], { $0.kind == .snapshot })
+        try #require(cluster.tick(until: { !cluster.delayed.isEmpty }))
+        cluster.members[follower].driver?.receive(cluster.delayed)
+        (cluster.delayed, cluster.isDelayed) = ([], { _ in false })
+        try #require(cluster[follower].state.lacksKeys)
+        return (cluster, leader, follower)
+    }
+
+    private func requireCatchingUp(_ follower: Int, _ cluster: EngineCluster) throws {
+        try #require(cluster.tick(until: { cluster.value(of: "/new", on: follower) != nil }))
+        cluster.tick(times: 3)
+        let leader = try #require(cluster.leader)
+        #expect(cluster[follower].state.contentHash == cluster[leader].state.contentHash)
+        #expect(cluster[follower].isReadable && !cluster.members[follower].wasVoid)
+    }
+
+    @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {
+        let (cluster, _, follower) = try withDroppedKeys()
+        #expect(
+            cluster.keys(on: follower).keyCount == 0
+                && cluster.value(of: "/old", on: follower) == nil)
+        let (read, write) = (cluster.nextTicket(), cluster.put("/k", "v", on: follower))
+        cluster[follower].whenReadable(ticket: read)
+        cluster.tick(times: 5)
+        #expect(cluster.answer(read, on: follower) == nil && !cluster[follower].isDamaged)
+        #expect(cluster.answer(write, on: follower)?.refusal == .loadingSnapshot)
+
+        measure(percent: 10, on: follower, cluster)
+        try requireCatchingUp(follower, cluster)
+        #expect(cluster.answer(read, on: follower)?.isReadable == true)
+        #expect(cluster.members[follower].installedCount == 1)
+    }
+
+    /// The keys had `percent` of the limit, and buffers have taken 8 % since they were freed.
+    @Test(arguments: [0, 20]) func buffersThatGrowDoNotDelayTheLoad(percent: Int) throws {
+        let (cluster, _, follower) = try withDroppedKeys(ofPercent: percent)
+        measure(percent: 85 - percent + 8, on: follower, cluster)
+        #expect(cluster.tick(until: { cluster.members[follower].installedCount == 1 }, limit: 20))
+    }
+
+    @Test func aCrashWithoutKeysLosesNothing() throws {
+        let (cluster, _, follower) = try withDroppedKeys()
+        cluster.cutOff = [follower]
+        cluster.crash(follower)
+        cluster.restart(follower)
+        cluster.tick()
+        #expect(cluster.keys(on: follower).keyCount == 50)
+        cluster.cutOff = []
+        try requireCatchingUp(follower, cluster)
+    }
+
+    @Test func aFollowerWithoutKeysVotesAndAsksTheNextLeader() throws {
+        let (cluster, leader, follower) = try withDroppedKeys()
+        cluster.crash(leader)
+        try #require(cluster.tick(until: { cluster.leader != nil }))
+        #expect(cluster.leader != follower)
+        measure(percent: 10, on: follower, cluster)
+        try requireCatchingUp(follower, cluster)
+    }
+}
