@@ -8,6 +8,9 @@ import Testing
     private typealias V3 = KVClient.V3
     private static let servers = [ProcessSupport.executable("kvd"), ExternalPrograms.etcd]
         .compactMap(\.self)
+    /// `Scripts/under` cannot change the pace of etcd's clock.
+    private static let serversInStep =
+        ProcessInfo.processInfo.environment["SHIM_CLOCK_RATE"] == nil ? servers : [servers[0]]
 
     private func start(_ server: URL = ProcessSupport.executable("kvd"), size: Int = 1) throws
         -> KvdCluster
@@ -90,7 +93,7 @@ import Testing
         #expect(try await store.value(of: "k") == nil)
     }
 
-    @Test(arguments: servers) func aKeptLeaseOutlivesAnother(_ server: URL) async throws {
+    @Test(arguments: serversInStep) func aKeptLeaseOutlivesAnother(_ server: URL) async throws {
         let cluster = try start(server)
         defer { withExtendedLifetime(cluster) {} }
         let store = try client(cluster)
