@@ -49,7 +49,7 @@ import Testing
         let server = try await start {
             PortSecurity.unixSeconds() + passed.load(ordering: .relaxed)
         }
-        let end = Date(timeIntervalSinceNow: 3600)
+        let end = Date(timeIntervalSince1970: Double(PortSecurity.unixSeconds() + 3600))
         let until = end.ISO8601Format().filter { $0.isNumber || $0 == "Z" }
         let caller = try authority.issue("brief", until: until)
         #expect(try await ask(server, as: caller, version, resumes: false).contains("200 OK"))
