@@ -11,6 +11,11 @@ import Testing
         try KVClient(endpoints: members.map { "http://127.0.0.1:\(cluster.clientPorts[$0])" })
     }
 
+    private func startEtcd() throws -> KvdCluster {
+        let etcd = try #require(ExternalPrograms.etcd)
+        return try KvdCluster(size: 1, extra: ["--enable-v2"], executable: etcd).started()
+    }
+
     @Test func failsOverToTheNextMember() async throws {
         let cluster = try KvdCluster(size: 3).started()
         // The client is configured with one member, and discovers the others.
@@ -152,9 +157,8 @@ import Testing
     /// etcd drops the watcher of a slow client, and leaves its connection open.
     @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
     func aWatchResumesWhenEtcdStopsItsStream() async throws {
-        let etcd = try KvdCluster(
-            size: 1, extra: ["--enable-v2"], executable: try #require(ExternalPrograms.etcd)
-        ).started()
+        let etcd = try startEtcd()
+        defer { withExtendedLifetime(etcd) {} }
         let client = try client(etcd, 0)
         let start = try await client.set("/w", to: "").storeIndex
         var written = [try await client.set("/w", to: "").storeIndex]
@@ -177,6 +181,21 @@ import Testing
         defer { reading.cancel() }
         try await Poll.until("the last event") { seen.withLock { $0.last } == written.last }
         #expect(seen.withLock { $0 } == Array(written.dropFirst()))
+    }
+
+    @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))
+    func aWatchOmitsHiddenKeysOfEtcdsHistory() async throws {
+        let etcd = try startEtcd()
+        defer { withExtendedLifetime(etcd) {} }
+        let client = try client(etcd, 0)
+        let start = try await client.set("/_w/first", to: "").storeIndex
+        for key in ["/_w/_a", "/_w/b/_c/d", "/_w/e_"] { try await client.set(key, to: "") }
+        var events = client.watch("_w/", recursive: true, after: start).makeAsyncIterator()
+        guard case .change(let change)? = try await events.next() else {
+            Issue.record("no change")
+            return
+        }
+        #expect(change.node.key == "/_w/e_")
     }
 
     @Test func aWatchReportsMissedEvents() async throws {

@@ -35,6 +35,15 @@ extension KVClient {
 
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
 
+        /// Streams omit the names below the watched key that begin with `_`. Polls of the history
+        /// return them.
+        private func hides(_ changed: String) -> Bool {
+            let slash = UInt8(ascii: "/")
+            return changed.utf8.split(separator: slash)
+                .dropFirst(key.utf8.split(separator: slash).count)
+                .contains { $0.first == UInt8(ascii: "_") }
+        }
+
         /// Yields events from the history, then live events.
         ///
         ///     history   ──▶ events up to `gapEnd`, one request each      (etcd only)
@@ -105,11 +114,14 @@ extension KVClient {
 
             /// The next event from before the stream's beginning; nil if there is none.
             private mutating func nextFromGap() async throws(WatchInterruption) -> KeysResponse? {
-                guard let end = gapEnd, let after = reported, after < end,
+                while let end = gapEnd, let after = reported, after < end,
                     let past = try await stream?.poll(watch, after: after)
-                else { return nil }
-                if past.node.modifiedIndex <= end { return past }
-                // The gap has no more events. The stream also delivers this one.
+                {
+                    // The gap has no more events. The stream also delivers this one.
+                    guard past.node.modifiedIndex <= end else { break }
+                    guard watch.hides(past.node.key) else { return past }
+                    reported = Swift.max(past.node.modifiedIndex, after + 1)
+                }
                 gapEnd = nil
                 return nil
             }
