@@ -42,8 +42,8 @@ struct StallingHistory {
     func stop() { shutdown(listener, Int32(SHUT_RDWR)) }
 
     private static func line(_ index: Int) -> String {
-        #"{"action":"set","node":{"key":"/a","value":"","modifiedIndex":\#(index),"createdIndex":\#(index)}}"#
-            + "\n"
+        #"{"action":"set","node":{"key":"/a","value":"","#
+            + #""modifiedIndex":\#(index),"createdIndex":\#(index)}}"# + "\n"
     }
 
     /// Answers one request, and waits until the client closes. Returns false without a socket.
