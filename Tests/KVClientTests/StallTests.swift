@@ -57,6 +57,20 @@ import Testing
         #expect(error?.description.contains("the history was interrupted") == true)
     }
 
+    private static let put = #"{"result":{"events":[{"kv":{"mod_revision":"5"}}]}}"# + "\n"
+
+    /// The present version or the deletion is missing, or a response is incomplete.
+    @Test(arguments: [(put, true), (put, false), ("", true), (String(put.prefix(9)), false)])
+    func aStalledV3HistoryIsAnError(text: String, exists: Bool) async throws {
+        let member = try StallingHistory(v3: text)
+        defer { member.stop() }
+        let client = try member.client(answerTimeout: .seconds(2) * Patience.factor)
+        let error = await #expect(throws: V3ClientError.self) {
+            try await client.v3.pastEvents(of: "/a", through: 9, exists: exists)
+        }
+        #expect(error?.description.contains(/was interrupted|has stalled/) == true)
+    }
+
     @Test func aWatchLeavesAFrozenMember() async throws {
         let cluster = try KvdCluster(size: 3).started()
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }

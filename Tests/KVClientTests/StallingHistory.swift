@@ -1,12 +1,15 @@
 import Foundation
 import KVClient
 import ProcessSupport
+import Synchronization
 import TestSupport
 
-/// A server with a v2 history, whose first stream stalls.
+/// A server with a history, whose first stream stalls.
 struct StallingHistory {
     private let listener: Int32
 
+    /// Serves a v2 history.
+    ///
     /// - Parameter beforeStall: chooses what the first stream sends of its lines.
     init(
         changes: [Int], storeIndex: Int, beforeStall: @escaping @Sendable ([String]) -> String
@@ -15,17 +18,26 @@ struct StallingHistory {
         let status = try withExtendedLifetime(cluster) {
             try $0.client(0).request("GET", "/v2/status").text
         }
+        let streamCount = Atomic(0)
+        try self.init { request in
+            guard let first = request.firstMatch(of: /waitIndex=(\d+)/).flatMap({ Int($0.1) })
+            else { return "Content-Length: \(status.utf8.count)\r\n\r\n" + status }
+            let lines = changes.filter { $0 >= first }.map(Self.line)
+            let isFirst = streamCount.add(1, ordering: .relaxed).oldValue == 0
+            return "X-Etcd-Index: \(storeIndex)\r\n\r\n"
+                + (isFirst ? beforeStall(lines) : lines.joined())
+        }
+    }
+
+    /// Serves a v3 watch, which stalls after its creation and this text.
+    init(v3 text: String) throws {
+        try self.init { _ in "\r\n" + #"{"result":{"created":true}}"# + "\n" + text }
+    }
+
+    /// - Parameter answer: returns the further headers and the body for a request.
+    private init(answer: @escaping @Sendable (String) -> String) throws {
         listener = try Socket.listen()
         Thread.detachNewThread { [listener] in
-            var streamCount = 0
-            func answer(_ request: String) -> String {
-                guard let first = request.firstMatch(of: /waitIndex=(\d+)/).flatMap({ Int($0.1) })
-                else { return "Content-Length: \(status.utf8.count)\r\n\r\n" + status }
-                let lines = changes.filter { $0 >= first }.map(Self.line)
-                streamCount += 1
-                return "X-Etcd-Index: \(storeIndex)\r\n\r\n"
-                    + (streamCount == 1 ? beforeStall(lines) : lines.joined())
-            }
             while Self.serve(accept(listener, nil, nil), answer) {}
             close(listener)
         }

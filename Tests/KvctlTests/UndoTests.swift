@@ -41,6 +41,20 @@ import Testing
             "0 1 - 9 1 9\n")
     }
 
+    /// The versions come in one response, which takes longer than the silence that ends a history.
+    @Test func aDeletedKeyHasItsHistoryOnASlowLink() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        let link = try PeerProxy(delay: .zero, bytesPerSecond: 100_000)
+        defer { withExtendedLifetime(cluster) { link.stop() } }
+        let port = try link.listen(for: 0, at: cluster.clientPorts[0])
+        try kvctl.expect(
+            """
+            export KVCTL_API=3; for n in 1 2 3; do kvctl set /a "$(printf %0110000d $n)"; done
+            kvctl rm /a; export ETCDCTL_ENDPOINTS=http://127.0.0.1:\(port)
+            kvctl history /a | awk 'NR > 1 {print $3}' | xargs
+            """, "put put put delete\n")
+    }
+
     @Test(arguments: [2, 3]) func aKeyThatChangesMeanwhileIsKept(_ api: Int) throws {
         let (cluster, kvctl) = try KvctlSession.started()
         defer { withExtendedLifetime(cluster) {} }

@@ -42,6 +42,10 @@ extension KVClient {
         return ([], first)
     }
 
+    var interruptedHistory: EndpointFailure {
+        EndpointFailure(members.inOrder[0], "the history was interrupted; try again")
+    }
+
     /// Only silence marks the end of the past, and a stalled link is silent, too. So the past ends
     /// when a further stream, which begins after the last change, has nothing either.
     private func changes(at path: String, in indices: ClosedRange<UInt64>)
@@ -67,9 +71,7 @@ extension KVClient {
         // The silence of a member that lags behind proves nothing.
         let hasAll = stream.headers["X-Etcd-Index"].flatMap(UInt64.init) ?? 0 >= indices.upperBound
         var (lines, found) = (LineSplitter(), [KeysResponse]())
-        let broken = KVClientError.unreachable([
-            EndpointFailure(members.inOrder[0], "the history was interrupted; try again")
-        ])
+        let broken = KVClientError.unreachable([interruptedHistory])
         while found.last?.storeIndex ?? 0 < indices.upperBound {
             let chunk: [UInt8]?
             do throws(TransportError) {

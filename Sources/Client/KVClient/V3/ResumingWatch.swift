@@ -18,7 +18,7 @@ package struct ResumingWatch {
     package mutating func next() async throws(V3ClientError) -> WatchResponse {
         while true {
             do {
-                let response = try await receive()
+                let response = try await receive(isEndless: true)
                 advance(past: response)
                 return response
             } catch {
@@ -33,9 +33,18 @@ package struct ResumingWatch {
         }
     }
 
-    private mutating func receive() async throws(V3ClientError) -> WatchResponse {
+    /// Returns the next answer, or nil if none begins within `silence`. Throws if the connection
+    /// is lost, or stalls within an answer.
+    mutating func next(within silence: Duration) async throws(V3ClientError) -> WatchResponse? {
+        if let lines, try await !lines.begins(within: silence) { return nil }
+        let response = try await receive(isEndless: false)
+        advance(past: response)
+        return response
+    }
+
+    private mutating func receive(isEndless: Bool) async throws(V3ClientError) -> WatchResponse {
         guard let lines else { return try await connect() }
-        guard let response = try await lines.next(isEndless: true) else {
+        guard let response = try await lines.next(isEndless: isEndless) else {
             throw lines.response.origin.unavailable("the watch has ended")
         }
         // A watch may outlive all the members that existed when it started.

@@ -75,7 +75,7 @@ extension KVClient.V3 {
 
 extension KVClient.V3.WatchEvent {
     /// nil for an answer that reports only a creation or progress.
-    fileprivate init?(_ response: WatchResponse) {
+    init?(_ response: WatchResponse) {
         typealias V3 = KVClient.V3
         let changes = response.events.map { event in
             V3.Change(

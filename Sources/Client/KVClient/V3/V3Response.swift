@@ -105,11 +105,24 @@ final class V3Lines<Message: WireMessage> {
                 if !text.isEmpty { return try message(in: text) }
             }
             guard !hasEnded else { return nil }
-            let bytes = try await response.nextBytes(isEndless: isEndless)
-            hasEnded = bytes == nil
-            // etcd 3.5 writes no newline after an error.
-            lines.append(bytes ?? [UInt8(ascii: "\n")])
+            append(try await response.nextBytes(isEndless: isEndless))
         }
+    }
+
+    /// Returns whether the next answer begins in time. Otherwise the stream is closed.
+    func begins(within limit: Duration) async throws(V3ClientError) -> Bool {
+        guard lines.isEmpty, !hasEnded else { return true }
+        do { append(try await response.stream.next(within: limit)) } catch {
+            guard error.kind == .timedOut else { throw response.origin.error(error) }
+            return false
+        }
+        return true
+    }
+
+    private func append(_ bytes: [UInt8]?) {
+        hasEnded = bytes == nil
+        // etcd 3.5 writes no newline after an error.
+        lines.append(bytes ?? [UInt8(ascii: "\n")])
     }
 
     private func message(in text: [UInt8]) throws(V3ClientError) -> Message {

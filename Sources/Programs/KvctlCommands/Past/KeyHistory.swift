@@ -31,7 +31,8 @@ struct KeyHistory {
     init(v3 key: ByteString, _ client: KVClient.V3) async throws {
         let present = try await client.get(.key(key))
         let last = present.keyValues.first?.modRevision
-        let events = try await Self.events(of: key, client, through: last)
+        let events = try await client.pastEvents(
+            of: key, through: last ?? present.revision, exists: last != nil)
         for event in events {
             switch event {
             case .missed(let revision):
@@ -50,45 +51,6 @@ struct KeyHistory {
         guard revision > changes.last?.number ?? 0 else { return }
         let action = value == nil ? "delete" : "put"
         changes.append(Change(number: UInt64(revision), action: action, value: value))
-    }
-
-    /// Watches the key from its beginning. The API does not say where the past ends, so for a key
-    /// that is gone a second of silence does.
-    ///
-    /// - Parameter last: the revision of the present version, or nil.
-    private static func events(
-        of key: ByteString, _ client: KVClient.V3, through last: Int64?
-    ) async throws -> [KVClient.V3.WatchEvent] {
-        let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
-        let reader = Task {
-            defer { arrived.finish() }
-            var events: [KVClient.V3.WatchEvent] = []
-            for try await event in client.watch(.key(key), after: 0) {
-                events.append(event)
-                arrived.yield()
-                switch event {
-                case .missed(let revision): if revision + 1 >= last ?? .max { return events }
-                case .changes(let changes):
-                    if changes.last?.revision ?? 0 >= last ?? .max { return events }
-                }
-            }
-            return events
-        }
-        func timer(_ silence: Duration) -> Task<Void, any Error> {
-            Task {
-                try await Task.sleep(
-                    for: last == nil ? silence : client.client.configuration.answerTimeout)
-                reader.cancel()
-            }
-        }
-        // The first wait includes the connection.
-        var running = timer(.seconds(3))
-        for await _ in arrivals {
-            running.cancel()
-            running = timer(.seconds(1))
-        }
-        running.cancel()
-        return try await reader.value
     }
 }
 

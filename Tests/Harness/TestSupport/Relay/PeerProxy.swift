@@ -27,13 +27,17 @@ package final class PeerProxy: Sendable {
     private let wakeWrite: Int32
     private let ended = DispatchGroup()
 
-    /// - Parameter delay: of each direction of every connection, instead of the links' rules.
-    package init(delay: Duration? = nil) throws(SocketError) {
+    /// - Parameters:
+    ///   - delay: of each direction of every connection, instead of the links' rules.
+    ///   - bytesPerSecond: limits each such direction. It needs a delay.
+    package init(delay: Duration? = nil, bytesPerSecond: Int? = nil) throws(SocketError) {
         var ends: [Int32] = [0, 0]
         guard pipe(&ends) == 0 else { throw SocketError(call: "pipe", code: errno) }
         (wakeRead, wakeWrite) = (ends[0], ends[1])
         for end in ends { Socket.makeNonBlocking(end) }
-        let rule = delay.map { LinkRule(delay: Int64($0 / .nanoseconds(1))) }
+        let rule = delay.map {
+            LinkRule(delay: Int64($0 / .nanoseconds(1)), bytesPerSecond: bytesPerSecond)
+        }
         table.change { $0.commonRule = rule }
         ended.enter()
         Thread.detachNewThread { [self, table, wakeRead, ended] in
