@@ -57,6 +57,26 @@ import Testing
         #expect(error?.description.contains("the history was interrupted") == true)
     }
 
+    @Test func aHistoryIsWholeThoughEachStreamStalls() async throws {
+        let member = try StallingHistory(changes: [5, 6, 8], storeIndex: 9, changesPerStream: 1)
+        defer { member.stop() }
+        let past = try await member.client().pastChanges(of: "/a", recursive: true, in: 5...9)
+        #expect(past.changes.map(\.storeIndex) == [5, 6, 8])
+    }
+
+    /// Announced changes do not arrive, or the member has not reached the last index.
+    @Test(arguments: [([5, 6], 9), ([], 8)])
+    func silenceIsNoEmptyHistory(changes: [Int], storeIndex: Int) async throws {
+        let member = try StallingHistory(
+            changes: changes, storeIndex: storeIndex, changesPerStream: 0)
+        defer { member.stop() }
+        let client = try member.client(answerTimeout: .seconds(2) * Patience.factor)
+        let error = await #expect(throws: KVClientError.self) {
+            try await client.pastChanges(of: "/a", recursive: true, in: 5...9)
+        }
+        #expect(error?.description.contains("the history was interrupted") == true)
+    }
+
     private static let put = #"{"result":{"events":[{"kv":{"mod_revision":"5"}}]}}"# + "\n"
 
     /// The present version or the deletion is missing, or a response is incomplete.

@@ -4,28 +4,43 @@ import ProcessSupport
 import Synchronization
 import TestSupport
 
-/// A server with a history, whose first stream stalls.
+/// A server with a history, whose streams stall.
 struct StallingHistory {
     private let listener: Int32
 
-    /// Serves a v2 history.
+    /// Serves a v2 history as a kvd before 0.5.1 does. The first stream stalls.
     ///
     /// - Parameter beforeStall: chooses what the first stream sends of its lines.
     init(
         changes: [Int], storeIndex: Int, beforeStall: @escaping @Sendable ([String]) -> String
     ) throws {
+        let streamCount = Atomic(0)
+        try self.init(changes: changes) { _, lines in
+            let isFirst = streamCount.add(1, ordering: .relaxed).oldValue == 0
+            return "X-Etcd-Index: \(storeIndex)\r\n\r\n"
+                + (isFirst ? beforeStall(lines) : lines.joined())
+        }
+    }
+
+    /// Serves a v2 history. Each stream stalls after so many changes.
+    init(changes: [Int], storeIndex: Int, changesPerStream: Int) throws {
+        try self.init(changes: changes) { request, lines in
+            let past = "X-Kvd-Has-Past: \(!lines.isEmpty)\r\n"
+            return (request.contains("hasPast=true") ? past : "")
+                + "X-Etcd-Index: \(storeIndex)\r\n\r\n" + lines.prefix(changesPerStream).joined()
+        }
+    }
+
+    /// - Parameter stream: returns the further headers and the body for a request and its lines.
+    private init(changes: [Int], stream: @escaping @Sendable (String, [String]) -> String) throws {
         let cluster = try KvdCluster(size: 1).started()
         let status = try withExtendedLifetime(cluster) {
             try $0.client(0).request("GET", "/v2/status").text
         }
-        let streamCount = Atomic(0)
         try self.init { request in
             guard let first = request.firstMatch(of: /waitIndex=(\d+)/).flatMap({ Int($0.1) })
             else { return "Content-Length: \(status.utf8.count)\r\n\r\n" + status }
-            let lines = changes.filter { $0 >= first }.map(Self.line)
-            let isFirst = streamCount.add(1, ordering: .relaxed).oldValue == 0
-            return "X-Etcd-Index: \(storeIndex)\r\n\r\n"
-                + (isFirst ? beforeStall(lines) : lines.joined())
+            return stream(request, changes.filter { $0 >= first }.map(Self.line))
         }
     }
 

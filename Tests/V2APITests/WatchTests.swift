@@ -230,6 +230,23 @@ import V2Store
         }
     }
 
+    @Test func aStreamSaysOnRequestWhetherItHasAPast() throws {
+        try withNode { node, writer in
+            let written = try writer.request("PUT", "/v2/keys/p/a", form: "value=1")
+            let index = try #require(written["X-Etcd-Index"].flatMap { Int($0) })
+            for key in ["p/_hidden", "q"] { _ = try writer.request("PUT", "/v2/keys/\(key)") }
+            func hasPast(_ query: String) throws -> String? {
+                let watcher = try HTTPConnection(port: node.port)
+                try watcher.send(get("/v2/keys/p?wait=true&recursive=true&stream=true&\(query)"))
+                return try watcher.head()["X-Kvd-Has-Past"]
+            }
+            #expect(try hasPast("waitIndex=\(index)&hasPast=true") == "true")
+            #expect(try hasPast("waitIndex=\(index + 1)&hasPast=true") == "false")
+            #expect(try hasPast("hasPast=true") == "false")
+            #expect(try hasPast("waitIndex=\(index)") == nil)
+        }
+    }
+
     /// The history far exceeds one batch and the socket buffers, and writes arrive while it is
     /// sent.
     @Test func aLongPastIsToldWithoutGapOrRepeat() throws {

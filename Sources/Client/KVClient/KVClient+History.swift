@@ -23,7 +23,8 @@ extension KVClient {
     ) async throws(KVClientError) -> (changes: [KeysResponse], first: UInt64) {
         // An etcd's stream ends after one past change.
         _ = try await status(of: members.inOrder[0])
-        let path = keys("GET", key).path + "?wait=true&stream=true&recursive=\(recursive)"
+        let query = "?wait=true&stream=true&hasPast=true&recursive=\(recursive)"
+        let path = keys("GET", key).path + query
         var first = indices.lowerBound
         while first <= indices.upperBound {
             do throws(KVClientError) {
@@ -46,8 +47,9 @@ extension KVClient {
         EndpointFailure(members.inOrder[0], "the history was interrupted; try again")
     }
 
-    /// Only silence marks the end of the past, and a stalled link is silent, too. So the past ends
-    /// when a further stream, which begins after the last change, has nothing either.
+    /// A stream falls silent after the past, but so does a stalled link. So the past ends when a
+    /// further stream, which begins after the last change, has none. A kvd before 0.5.1 does not
+    /// say so, and only its silence marks the end.
     private func changes(at path: String, in indices: ClosedRange<UInt64>)
         async throws(KVClientError) -> [KeysResponse]
     {
@@ -70,17 +72,16 @@ extension KVClient {
         let silence: Duration = isFirst ? .milliseconds(200) : .seconds(1)
         // The silence of a member that lags behind proves nothing.
         let hasAll = stream.headers["X-Etcd-Index"].flatMap(UInt64.init) ?? 0 >= indices.upperBound
+        let hasPast = stream.headers["X-Kvd-Has-Past"].flatMap(Bool.init)
+        if hasAll, hasPast == false { return [] }
         var (lines, found) = (LineSplitter(), [KeysResponse]())
         let broken = KVClientError.unreachable([interruptedHistory])
         while found.last?.storeIndex ?? 0 < indices.upperBound {
+            let isMoreDue = !lines.isEmpty || (hasPast == true && found.isEmpty)
+            let limit = isMoreDue ? configuration.answerTimeout : silence
             let chunk: [UInt8]?
-            do throws(TransportError) {
-                chunk = try await stream.next(
-                    within: lines.isEmpty ? silence : configuration.answerTimeout)
-            } catch {
-                guard error.kind == .timedOut, lines.isEmpty, isFirst || hasAll else {
-                    throw broken
-                }
+            do throws(TransportError) { chunk = try await stream.next(within: limit) } catch {
+                guard error.kind == .timedOut, !isMoreDue, isFirst || hasAll else { throw broken }
                 break
             }
             guard let chunk else { throw broken }

@@ -72,8 +72,7 @@ extension FuzzTarget {
         "value=", "ttl=", "prevValue=", "prevIndex=", "prevExist=", "refresh=", "dir=",
         "recursive=", "sorted=", "wait=", "waitIndex=", "quorum=", "stream=", "noValueOnSuccess=",
         "minIndex=", "limit=", "after=", "version=", "keysOnly=", "count=", "true", "false", "&",
-        ";",
-        "%", "%41", "%zz", "%7", "+", "\n",
+        "hasPast=", ";", "%", "%41", "%zz", "%7", "+", "\n",
     ]
 
     /// A byte for the method, a query up to the end of the line, and a form.

@@ -100,7 +100,7 @@ extension ClientServer {
             }
             let query = WatchQuery(
                 path: Array(path), isRecursive: keys.isRecursive, isStream: keys.stream,
-                sinceIndex: keys.waitIndex)
+                sinceIndex: keys.waitIndex, asksHasPast: keys.asksHasPast)
             return .watch(query, access: gate.watchAccess)
         }
     }

@@ -10,6 +10,8 @@ enum KeysParameter: Int, CaseIterable {
     case noValueOnSuccess
     /// A GET waits until this member's store is at this index.
     case minIndex
+    /// The head of a stream says whether events from the history follow.
+    case hasPast
     // Pages of a GET: see `PageRequest`.
     case limit, after, version, keysOnly, count
 
@@ -30,6 +32,7 @@ enum KeysParameter: Int, CaseIterable {
         case .stream: "stream"
         case .noValueOnSuccess: "noValueOnSuccess"
         case .minIndex: "minIndex"
+        case .hasPast: "hasPast"
         case .limit: "limit"
         case .after: "after"
         case .version: "version"
@@ -70,7 +73,7 @@ struct FormFields {
         var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: start, count: count) }
     }
 
-    private var fields = InlineArray<20, Field>(repeating: Field())
+    private var fields = InlineArray<21, Field>(repeating: Field())
     /// A bit for each parameter. Reading a field copies the whole array, so absent ones
     /// are not read.
     private var present: UInt32 = 0

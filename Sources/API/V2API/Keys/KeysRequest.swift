@@ -27,6 +27,8 @@ struct KeysRequest {
     var isSorted = false
     var wait = false
     var stream = false
+    /// A stream wants the header `X-Kvd-Has-Past`.
+    var asksHasPast = false
     var quorum = false
     /// 0 for the next event.
     var waitIndex: UInt64 = 0
@@ -178,6 +180,7 @@ private struct FieldReader {
         _ request: inout KeysRequest, _ scratch: inout ByteWriter
     ) throws(KeysError) {
         request.minIndex = try index(.minIndex, &scratch) ?? 0
+        if request.stream { request.asksHasPast = try flag(.hasPast, &scratch) ?? false }
         guard fields.havePage else { return }
         var page = PageRequest()
         page.keysOnly = try flag(.keysOnly, &scratch) ?? false

@@ -71,7 +71,7 @@ extension V2Connection {
             server.endWatch(of: self, error)
         case .failure(let fault): refuseWatch(server.answer(to: fault))
         case .success(let started):
-            if !watch.isOpen, !open(started, watch) { return true }
+            if !watch.isOpen, !open(started, watch, query) { return true }
             self.watch?.phase = Self.phase(after: started.start, query)
             if let stream = watch.stream {
                 let next = max(query.sinceIndex, started.storeIndex + 1)
@@ -93,7 +93,7 @@ extension V2Connection {
     }
 
     /// Writes the head. Returns false if the client has lost its access since it asked.
-    private func open(_ started: StartedWatch, _ watch: Watch) -> Bool {
+    private func open(_ started: StartedWatch, _ watch: Watch, _ query: WatchQuery) -> Bool {
         guard let framing = http.framing(of: watch.number) else { return false }
         guard server.mayBegin(watch.access) else {
             server.cancelWatch(watch.id)
@@ -101,7 +101,10 @@ extension V2Connection {
             refuseWatch(server.keysAnswer(to: .denied))
             return false
         }
-        let answer = Answer.keys(.ok, storeIndex: started.storeIndex, at: started.appliedAt)
+        var answer = Answer.keys(.ok, storeIndex: started.storeIndex, at: started.appliedAt)
+        if query.asksHasPast {
+            answer.extraLines = Array("X-Kvd-Has-Past: \(!started.start.events.isEmpty)\r\n".utf8)
+        }
         http.sendHeadOfStream(answer, framing)
         self.watch?.isOpen = true
         return true

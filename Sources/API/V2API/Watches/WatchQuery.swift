@@ -11,6 +11,8 @@ struct WatchQuery: Sendable {
     var isStream: Bool
     /// The first index of interest; 0 for the store's next index.
     var sinceIndex: UInt64
+    /// Whether the head of the answer says if events from the history follow.
+    var asksHasPast: Bool
     /// The feed that gets a stream's events.
     var feed: WatchID?
     /// Whether a stream has received one part of the history and requests the next.
