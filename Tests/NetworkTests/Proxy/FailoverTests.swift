@@ -102,7 +102,8 @@ import Testing
         try await Poll.until("the other member answers") {
             try await proxy.get("/").hasSuffix("here")
         }
-        #expect(!silent.requests.isEmpty, "it was tried first")
+        // The proxy's timeout can pass before the silent member has read the request.
+        try await Poll.until("the silent member was tried") { !silent.requests.isEmpty }
         try await proxy.stop()
     }
 
