@@ -289,6 +289,12 @@ final class PeerServerHandler: ChannelInboundHandler {
     }
 
     private func send(_ answer: PeerServerConnection.Answer, _ context: ChannelHandlerContext) {
+        var answer = answer
+        // Peers do not pipeline, and each unread answer takes memory.
+        if context.channel.queuedBytes > transport.configuration.bounds.answerQueueBytesMax {
+            answer.closes = true
+            releaseBody()
+        }
         var buffer = context.channel.allocator.buffer(capacity: 256 + answer.response.body.count)
         transport.withHistory(answer.response).encode(
             into: &buffer, date: CivilTime.now.httpDate, omitsBody: answer.omitsBody,

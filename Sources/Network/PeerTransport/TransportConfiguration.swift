@@ -74,6 +74,8 @@ package struct TransportConfiguration: Sendable {
         /// Accepted connections. Above the limit, the one that has been silent for longest is
         /// closed. Fits into the descriptors that are reserved from clients.
         package var connectionsMax = 128
+        /// Unsent answers of each accepted connection. Above the limit, the next one is the last.
+        package var answerQueueBytesMax = 1 << 20
         /// A POST with a longer body is received alone, as bodies are kept in memory.
         package var smallPostBytesMax = 8 << 20
         /// A longer body is decoded on another thread. This size takes a millisecond or two.

@@ -126,16 +126,4 @@ import Testing
         let text = try withExtendedLifetime(watcher) { try server.ask(Self.value).readToEnd() }
         #expect(text.hasPrefix("HTTP/1.1 503 ") && text.hasSuffix("}\n"), "\(text)")
     }
-
-    @Test func thePeerPortAnswersAHalfClosedCaller() throws {
-        let cluster = try KvdCluster(size: 1).started()
-        let caller = try NarrowClient(port: cluster.peerPorts[0])
-        caller.send(String(repeating: "GET /members HTTP/1.1\r\nHost: h\r\n\r\n", count: 2000))
-        caller.endOutput()
-        // The member handles the requests and their end while the caller reads nothing.
-        let other = try HTTPConnection(port: cluster.peerPorts[0])
-        for _ in 0..<20 { _ = try other.request("GET", "/version") }
-        let answersCount = try caller.readToEnd().components(separatedBy: " 200 OK").count - 1
-        #expect(answersCount == 2000)
-    }
 }

@@ -13,10 +13,16 @@ final class RawConnection: Sendable {
         (self.channel, self.state) = (channel, state)
     }
 
-    static func open(_ url: EndpointURL) async throws -> RawConnection {
+    /// - Parameter isNarrow: whether segments and window are small, as on a real network. The other
+    ///   end's kernel then takes only a few of the bytes that are not read here.
+    static func open(_ url: EndpointURL, isNarrow: Bool = false) async throws -> RawConnection {
         let state = Collected()
-        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .connectTimeout(.seconds(100))
+        var bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        if isNarrow {
+            bootstrap = bootstrap.channelOption(.socketOption(.so_rcvbuf), value: 8192)
+                .channelOption(.tcpOption(NIOBSDSocket.Option(rawValue: TCP_MAXSEG)), value: 1400)
+        }
+        let channel = try await bootstrap.connectTimeout(.seconds(100))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(ByteCollector(state))
@@ -40,6 +46,10 @@ final class RawConnection: Sendable {
     func stopReading() async throws {
         try await channel.setOption(.autoRead, value: false).get()
     }
+
+    func resumeReading() async throws { try await channel.setOption(.autoRead, value: true).get() }
+
+    func endOutput() async throws { try await channel.close(mode: .output) }
 
     /// Ignores errors, as the other end may have closed the connection.
     func close() async { try? await channel.close() }
