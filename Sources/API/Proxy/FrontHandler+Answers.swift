@@ -97,8 +97,6 @@ extension FrontHandler {
         guard ended.framing.keepsAlive, !isLastAnswer else {
             return close(expectsInput: !ended.exchange.hasEnded)
         }
-        processQueue()
-        refuseIfDue()
-        resumeReading()
+        resumeRequests()
     }
 }

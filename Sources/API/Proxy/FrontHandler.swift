@@ -8,7 +8,7 @@ internal import TextFormats
 /// what happens to each.
 ///
 /// Pipelined requests wait in `queue`, and reading pauses meanwhile. Each side is read only while
-/// the other side accepts data.
+/// the other side accepts data, and a request begins only while the client accepts data.
 final class FrontHandler: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = Never
@@ -95,16 +95,26 @@ final class FrontHandler: ChannelDuplexHandler {
         queue.isEmpty && (current?.exchange.hasEnded ?? true)
     }
 
-    func processQueue() {
+    /// Continues after an answer, or when the client accepts data again.
+    func resumeRequests() {
+        processQueue()
+        refuseIfDue()
+        resumeReading()
+    }
+
+    private func processQueue() {
         // Handling a part may end the request, which calls this method again.
         guard !isTakingFromQueue else { return }
         isTakingFromQueue = true
         defer { isTakingFromQueue = false }
-        while !isEnding, current?.exchange.hasEnded != true, let part = queue.popFirst() {
-            process(part)
-        }
+        while !isEnding, takesPart, let part = queue.popFirst() { process(part) }
         if isEnding { queue.removeAll() }
     }
+
+    private var takesPart: Bool { current.map { !$0.exchange.hasEnded } ?? canTake }
+
+    /// Whether the next request waits until the client has read earlier answers.
+    private var awaitsReader: Bool { current == nil && !queue.isEmpty }
 
     private func process(_ part: HTTPServerRequestPart) {
         switch part {
@@ -115,6 +125,7 @@ final class FrontHandler: ChannelDuplexHandler {
             guard current?.exchange.received(bytes) == true else { return }
             current?.backend?.send(bytes)
         case .end:
+            if queue.isEmpty { timeouts.ended() }
             if current?.exchange.ended() == true {
                 current?.backend?.endRequest()
                 current?.backend?.flush()
@@ -135,7 +146,7 @@ final class FrontHandler: ChannelDuplexHandler {
         if case .inputClosed? = event as? ChannelEvent {
             hasInputEnded = true
             // Without a pending answer, or on a watch, a half-closed connection counts as closed.
-            if current?.isWatch ?? true { stop() } else { passOnEndOfInput() }
+            if current?.isWatch ?? !awaitsReader { stop() } else { passOnEndOfInput() }
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -155,7 +166,7 @@ final class FrontHandler: ChannelDuplexHandler {
     }
 
     /// Answers malformed input once all earlier requests are answered.
-    func refuseIfDue() {
+    private func refuseIfDue() {
         guard let fault, queue.isEmpty, current?.exchange.hasEnded != true else { return }
         self.fault = nil
         if current?.exchange.isAnswering == true { return cut() }
@@ -196,6 +207,7 @@ final class FrontHandler: ChannelDuplexHandler {
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         if context.channel.isWritable { timeouts.isTaking() }
+        if awaitsReader { resumeRequests() }
         current?.backend?.resumeReading()
         context.fireChannelWritabilityChanged()
     }
