@@ -43,6 +43,30 @@ import Testing
         #expect(past.changes.map(\.storeIndex) == [5, 6, 8])
     }
 
+    /// An earlier kvd proves the end only by a change at or after the last index.
+    @Test(arguments: [(7, false), (8, false), (9, true)])
+    func silenceConfirmsNoEnd(last: UInt64, mayBeCut: Bool) async throws {
+        let member = try StallingHistory(changes: [5, 6, 8], storeIndex: 9) { $0[0] }
+        defer { member.stop() }
+        let past = try await member.client().pastChanges(of: "/a", recursive: true, in: 5...last)
+        #expect(past.changes.map(\.storeIndex) == [5, 6, 8].filter { $0 <= last })
+        #expect(past.mayBeCut == mayBeCut)
+    }
+
+    /// Without the change at 6, `kvctl undo` would restore the outdated value of the one at 5.
+    @Test func theChangesBeforeAKnownOneAreWholeOrAnError() async throws {
+        let whole = try StallingHistory(changes: [5, 6, 8], storeIndex: 9) { $0[0] }
+        defer { whole.stop() }
+        let past = try await whole.client().pastChanges(within: "/a", from: 5, before: 8)
+        #expect(past.changes.map(\.storeIndex) == [5, 6])
+        let cut = try StallingHistory(changes: [5], storeIndex: 9) { $0[0] }
+        defer { cut.stop() }
+        let error = await #expect(throws: KVClientError.self) {
+            try await cut.client().pastChanges(within: "/a", from: 5, before: 8)
+        }
+        #expect(error?.description.contains("the history was interrupted") == true)
+    }
+
     @Test(arguments: [(9, 20), (8, 0)]) func aDoubtfulHistoryIsAnError(storeIndex: Int, bytes: Int)
         async throws
     {
@@ -62,6 +86,7 @@ import Testing
         defer { member.stop() }
         let past = try await member.client().pastChanges(of: "/a", recursive: true, in: 5...9)
         #expect(past.changes.map(\.storeIndex) == [5, 6, 8])
+        #expect(!past.mayBeCut)
     }
 
     /// Announced changes do not arrive, or the member has not reached the last index.

@@ -141,6 +141,7 @@ extension Kvctl {
                 if let stored { stored } else {
                     try await read(numbers, of: target, present)
                 }
+            for note in past.notes { Console.note("kvctl: \(note)") }
             guard !past.keys.isEmpty || !present.keys.isEmpty else {
                 throw CommandError(
                     "no key matches \(key), now or at \(clock.unit) \(past.number). \(scope)")
@@ -264,11 +265,9 @@ extension Kvctl {
             _ target: any UndoTarget
         ) throws -> PastKeys {
             do throws(DumpError) {
-                let past = try PastKeys(
+                return try PastKeys(
                     from: path, wal: walDir, at: point, of: lineage, isV3: connection.isV3,
                     storage: PosixStorage(), where: target.covers)
-                for note in past.notes { Console.note("kvctl: \(note)") }
-                return past
             } catch {
                 var failure = CommandError(error, of: command(readingFrom: path))
                 if error.cause?.kind == .otherHistory {

@@ -9,6 +9,10 @@ struct V2UndoTarget: UndoTarget {
     private let path: [UInt8]
 
     private static let concurrentWrites = 32
+    private static let unconfirmedEnd = """
+        a kvd before 0.5.1 does not confirm the end of its history. If the connection stalled, \
+        this plan can miss the latest changes. To be sure, upgrade the member, or add --from.
+        """
 
     init(_ client: KVClient, directory: String) {
         self.client = client
@@ -51,27 +55,18 @@ struct V2UndoTarget: UndoTarget {
 
     func past(at number: UInt64, present: PastKeys) async throws -> PastKeys {
         guard number < present.number else { return present }
-        var changes = try await history(from: number + 1, through: present.number)
+        let history = try await client.pastChanges(
+            of: directory, recursive: true, in: number + 1...present.number)
+        let changes = try Self.changes(of: history, from: number + 1)
         // Several such names look alike, so their changes cannot be told apart.
         if let lossy = changes.compactMap(\.previousNode).first(where: \.isKeyLossy) {
             throw CommandError(UndoPlan.needsFiles(ByteString(lossy.key)))
         }
         let removed = changes.filter(\.isRemoval).compactMap(\.previousNode)
             .filter { $0.isDirectory && $0.createdIndex <= number }
-        if let first = removed.map(\.createdIndex).min() {
-            changes = try await history(from: first, through: present.number)
-        }
-        // The keys that were written between the making of those directories and the point.
-        var written: [[UInt8]: KeyVersion] = [:]
-        for change in changes where change.storeIndex <= number {
-            let key = Array(change.node.key.utf8)
-            if change.isRemoval, change.previousNode?.isDirectory == true {
-                written = written.filter { !Self.isWithin($0.key, key) }
-            }
-            written[key] = change.isRemoval ? nil : KeyVersion(change.node)
-        }
+        let written = try await keysWritten(sinceMakingOf: removed, before: changes)
         var keys = present.keys
-        for change in changes.reversed() where change.storeIndex > number {
+        for change in changes.reversed() {
             keys[Array(change.node.key.utf8)] = change.previousNode.map(KeyVersion.init)
         }
         // Parents are made without a change of their own.
@@ -90,17 +85,39 @@ struct V2UndoTarget: UndoTarget {
         past.expiringDirectories = Set(keys.filter { !covers($0) && $1.expiration != nil }.keys)
         // A refresh raises a key's index, and watches get no change for it.
         past.refreshed = Set(past.keys.filter { $0.value.modified > number }.keys)
+        if history.mayBeCut { past.notes = [Self.unconfirmedEnd] }
         return past
     }
 
-    private func history(from first: UInt64, through last: UInt64) async throws -> [KeysResponse] {
-        let past = try await client.pastChanges(of: directory, recursive: true, in: first...last)
-        guard past.first == first else {
+    /// Returns the keys that were written between the making of the directories and the point.
+    private func keysWritten(sinceMakingOf directories: [Node], before later: [KeysResponse])
+        async throws -> [[UInt8]: KeyVersion]
+    {
+        guard let first = directories.map(\.createdIndex).min(), let next = later.first else {
+            return [:]
+        }
+        let history = try await client.pastChanges(
+            within: directory, from: first, before: next.storeIndex)
+        var written: [[UInt8]: KeyVersion] = [:]
+        for change in try Self.changes(of: history, from: first) {
+            let key = Array(change.node.key.utf8)
+            if change.isRemoval, change.previousNode?.isDirectory == true {
+                written = written.filter { !Self.isWithin($0.key, key) }
+            }
+            written[key] = change.isRemoval ? nil : KeyVersion(change.node)
+        }
+        return written
+    }
+
+    private static func changes(of history: KVClient.PastChanges, from first: UInt64) throws
+        -> [KeysResponse]
+    {
+        guard history.first == first else {
             throw CommandError(
-                "the history begins at index \(past.first), and this needs it from \(first) on. "
+                "the history begins at index \(history.first), and this needs it from \(first) on. "
                     + "Add --from with a member's data dir, the archive or a backup.")
         }
-        return past.changes
+        return history.changes
     }
 
     /// A key also ends with a directory that it is in.
