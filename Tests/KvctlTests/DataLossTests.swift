@@ -39,6 +39,41 @@ import Testing
         #expect(result.output == "2\n" && result.status == 0)
     }
 
+    /// Runs `body` with the URL of a server that sends these bodies in turn, and repeats the last.
+    /// Each ends with its connection, so HTTP cannot show that it is cut.
+    private func withGateway(sending bodies: [[UInt8]], _ body: (String) throws -> Void) throws {
+        let listener = try Socket.listen()
+        defer { shutdown(listener, Int32(SHUT_RDWR)) }
+        Thread.detachNewThread {
+            var (rest, buffer) = (bodies[...], [UInt8](repeating: 0, count: 4096))
+            while case let socket = accept(listener, nil, nil), socket >= 0 {
+                _ = Foundation.read(socket, &buffer, buffer.count)
+                let next = rest.popFirst() ?? bodies.last ?? []
+                _ = Socket.send(Array("HTTP/1.0 200 OK\r\n\r\n".utf8) + next, to: socket)
+                Socket.endOutput(socket)
+                while Foundation.read(socket, &buffer, buffer.count) > 0 {}
+                close(socket)
+            }
+            close(listener)
+        }
+        try body("http://127.0.0.1:\(Socket.port(of: listener))")
+    }
+
+    @Test func aDamagedDownloadDoesNotReplaceABackup() throws {
+        let whole = try cluster.client(0).request("GET", "/v2/admin/backup").body
+        var flipped = whole
+        flipped[whole.count / 2] ^= 1
+        let damaged = [[], Array(whole.dropLast()), flipped, Array("<html>Sign in</html>".utf8)]
+        try withGateway(sending: [whole] + damaged) { url in
+            try kvctl.expect("kvctl backup file -e \(url) && cp file good", "")
+            for _ in damaged {
+                try kvctl.expect(
+                    "kvctl backup file -e \(url); echo $?; cmp file good && ls file*", "1\nfile\n",
+                    errors: "not a whole backup")
+            }
+        }
+    }
+
     @Test func anEmptyConditionOrNameWritesNothing() throws {
         for line in [
             "set /app/color red --if-index 0", "rm /app/color --if-index 0",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import DataDirTools
 import KVClient
+import Storage
 import StorageIO
 
 extension Kvctl {
@@ -14,7 +15,7 @@ extension Kvctl {
                 """)
         @OptionGroup var connection: ConnectionOptions
         @Argument(
-            help: "The backup file. An existing file is replaced once the new one is complete.")
+            help: "The backup file. An existing file is replaced once the new one is verified.")
         var file: String
 
         func run() async throws {
@@ -34,6 +35,7 @@ extension Kvctl {
                     count += chunk.count
                 }
                 try output.sync()
+                try Self.verify(temporary, storage)
                 try storage.rename(temporary, to: file)
                 try storage.syncDirectory(parentPath(of: file))
             } catch {
@@ -41,6 +43,17 @@ extension Kvctl {
                 throw CommandError("\(error), after \(count) bytes. \(file) is unchanged.")
             }
             Console.note("\(file): \(count) bytes")
+        }
+
+        /// A gateway can end a response properly although the member has not.
+        private static func verify(_ path: String, _ storage: PosixStorage) throws {
+            do throws(SnapshotError) { try SnapshotReader(path, storage: storage).verify() } catch {
+                guard case .damaged(let damage) = error.code else { throw error }
+                guard !error.isDamage else {
+                    throw CommandError("the response is not a whole backup: \(damage)")
+                }
+                Console.note("kvctl: the backup is unchecked: \(damage). Upgrade kvctl.")
+            }
         }
     }
 
