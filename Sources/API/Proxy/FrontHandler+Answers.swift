@@ -38,6 +38,10 @@ extension FrontHandler {
         var answer = ForwardedHead.answer(head, framing: &current.framing)
         current.endsWithConnection =
             current.framing.isHTTP10 && !answer.headers.contains(name: "content-length")
+        if current.endsWithConnection {
+            resetsOnClose = true
+            context.channel.resetOnClose()
+        }
         server.addCrossOrigins(to: &answer.headers, of: current.head)
         self.current = current
         context.write(wrapOutboundOut(.head(answer)), promise: nil)

@@ -17,7 +17,8 @@ extension FrontHandler {
         endRequests()
         let patience = TimeAmount(server.configuration.port.unreadAnswerTimeout)
         context?.closeGracefully(
-            limit ?? .stall(patience), expectsInput: expectsInput, onStall: server.cutReader)
+            limit ?? .stall(patience), expectsInput: expectsInput, undoesReset: resetsOnClose,
+            onStall: server.cutReader)
     }
 
     /// Ends an answer that cannot be completed.

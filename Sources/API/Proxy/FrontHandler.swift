@@ -42,6 +42,8 @@ final class FrontHandler: ChannelDuplexHandler {
     var isReadHeld = false
     /// Whether further input is ignored.
     var isEnding = false
+    /// Keeps the death of this process from looking like the end of an HTTP/1.0 body.
+    var resetsOnClose = false
     var hasInputEnded = false
     private var partsInRead = 0
     var timeouts: ConnectionTimeouts

@@ -21,8 +21,10 @@ extension Channel {
         try? syncOptions?.setOption(.tcpOption(.init(rawValue: 25)), value: .init(bytes))
     }
 
-    /// Makes the close send a reset instead of the orderly end of the stream.
-    package func resetOnClose() {
-        _ = (self as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+    /// Makes the close send a reset instead of the orderly end of the stream. That includes the
+    /// kernel's close after this process is killed.
+    package func resetOnClose(_ resets: Bool = true) {
+        let option = linger(l_onoff: resets ? 1 : 0, l_linger: 0)
+        _ = (self as? any SocketOptionProvider)?.setSoLinger(option)
     }
 }

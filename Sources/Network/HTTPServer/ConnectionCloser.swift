@@ -20,15 +20,18 @@ extension ChannelHandlerContext {
     ///
     /// - Parameters:
     ///   - expectsInput: the other side is probably still sending a request.
+    ///   - undoesReset: takes back `resetOnClose` once the kernel has the last byte.
     ///   - onStall: called if a `.stall` limit ends the connection.
     package func closeGracefully(
-        _ limit: CloseLimit, expectsInput: Bool = false, onStall: @escaping () -> Void = {}
+        _ limit: CloseLimit, expectsInput: Bool = false, undoesReset: Bool = false,
+        onStall: @escaping () -> Void = {}
     ) {
         flush()
         guard let queues = KernelQueues(of: channel), let closer = ConnectionCloser.of(channel)
         else {
             return close(mode: .output, promise: nil)
         }
+        if undoesReset { closer.undoesReset = true }
         closer.begin(
             from: self, limit, queues: queues, expectsInput: expectsInput, onStall: onStall)
     }
@@ -80,6 +83,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
     private static let ignoredBytesMax = 16 << 20
     private static let orphanedBytesMax = 32 << 10
 
+    var undoesReset = false
     private var context: ChannelHandlerContext?
     private var phase = Phase.unused
     private var limit = CloseLimit.total(.zero)
@@ -112,6 +116,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
             lastInputAt = since
         } else if channel.queuedBytes == 0, queues.sendBytes == 0 {
             phase = .closing
+            if undoesReset { channel.resetOnClose(false) }
             sender.close(mode: .output, promise: nil)
             return context.close(promise: nil)
         }
@@ -177,6 +182,7 @@ private final class ConnectionCloser: ChannelDuplexHandler {
         context.read()
         // After the end of the input, the channel would close at once and drop its queue.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenSuccess {
+            if self.undoesReset { self.context?.channel.resetOnClose(false) }
             self.isShutdownDue = true
             self.shutDownIfDue()
         }

@@ -110,6 +110,25 @@ import Testing
         try waitUntil("the end of the process") { !server.process.isRunning }
     }
 
+    /// A gateway such as nginx would pass an orderly end on as the end of the body.
+    @Test(arguments: Port.allCases) func onlyAWholeBodyEndsWithoutAReset(_ port: Port) throws {
+        let server = try Server(port)
+        let listing = try server.ask(Self.listingOfHTTP10)
+        listing.endOutput()
+        expect(try listing.readToEnd(), hasValues: 2)
+        _ = try server.cluster.client(0).request("PUT", "/v2/keys/small", form: "value=1")
+        let event = try server.ask("GET /v2/keys/small?wait=true&waitIndex=1 HTTP/1.0\r\n\r\n")
+        expect(try event.readToEnd(), hasValues: 0)
+        #expect(!listing.wasReset && !event.wasReset)
+
+        let cut = try server.ask(Self.listingOfHTTP10)
+        let watcher = try server.ask("GET /v2/keys/w?wait=true HTTP/1.0\r\n\r\n")
+        server.process.kill(SIGKILL)
+        try waitUntil("the end of the process") { !server.process.isRunning }
+        try cut.requireReset()
+        try watcher.requireReset()
+    }
+
     @Test func aClientThatDoesNotReadDoesNotHoldAStop() throws {
         let servers = try Port.allCases.map { try Server($0) }
         let clients = try servers.map { try $0.ask(Self.listingOfHTTP10) }

@@ -13,7 +13,7 @@ final class NarrowClient {
     private let codec = EmbeddedChannel()
     private let isSecure: Bool
     private var received: [UInt8] = []
-    private var wasReset = false
+    private(set) var wasReset = false
 
     init(port: Int, isSecure: Bool = false) throws {
         self.isSecure = isSecure

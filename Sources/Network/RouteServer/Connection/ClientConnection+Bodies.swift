@@ -1,4 +1,5 @@
 internal import ClientPort
+internal import HTTPServer
 internal import NIOCore
 
 /// Answers that are made while they are sent, such as backups and large listings.
@@ -26,6 +27,8 @@ extension ClientConnection {
                 answer, framing: framing, unixSeconds: RouteService.unixSeconds(), into: &outgoing)
         }
         bodyEndsWithConnection = framing.isUnchunked
+        // Otherwise the death of this process would look like the end of the body.
+        if bodyEndsWithConnection { context?.channel.resetOnClose() }
         wantFlush()
     }
 

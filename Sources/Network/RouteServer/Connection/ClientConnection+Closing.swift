@@ -26,7 +26,8 @@ extension ClientConnection {
         if let stream { return order.inFlightCount == 0 ? stream.end() : stream.reset() }
         let patience = TimeAmount(service.limits.unreadAnswerTimeout)
         context?.closeGracefully(
-            limit ?? .stall(patience), expectsInput: expectsInput, onStall: service.cutReader)
+            limit ?? .stall(patience), expectsInput: expectsInput,
+            undoesReset: bodyEndsWithConnection, onStall: service.cutReader)
     }
 
     /// Closes the connection at once, and drops what has not been sent.
