@@ -74,6 +74,21 @@ import Testing
         }
     }
 
+    @Test func foreignJSONIsNeitherAnEmptyStoreNorADoneWrite() throws {
+        try kvctl.expect("kvctl --api 3 set /kept 1", "")
+        try withGateway(sending: [Array(#"{"status":"maintenance"}"#.utf8)]) { url in
+            for line in [
+                "mirror --from \(url) --once --prune", "set /a 1 -e \(url)",
+                "role remove r -e \(url)",
+            ] {
+                try kvctl.expect("kvctl --api 3 \(line)", "", status: 1, errors: "not an etcd")
+            }
+            try kvctl.expect(
+                "kvctl --api 2 auth enable -e \(url)", "", status: 1, errors: "not one of the v2")
+        }
+        try kvctl.expect("kvctl --api 3 get /kept", "1\n")
+    }
+
     @Test func anEmptyConditionOrNameWritesNothing() throws {
         for line in [
             "set /app/color red --if-index 0", "rm /app/color --if-index 0",

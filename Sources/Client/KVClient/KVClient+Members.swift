@@ -80,6 +80,10 @@ extension KVClient {
     func expectSuccess(_ request: APIRequest) async throws(KVClientError) {
         let answer = try await send(request)
         guard answer.status < 300 else { throw refusal(answer) }
+        // A gateway can send a page of its own with status 200.
+        guard answer.body.isEmpty || answer.headers["X-Etcd-Cluster-Id"] != nil else {
+            throw notEtcd()
+        }
     }
 
     static func encoded(_ body: some Encodable) throws(KVClientError) -> [UInt8] {

@@ -17,6 +17,10 @@ struct V3Call {
     init(_ path: String, _ request: some WireMessage) {
         (self.path, json) = (path, request.json(.request))
     }
+
+    /// All fields are optional, so any JSON object would pass for an empty range or a done write.
+    /// etcd omits the header only in some responses of the maintenance service.
+    var needsHeader: Bool { !path.hasPrefix("maintenance/") }
 }
 
 /// The token of a client's user. All members honour it.
@@ -39,7 +43,7 @@ extension KVClient.V3 {
         call.endpoint = endpoint
         do {
             return try await perform(call) { stream throws(V3ClientError) in
-                try await stream.message()
+                try await stream.message(needsHeader: call.needsHeader)
             }
         } catch {
             guard let method = Self.grpcMethods[path] else { throw error }
@@ -53,7 +57,8 @@ extension KVClient.V3 {
     ) async throws(V3ClientError) -> Response {
         var call = V3Call(path, request)
         (call.endpoint, call.isWrite) = (endpoint, true)
-        return try await perform(call) { stream throws(V3ClientError) in try await stream.message()
+        return try await perform(call) { stream throws(V3ClientError) in
+            try await stream.message(needsHeader: call.needsHeader)
         }
     }
 
