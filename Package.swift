@@ -347,8 +347,8 @@ let swiftTargets: [Target] = [
     tests(
         "KvctlTests",
         [
-            "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "TestSupport",
-            "TextFormats", nioCore,
+            "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "StorageIO",
+            "TestSupport", "TextFormats", nioCore,
         ]),
     tests(
         "MemberEngineTests",

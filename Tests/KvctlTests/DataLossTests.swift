@@ -1,6 +1,7 @@
 import Foundation
 import KVClient
 import ProcessSupport
+import StorageIO
 import TestSupport
 import Testing
 
@@ -59,8 +60,22 @@ import Testing
         try body("http://127.0.0.1:\(Socket.port(of: listener))")
     }
 
-    @Test func aDamagedDownloadDoesNotReplaceABackup() throws {
-        let whole = try cluster.client(0).request("GET", "/v2/admin/backup").body
+    /// Returns a backup of a single member with another format version, and valid checksums.
+    private func backup(version: UInt32) throws -> [UInt8] {
+        var file = try cluster.client(0).request("GET", "/v2/admin/backup").body
+        func store(_ word: UInt32, at offset: Int) {
+            withUnsafeBytes(of: word.littleEndian) { file[offset..<offset + 4] = Array($0)[...] }
+        }
+        let trailer = file.count - 40
+        store(version, at: 16)
+        store(CRC32C.of(Array(file[..<112])), at: 112)
+        store(CRC32C.of(Array(file[..<trailer])), at: trailer + 32)
+        store(CRC32C.of(Array(file[trailer..<trailer + 36])), at: trailer + 36)
+        return file
+    }
+
+    @Test(arguments: [1, 99]) func aDamagedDownloadDoesNotReplaceABackup(version: UInt32) throws {
+        let whole = try backup(version: version)
         var flipped = whole
         flipped[whole.count / 2] ^= 1
         let damaged = [[], Array(whole.dropLast()), flipped, Array("<html>Sign in</html>".utf8)]

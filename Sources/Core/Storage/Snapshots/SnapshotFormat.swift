@@ -23,6 +23,8 @@ import StorageIO
 /// - `fileBytes`: size of everything before the trailer.
 /// - `crc`: CRC-32C of everything before the trailer.
 /// - `own`: CRC-32C of the trailer's first 36 bytes.
+///
+/// Every version must keep this trailer, because an older `kvctl backup` checks a download with it.
 enum SnapshotFormat {
     /// Magic numbers of skippable frames. LZ4 allows any last digit.
     static let headerFrame: UInt32 = 0x184d_2a5a

@@ -36,15 +36,8 @@ public final class SnapshotReader<IO: FileStorage> {
 
     public init(_ path: String, storage: IO) throws(SnapshotError) {
         self.path = path
-        let (file, size) = try SnapshotError.catching(path) { () throws(StorageError) in
-            let file = try storage.open(path, for: .reading)
-            return (file, try file.sizeBytes())
-        }
+        let (file, size) = try Self.open(path, storage)
         (self.file, fileBytes) = (file, size)
-        let smallest =
-            SnapshotFormat.headerBytesMin + SnapshotFormat.frameBytesMin
-            + SnapshotFormat.trailerBytes
-        guard size >= smallest else { throw Self.damaged(.notASnapshot, path, size) }
         let head = try Self.read(file, min(size, SnapshotFormat.headerBytesMax), at: 0)
         do throws(SnapshotDamage) {
             header = try head.span.bytes.withUnsafeBytes(SnapshotHeader.decode)
@@ -133,6 +126,20 @@ public final class SnapshotReader<IO: FileStorage> {
         isDone = true
     }
 
+    private static func open(
+        _ path: String, _ storage: IO
+    ) throws(SnapshotError) -> (file: IO.File, size: Int) {
+        let (file, size) = try SnapshotError.catching(path) { () throws(StorageError) in
+            let file = try storage.open(path, for: .reading)
+            return (file, try file.sizeBytes())
+        }
+        let smallest =
+            SnapshotFormat.headerBytesMin + SnapshotFormat.frameBytesMin
+            + SnapshotFormat.trailerBytes
+        guard size >= smallest else { throw damaged(.notASnapshot, path, size) }
+        return (file, size)
+    }
+
     private static func trailer(
         of file: IO.File, _ size: Int
     ) throws(SnapshotError) -> SnapshotTrailer {
@@ -168,6 +175,20 @@ extension SnapshotReader {
     /// Reads the whole file, and throws if it is damaged.
     public func verify() throws(SnapshotError) {
         while try next() != nil {}
+    }
+
+    /// Compares a file with the length and the checksum in its trailer. It does not interpret the
+    /// header or the state, so it also works for the format of a later kvd.
+    package static func verifyChecksum(of path: String, storage: IO) throws(SnapshotError) {
+        let (file, size) = try open(path, storage)
+        let (trailer, end) = (try trailer(of: file, size), size - SnapshotFormat.trailerBytes)
+        var crc = CRC32C()
+        for offset in stride(from: 0, to: end, by: SnapshotFormat.pieceBytes) {
+            crc.update(try read(file, min(SnapshotFormat.pieceBytes, end - offset), at: offset))
+        }
+        guard crc.value == trailer.crc else {
+            throw damaged(.checksum(expected: trailer.crc, found: crc.value), path, end)
+        }
     }
 }
 

@@ -47,12 +47,16 @@ extension Kvctl {
 
         /// A gateway can end a response properly although the member has not.
         private static func verify(_ path: String, _ storage: PosixStorage) throws {
-            do throws(SnapshotError) { try SnapshotReader(path, storage: storage).verify() } catch {
-                guard case .damaged(let damage) = error.code else { throw error }
-                guard !error.isDamage else {
-                    throw CommandError("the response is not a whole backup: \(damage)")
+            do throws(SnapshotError) {
+                do throws(SnapshotError) {
+                    try SnapshotReader(path, storage: storage).verify()
+                } catch {
+                    guard case .damaged(.version) = error.code else { throw error }
+                    try SnapshotReader.verifyChecksum(of: path, storage: storage)
                 }
-                Console.note("kvctl: the backup is unchecked: \(damage). Upgrade kvctl.")
+            } catch {
+                guard case .damaged(let damage) = error.code else { throw error }
+                throw CommandError("the response is not a whole backup: \(damage)")
             }
         }
     }
