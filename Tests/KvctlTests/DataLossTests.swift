@@ -100,8 +100,23 @@ import Testing
             }
             try kvctl.expect(
                 "kvctl --api 2 auth enable -e \(url)", "", status: 1, errors: "not one of the v2")
+            for line in ["endpoint status", "endpoint hashkv", "alarm disarm", "defrag"] {
+                try kvctl.expect(
+                    "ETCDCTL_API=3 etcdctl --endpoints \(url) \(line)", "", status: 1,
+                    errors: "not an etcd")
+            }
         }
         try kvctl.expect("kvctl --api 3 get /kept", "1\n")
+    }
+
+    @Test func maintenanceResponsesOfEtcdNeedNoHeader() throws {
+        let bodies = ["{}", "{}\n", #"{"alarms":[{"memberID":"7","alarm":"NOSPACE"}]}"#]
+        try withGateway(sending: bodies.map { Array($0.utf8) }) { url in
+            let etcdctl = "ETCDCTL_API=3 etcdctl --endpoints \(url)"
+            try kvctl.expect("\(etcdctl) defrag", "Finished defragmenting etcd member[\(url)]\n")
+            try kvctl.expect("\(etcdctl) alarm list", "")
+            try kvctl.expect("\(etcdctl) alarm list", "memberID:7 alarm:NOSPACE \n")
+        }
     }
 
     @Test func anEmptyConditionOrNameWritesNothing() throws {

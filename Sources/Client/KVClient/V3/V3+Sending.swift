@@ -20,7 +20,15 @@ struct V3Call {
 
     /// All fields are optional, so any JSON object would pass for an empty range or a done write.
     /// etcd omits the header only in some responses of the maintenance service.
-    var needsHeader: Bool { !path.hasPrefix("maintenance/") }
+    func canBeAnswered(by body: [UInt8]) -> Bool {
+        if body.contains(#""header""#.utf8) { return true }
+        let isEmpty = body.lazy.filter { $0 > UInt8(ascii: " ") }.elementsEqual("{}".utf8)
+        return switch path {
+        case "maintenance/alarm": isEmpty || body.contains(#""alarms""#.utf8)
+        case "maintenance/defragment", "maintenance/transfer-leadership": isEmpty
+        default: false
+        }
+    }
 }
 
 /// The token of a client's user. All members honour it.
@@ -43,7 +51,7 @@ extension KVClient.V3 {
         call.endpoint = endpoint
         do {
             return try await perform(call) { stream throws(V3ClientError) in
-                try await stream.message(needsHeader: call.needsHeader)
+                try await stream.message(answering: call)
             }
         } catch {
             guard let method = Self.grpcMethods[path] else { throw error }
@@ -58,7 +66,7 @@ extension KVClient.V3 {
         var call = V3Call(path, request)
         (call.endpoint, call.isWrite) = (endpoint, true)
         return try await perform(call) { stream throws(V3ClientError) in
-            try await stream.message(needsHeader: call.needsHeader)
+            try await stream.message(answering: call)
         }
     }
 
@@ -120,9 +128,9 @@ extension KVClient.V3 {
         guard let credentials = client.configuration.credentials else { return "" }
         let request = AuthenticateRequest(name: credentials.user, password: credentials.password)
         do {
-            let response = try await open(
-                V3Call("auth/authenticate", request), at: endpoint, token: "")
-            return (try await response.message() as AuthenticateResponse).token
+            let call = V3Call("auth/authenticate", request)
+            let response = try await open(call, at: endpoint, token: "")
+            return (try await response.message(answering: call) as AuthenticateResponse).token
         } catch {
             guard error.status == .init(.authNotEnabled) else { throw error }
             return ""

@@ -59,12 +59,12 @@ struct V3Response {
     }
 
     /// Reads the whole body as one message.
-    func message<Message: WireMessage>(needsHeader: Bool = false) async throws(V3ClientError)
+    func message<Message: WireMessage>(answering call: V3Call) async throws(V3ClientError)
         -> Message
     {
         var body: [UInt8] = []
         while let bytes = try await nextBytes() { body += bytes }
-        guard !needsHeader || body.contains(#""header""#.utf8) else {
+        guard call.canBeAnswered(by: body) else {
             throw origin.notEtcd("its response has no header")
         }
         do { return try Message(json: body) } catch { throw origin.notEtcd("\(error)") }
