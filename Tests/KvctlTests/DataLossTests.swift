@@ -42,15 +42,20 @@ import Testing
 
     /// Runs `body` with the URL of a server that sends these bodies in turn, and repeats the last.
     /// Each ends with its connection, so HTTP cannot show that it is cut.
-    private func withGateway(sending bodies: [[UInt8]], _ body: (String) throws -> Void) throws {
+    ///
+    /// - Parameter gate: a file that must exist before a body follows its head.
+    private func withGateway(
+        sending bodies: [[UInt8]], after gate: String = "/", _ body: (String) throws -> Void
+    ) throws {
         let listener = try Socket.listen()
         defer { shutdown(listener, Int32(SHUT_RDWR)) }
         Thread.detachNewThread {
             var (rest, buffer) = (bodies[...], [UInt8](repeating: 0, count: 4096))
             while case let socket = accept(listener, nil, nil), socket >= 0 {
                 _ = Foundation.read(socket, &buffer, buffer.count)
-                let next = rest.popFirst() ?? bodies.last ?? []
-                _ = Socket.send(Array("HTTP/1.0 200 OK\r\n\r\n".utf8) + next, to: socket)
+                _ = Socket.send(Array("HTTP/1.0 200 OK\r\n\r\n".utf8), to: socket)
+                try? waitUntil("\(gate) exists") { access(gate, F_OK) == 0 }
+                _ = Socket.send(rest.popFirst() ?? bodies.last ?? [], to: socket)
                 Socket.endOutput(socket)
                 while Foundation.read(socket, &buffer, buffer.count) > 0 {}
                 close(socket)
@@ -86,6 +91,26 @@ import Testing
                     "kvctl backup file -e \(url); echo $?; cmp file good && ls file*", "1\nfile\n",
                     errors: "not a whole backup")
             }
+        }
+    }
+
+    @Test(arguments: [
+        ("kvctl backup file --timeout 60 -e", "GET", "/v2/admin/backup"),
+        (
+            "ETCDCTL_API=3 etcdctl snapshot save file --command-timeout 60s --endpoints", "POST",
+            "/v3/maintenance/snapshot"
+        ),
+    ])
+    func aSlowRunDoesNotDamageTheBackupOfTheNext(save: String, method: String, path: String) throws
+    {
+        let earlier = try cluster.client(0).request(method, path).body
+        try kvctl.expect("kvctl --api 3 set /later 1", "")
+        try withGateway(sending: [earlier], after: kvctl.folder.path("good")) { url in
+            try kvctl.expect(
+                "\(save) \(url) & while [ ! -e file.part ] && kill -0 $!; do sleep 0.05; done; "
+                    + "\(save) \(kvctl.endpoints) >/dev/null; cp file copy; mv copy good; "
+                    + "! wait $! && cmp file good && ls file*", "file\n",
+                errors: "another process has replaced or removed file.part")
         }
     }
 

@@ -21,6 +21,17 @@ public final class PosixFile: StorageFile {
         return Int(status.st_size)
     }
 
+    public func isAtPath() throws(StorageError) -> Bool {
+        var (opened, named) = (stat(), stat())
+        do throws(StorageError) {
+            try Posix.call(.inspect, path) { Int(fstat(descriptor, &opened)) }
+            try Posix.call(.inspect, path) { Int(stat(path, &named)) }
+        } catch  where error.isMissing {
+            return false
+        }
+        return opened.st_dev == named.st_dev && opened.st_ino == named.st_ino
+    }
+
     public func read(
         into memory: UnsafeMutableRawBufferPointer, at offset: Int
     ) throws(StorageError) -> Int {

@@ -28,6 +28,10 @@ public final class SimulatedFile: StorageFile {
         try perform(.inspect) { disk throws(StorageError) in disk.nodes[id].cached.count }
     }
 
+    public func isAtPath() throws(StorageError) -> Bool {
+        try perform(.inspect) { disk throws(StorageError) in disk.find(path) == id }
+    }
+
     public func read(
         into memory: UnsafeMutableRawBufferPointer, at offset: Int
     ) throws(StorageError) -> Int {

@@ -65,6 +65,9 @@ public protocol StorageFile: AnyObject, Sendable {
 
     func sizeBytes() throws(StorageError) -> Int
 
+    /// Returns false if the file was renamed, removed or replaced after it was opened.
+    func isAtPath() throws(StorageError) -> Bool
+
     /// Fills `memory` from `offset` on. Returns fewer bytes only at the end of the file.
     func read(into memory: UnsafeMutableRawBufferPointer, at offset: Int) throws(StorageError)
         -> Int
@@ -150,6 +153,7 @@ extension FileStorage {
 }
 
 extension StorageFile {
+    public func isAtPath() throws(StorageError) -> Bool { true }
     public func disableCopyOnWrite() {}
     public var copiesOnWrite: Bool { false }
     public func isOnDevice(_ range: Range<Int>) -> Bool { false }

@@ -13,23 +13,17 @@ enum SnapshotFileWriter {
         _ image: StateImage, _ header: SnapshotHeader, to path: String, storage: some FileStorage,
         _ progress: Progress
     ) throws(DumpError) -> Int {
-        let temporary = "\(path).tmp"
         progress.begin("writing \(path)", totalBytes: 0)
         do throws(StorageError) {
             guard try storage.kind(of: path) == nil else {
                 throw StorageError(.open, path, code: 17)  // EEXIST
             }
-            do throws(StorageError) {
-                let bytes = try fill(
-                    try storage.open(temporary, for: .replacing), image, header, progress)
-                try storage.rename(temporary, to: path)
-                try storage.syncDirectory(parentPath(of: path))
-                return bytes
-            } catch {
-                // A file that cannot be removed still has its temporary name.
-                try? storage.remove(temporary)
-                throw error
-            }
+            let pending = try PendingFile(path, suffix: ".tmp", storage: storage)
+            defer { pending.discard() }
+            let bytes = try fill(pending.file, image, header, progress)
+            try pending.sync()
+            try pending.publish()
+            return bytes
         } catch {
             throw DumpError("\(error)")
         }
@@ -46,7 +40,6 @@ enum SnapshotFileWriter {
             written += piece.count
             progress.add(piece.count)
         }
-        try file.sync()
         return written
     }
 }

@@ -23,6 +23,25 @@ import Testing
         try bytes(storage, root)
         try errors(storage, root)
         try mapping(storage, root)
+        try overlappingWriters(storage, root)
+    }
+
+    private func overlappingWriters<IO: FileStorage>(_ storage: IO, _ root: String) throws {
+        let path = "\(root)/backup"
+        let earlier = try PendingFile(path, suffix: ".part", storage: storage)
+        try earlier.sync()
+        let later = try PendingFile(path, suffix: ".part", storage: storage)
+        try later.file.write([2], at: 0)
+        #expect(throws: StorageError.self) { try earlier.publish() }
+        earlier.discard()
+        try later.sync()
+        try later.publish()
+        try earlier.file.write([1, 1], at: 0)
+        #expect(throws: StorageError.self) { try earlier.sync() }
+        #expect(try storage.open(path, for: .reading).readAll() == [2])
+
+        try PendingFile(path, suffix: ".part", storage: storage).discard()
+        #expect(try storage.list(root).filter { $0.hasPrefix("backup") } == ["backup"])
     }
 
     private func directories<IO: FileStorage>(_ storage: IO, _ root: String) throws {

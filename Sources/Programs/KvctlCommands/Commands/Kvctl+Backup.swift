@@ -19,29 +19,28 @@ extension Kvctl {
         var file: String
 
         func run() async throws {
-            let (storage, temporary) = (PosixStorage(), "\(file).part")
+            let storage = PosixStorage()
             // The rename would replace a device or a pipe.
             guard try storage.kind(of: file) ?? .file == .file else {
                 throw CommandError.usage("\(file) is not a regular file. Specify a file name.")
             }
             let client = try connection.forAdministration.client()
             let stream = try await client.download("/v2/admin/backup")
-            let output = try storage.open(temporary, for: .replacing)
+            let pending = try PendingFile(file, suffix: ".part", storage: storage)
+            defer { pending.discard() }
             var count = 0
             do {
                 while let chunk = try await stream.next(within: client.configuration.answerTimeout)
                 {
-                    try output.write(chunk, at: count)
+                    try pending.file.write(chunk, at: count)
                     count += chunk.count
                 }
-                try output.sync()
-                try Self.verify(temporary, storage)
-                try storage.rename(temporary, to: file)
-                try storage.syncDirectory(parentPath(of: file))
+                try pending.sync()
+                try Self.verify(pending.file.path, storage)
             } catch {
-                try? storage.remove(temporary)
-                throw CommandError("\(error), after \(count) bytes. \(file) is unchanged.")
+                throw CommandError("\(file) was not replaced, after \(count) bytes: \(error)")
             }
+            try pending.publish()
             Console.note("\(file): \(count) bytes")
         }
 

@@ -38,6 +38,8 @@ enum BackupCommand {
                 memberID: MemberID(.random(in: 1...UInt64(Int64.max))),
                 clusterID: ClusterID(.random(in: 1...UInt64(Int64.max))))
             try write(export)
+            // Another run may have finished meanwhile.
+            guard names(in: targetWAL).isEmpty else { throw DumpError("file already exists") }
             // The log comes last, because etcd treats a dir without a log as empty.
             try move(path(new, "member/snap"), to: snap)
             try makeDirectories(targetWAL)
@@ -77,12 +79,12 @@ enum BackupCommand {
         do throws(StorageError) {
             for name in try storage.list(files) {
                 let bytes = try storage.open("\(files)/\(name)", for: .reading).readAll()
-                let file = try storage.open("\(target)/\(name).tmp", for: .replacing)
-                try file.write(bytes, at: 0)
-                try file.sync()
-                try storage.rename("\(target)/\(name).tmp", to: "\(target)/\(name)")
+                let pending = try PendingFile("\(target)/\(name)", suffix: ".tmp", storage: storage)
+                defer { pending.discard() }
+                try pending.file.write(bytes, at: 0)
+                try pending.sync()
+                try pending.publish()
             }
-            try storage.syncDirectory(target)
         } catch {
             throw DumpError("\(error)")
         }

@@ -56,19 +56,18 @@ enum Snapshot3Commands {
         guard try storage.kind(of: path) ?? .file == .file else {
             throw Etcdctl3Error("\(path) is not a regular file. Specify a file name.", .interrupted)
         }
-        let temporary = path + ".part"
         do {
+            let pending = try PendingFile(path, suffix: ".part", storage: storage)
+            defer { pending.discard() }
             try await cluster.patiently {
-                try await download(
-                    from: cluster.client, to: storage.open(temporary, for: .replacing))
+                try await download(from: cluster.client, to: pending.file)
             }
-            guard try DatabaseStatus(temporary, storage: storage).hasChecksum else {
+            try pending.sync()
+            guard try DatabaseStatus(pending.file.path, storage: storage).hasChecksum else {
                 throw Etcdctl3Error("the snapshot is truncated", .interrupted)
             }
-            try storage.rename(temporary, to: path)
-            try storage.syncDirectory(parentPath(of: path))
+            try pending.publish()
         } catch {
-            try? storage.remove(temporary)
             throw Etcdctl3Error(error, .interrupted)
         }
         Console.print("Snapshot saved at \(path)")
@@ -83,7 +82,8 @@ enum Snapshot3Commands {
             try file.write(piece, at: count)
             count += piece.count
         }
-        try file.sync()
+        // An earlier attempt may have written more.
+        try file.truncate(sizeBytes: count)
     }
 
     private static func status(_ context: Etcdctl3Context) async throws {
