@@ -348,7 +348,7 @@ let swiftTargets: [Target] = [
         "KvctlTests",
         [
             "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "StorageIO",
-            "TestSupport", "TextFormats", nioCore,
+            "TestSupport", "TestTraits", "TextFormats", nioCore,
         ]),
     tests(
         "MemberEngineTests",

@@ -275,6 +275,7 @@ run_groups() {
         [ -z "${group_skip[$group]:-}" ] || words+=(--skip "${group_skip[$group]}")
         [ "$group" != faults ] || words+=(--no-parallel)
         [ "$group" != ui ] || apt_install chromium || say "skipped: chromium could not be installed"
+        [ "$group" != tools ] || apt_install rclone fuse3 || say "skipped: rclone could not be installed"
         [[ $group != v3 || " ${conditions[*]} " = *" KVD_QUICK=1 "* ]] || offer_etcd3
         run_tests "running the tests of ${group_text[$group]}" "${words[@]}"
         grep -a '^differential:' "$log" >&2 || true

@@ -3,6 +3,7 @@ import KVClient
 import ProcessSupport
 import StorageIO
 import TestSupport
+import TestTraits
 import Testing
 
 /// Slips with kvctl, and failures around it, cost no data.
@@ -112,6 +113,23 @@ import Testing
                     + "! wait $! && cmp file good && ls file*", "file\n",
                 errors: "another process has replaced or removed file.part")
         }
+    }
+
+    /// Without a cache, rclone uploads a file as it is written, and shows it after its `close`.
+    @Test(
+        .mountsTmpfs, .enabled(if: ExternalPrograms.rclone != nil, "no rclone on PATH"),
+        .enabled(if: (try? PosixStorage().open("/dev/fuse", for: .updating)) != nil, "no FUSE"))
+    func aBackupCanBeSavedInAMountedBucket() throws {
+        let rclone = try #require(ExternalPrograms.rclone).path
+        let mount = try kvctl.start("mkdir a b; exec '\(rclone)' mount a b", name: "rclone")
+        defer {
+            _ = try? kvctl.run("umount -l b")
+            mount.send(SIGKILL)
+        }
+        try waitUntil("the bucket is mounted") { try kvctl.run("mountpoint b").status == 0 }
+        try kvctl.expect(
+            "kvctl backup b/v2 && ETCDCTL_API=3 etcdctl snapshot save b/v3 && ls a",
+            "Snapshot saved at b/v3\nv2\nv3\n")
     }
 
     @Test func foreignJSONIsNeitherAnEmptyStoreNorADoneWrite() throws {

@@ -21,6 +21,8 @@ package struct PendingFile<IO: FileStorage> {
     /// Makes the contents durable. Afterwards the caller can verify them at the temporary name.
     package func sync() throws(StorageError) {
         try file.sync()
+        // The file stays open, so that no other file gets its inode number.
+        try (file as? PosixFile)?.endWrites()
         try checkName()
     }
 
@@ -33,6 +35,7 @@ package struct PendingFile<IO: FileStorage> {
 
     /// Removes the file, unless it was published. One that cannot be removed keeps its name.
     package func discard() {
+        try? (file as? PosixFile)?.endWrites()
         if (try? file.isAtPath()) == true { try? storage.remove(file.path) }
     }
 

@@ -78,6 +78,14 @@ public final class PosixFile: StorageFile {
         try Posix.call(.sync, path) { Int(fdatasync(descriptor)) }
     }
 
+    /// Lets the file system see a `close`, and keeps the file open. A mounted bucket finishes its
+    /// upload only then, and may have no file to read before.
+    func endWrites() throws(StorageError) {
+        let copy = try Posix.call(.sync, path) { Int(fcntl(descriptor, F_DUPFD_CLOEXEC, 0)) }
+        // Linux frees the descriptor even after EINTR, so the call must not be repeated.
+        guard close(Int32(copy)) == 0 else { throw StorageError(.sync, path, code: errno) }
+    }
+
     public func disableCopyOnWrite() { kvd_disable_copy_on_write(descriptor) }
 
     public var copiesOnWrite: Bool { kvd_copies_on_write(descriptor) }

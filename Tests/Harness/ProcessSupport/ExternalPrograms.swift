@@ -14,6 +14,8 @@ package enum ExternalPrograms {
     package static let chromium = find("chromium", variable: "CHROMIUM_BIN")
     /// A name server. `DNSMASQ_BIN` overrides PATH.
     package static let dnsmasq = find("dnsmasq", variable: "DNSMASQ_BIN")
+    /// Mounts a directory as it mounts a bucket. `RCLONE_BIN` overrides PATH.
+    package static let rclone = find("rclone", variable: "RCLONE_BIN")
 
     private static func find(_ name: String, variable: String) -> URL? {
         let environment = ProcessInfo.processInfo.environment
