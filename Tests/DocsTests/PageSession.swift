@@ -163,12 +163,15 @@ final class PageSession {
             [.posixPermissions: 0o755], ofItemAtPath: folder.path(name))
     }
 
-    /// Two ports of four digits that are also free with a 2 or a 3 in front.
+    /// Two ports of four digits that are also free with a 1, 2 or 3 in front.
+    ///
+    /// They are below 2379, so that `translated` replaces nothing twice, and no outgoing
+    /// connection takes one of those with a 3.
     private static func freePorts() throws -> (client: Int, peer: Int) {
         for _ in 0..<1000 {
-            let port = Int.random(in: 1100...5400)
-            let all = [port, port + 1].flatMap { [$0, 20_000 + $0, 30_000 + $0] }
-            if all.allSatisfy(Socket.isFree) { return (port, port + 1) }
+            let port = Int.random(in: 1100..<2378)
+            let all = [port, port + 1].flatMap { stride(from: $0, to: 40_000, by: 10_000) }
+            if all.allSatisfy(FreePorts.reserve) { return (port, port + 1) }
         }
         throw HarnessError("no free ports")
     }

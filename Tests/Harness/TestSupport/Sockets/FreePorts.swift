@@ -12,18 +12,19 @@ package enum FreePorts {
     /// Finds `count` different free ports, and releases them.
     package static func take(_ count: Int) throws -> [Int] {
         let range = 21_000..<max(31_000, firstOfConnections)
-        return try taken.withLock { taken in
-            var ports: [Int] = []
-            // Gives up after many attempts, if nearly all ports are taken.
-            for _ in 0..<10_000 where ports.count < count {
-                let port = Int.random(in: range)
-                guard !taken.contains(port), lock(port), Socket.isFree(port) else { continue }
-                taken.insert(port)
-                ports.append(port)
-            }
-            guard ports.count == count else { throw SocketError(call: "bind", code: EADDRINUSE) }
-            return ports
+        var ports: [Int] = []
+        // Gives up after many attempts, if nearly all ports are taken.
+        for _ in 0..<10_000 where ports.count < count {
+            let port = Int.random(in: range)
+            if reserve(port) { ports.append(port) }
         }
+        guard ports.count == count else { throw SocketError(call: "bind", code: EADDRINUSE) }
+        return ports
+    }
+
+    /// Keeps other tests from getting a port. Returns false if it is in use or reserved.
+    package static func reserve(_ port: Int) -> Bool {
+        taken.withLock { $0.insert(port).inserted } && lock(port) && Socket.isFree(port)
     }
 
     private static let firstOfConnections: Int = {

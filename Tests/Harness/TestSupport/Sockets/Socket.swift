@@ -81,10 +81,12 @@ package enum Socket {
         try listening(at: loopback(port), isBlocking: true)
     }
 
-    /// Whether no socket has this port of loopback.
+    /// Whether a server can listen on this port of loopback.
     package static func isFree(_ port: Int) -> Bool {
         guard let descriptor = try? open(for: loopback(port)) else { return false }
         defer { close(descriptor) }
+        // A child that starts now keeps this socket for a moment, which must not block the port.
+        set(descriptor, SOL_SOCKET, SO_REUSEADDR)
         return bind(descriptor, to: loopback(port)) == 0
     }
 
