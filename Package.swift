@@ -342,7 +342,10 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "HarnessTests",
-        ["BenchSuite", "LoadGenerator", "Platform", "ProcessSupport", "TestSupport", histogram]),
+        [
+            "BenchSuite", "CKvd", "LoadGenerator", "Platform", "ProcessSupport", "TestSupport",
+            histogram,
+        ]),
     tests("KVClientTests", ["KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
     tests(
         "KvctlTests",

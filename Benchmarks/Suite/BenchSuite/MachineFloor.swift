@@ -8,7 +8,8 @@ import Platform
 struct MachineFloor: Codable, Sendable, Equatable {
     /// One `pwrite` of 256 bytes over existing blocks and one `fdatasync`.
     var sync: BenchReport.Latency
-    /// One request and answer on a loopback connection to a server that does nothing else.
+    /// One request and answer on a loopback connection to a server that does nothing else. Both
+    /// share a core, because waking a second one can take longer than a whole read from kvd.
     var roundTrip: BenchReport.Latency
     /// `sync` while all cores are busy. A host that limits CPU time stops the machine then, which
     /// would look like a fault of the servers. nil in the results of older versions.
@@ -21,10 +22,8 @@ extension MachineFloor {
 
     init(_ testbed: Testbed, duration: Duration) throws(BenchError) {
         let sync = BenchReport.Latency(try Self.syncs(in: testbed.folder, duration))
-        let result = try TrivialServer.running { endpoint throws(BenchError) -> BenchResult in
-            var plan = BenchPlan(.get, [endpoint])
-            plan.limit = .duration(duration)
-            return try testbed.load(plan)
+        let result = try OneCore.run { () throws(BenchError) in
+            try Self.roundTrips(testbed, duration)
         }
         guard let sync, let roundTrip = BenchReport.Latency(result.recorder.allLatencies) else {
             throw BenchError(
@@ -32,6 +31,16 @@ extension MachineFloor {
         }
         let busySync = BenchReport.Latency(try Self.busySyncs(in: testbed.folder, duration))
         self.init(sync: sync, roundTrip: roundTrip, busySync: busySync)
+    }
+
+    private static func roundTrips(
+        _ testbed: Testbed, _ duration: Duration
+    ) throws(BenchError) -> BenchResult {
+        try TrivialServer.running { endpoint throws(BenchError) in
+            var plan = BenchPlan(.get, [endpoint])
+            plan.limit = .duration(duration)
+            return try testbed.load(plan)
+        }
     }
 
     private static func busySyncs(

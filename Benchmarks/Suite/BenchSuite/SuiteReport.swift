@@ -133,7 +133,7 @@ struct SuiteReport {
         }
         var rows = [
             row("write of 256 bytes and fdatasync", sync.p50, ""),
-            row("HTTP round trip to a server that does nothing", trip.p50, ""),
+            row("HTTP round trip on one core to a server that does nothing", trip.p50, ""),
         ]
         for server in result.servers {
             if let put = loneLatency(server, "put") {

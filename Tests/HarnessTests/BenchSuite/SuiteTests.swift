@@ -1,5 +1,8 @@
+import CKvd
 import Foundation
 import Histogram
+import Platform
+import Synchronization
 import TestSupport
 import Testing
 
@@ -25,6 +28,18 @@ import Testing
         while MonotonicClock.threadCPU() < end {}
         let used = ProcessUsage([getpid()]).since(before).cpuByThread.values.reduce(0, +)
         #expect(used >= 15_000_000)
+    }
+
+    @Test func confinesNewThreadsToOneCoreAndRestoresTheCaller() throws {
+        let before = kvd_affinity_count()
+        let inNewThread = Atomic<Int32>(0)
+        try OneCore.run {
+            WorkerThread(named: "confined") {
+                inNewThread.store(kvd_affinity_count(), ordering: .relaxed)
+            }.join()
+        }
+        #expect(inNewThread.load(ordering: .relaxed) == 1)
+        #expect(kvd_affinity_count() == before)
     }
 
     @Test func findsWrittenBytesOfDevice() {

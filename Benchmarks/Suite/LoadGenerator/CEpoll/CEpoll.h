@@ -28,4 +28,22 @@ static inline void kvd_bench_bind_to_core(int core) {
     syscall(SYS_sched_setaffinity, 0, sizeof cores, &cores);
 }
 
+// A bit for each core.
+typedef struct { unsigned long words[16]; } kvd_bench_cores;
+
+// Keeps the calling thread on the first of its cores, and saves them in `before`. 0 or the errno.
+static inline int kvd_bench_bind_to_first_core(kvd_bench_cores *before) {
+    if (syscall(SYS_sched_getaffinity, 0, sizeof *before, before) < 0) return errno;
+    kvd_bench_cores first = {{0}};
+    int word = 0;
+    while (word < 15 && before->words[word] == 0) word++;
+    first.words[word] = before->words[word] & -before->words[word];
+    return syscall(SYS_sched_setaffinity, 0, sizeof first, &first) == 0 ? 0 : errno;
+}
+
+// Lets the calling thread run on `cores`. 0 or the errno.
+static inline int kvd_bench_bind_to_cores(const kvd_bench_cores *cores) {
+    return syscall(SYS_sched_setaffinity, 0, sizeof *cores, cores) == 0 ? 0 : errno;
+}
+
 #endif
