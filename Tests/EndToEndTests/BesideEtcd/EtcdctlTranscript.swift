@@ -111,6 +111,8 @@ final class EtcdctlSession {
     func perform(_ part: EtcdctlTranscript.Part, isRecording: Bool) throws -> String {
         switch part.step {
         case .run(let line):
+            // etcdctl asks a random member, which lists the members without a quorum.
+            try waitUntil("the same list of members everywhere") { try memberLists().count == 1 }
             let command = try ShellCommand(line, environment)
             try waitUntil("the end of \(line)") { !command.isRunning }
             return output(command, saysZero: false)
@@ -138,6 +140,13 @@ final class EtcdctlSession {
             defer { command.stop() }
             return output(command, saysZero: true)
         }
+    }
+
+    private func memberLists() throws -> Set<String> {
+        Set(
+            try cluster.clientPorts.indices.map {
+                try cluster.client($0).request("GET", "/v2/members").text
+            })
     }
 
     private func watcherCount() throws -> Int {
