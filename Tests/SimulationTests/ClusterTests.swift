@@ -38,8 +38,12 @@ import Testing
     }
 
     /// A kvd leader that differs while an etcd is being probed, a finding that a snapshot outdates,
-    /// and a vote that waits for a slow disk.
-    @Test(arguments: [("mixed", 245), ("mixed", 90), ("repair", 5013)] as [(String, UInt64)])
+    /// a vote that waits for a slow disk, and a joiner that dials an empty member of its parent.
+    @Test(
+        arguments: [
+            ("mixed", 245), ("mixed", 90), ("repair", 5013),
+            ("restores", 3_236_784_622_760_797_021),
+        ] as [(String, UInt64)])
     func rareInterleavingsBreakNoRule(_ name: String, seed: UInt64) throws {
         let profile = try #require(Profile.named(name))
         #expect(Run(Scenario(seed: seed, profile: profile, steps: 20_000)).violation == nil)

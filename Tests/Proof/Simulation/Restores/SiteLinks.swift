@@ -35,13 +35,23 @@ final class SiteLinks {
                 continue
             }
             guard !isConnected(to: member.id), site.random.chance(percent: 40) else { continue }
-            let isForeign = own.volume.timeline.excludes(peer.volume.timeline)
+            let isForeign =
+                own.volume.timeline.excludes(peer.volume.timeline) && !replaysInvitation(of: peer)
             if peer.links.admits(own, own.driver?.historyClaim, isForeign: isForeign),
                 admits(peer, peer.driver?.historyClaim, isForeign: isForeign)
             {
                 (streams[member.id], peer.links.streams[id]) = (peer, own)
             }
         }
+    }
+
+    /// A member that joins a forced or recovered cluster replays the earlier members, and dials
+    /// them. One that has received nothing yet admits any caller, but no message may follow.
+    private func replaysInvitation(of peer: SiteMember) -> Bool {
+        let (ours, theirs) = (own.volume.timeline, peer.volume.timeline)
+        return peer.driver?.historyClaim.stage == .joining && peer.engine.lastLogIndex == 0
+            && ours !== theirs && ours.descends(from: theirs)
+            && own.engine.membership.enrolled(id) == nil
     }
 
     /// Returns the process at a member's address, if it passes the checks of ids that etcd has.
@@ -98,6 +108,9 @@ final class SiteLinks {
                 from: own.volume.slot, to: peer.volume.slot, now: site.now, site.conditions,
                 &site.coverage)
         else { return report(false) }
+        site.require(
+            !replaysInvitation(of: peer) && !peer.links.replaysInvitation(of: own), Self.rule,
+            "\(own.status), and sends to: \(peer.status)")
         let isPost = message.kind == .snapshot || !isConnected(to: message.to)
         let claim = isPost ? own.driver?.historyClaim : nil
         let isForeign = own.volume.timeline.excludes(peer.volume.timeline)
