@@ -174,6 +174,21 @@ import Testing
         }
     }
 
+    /// Only `member/history` records the forced start yet. Entries up to it are the parent's.
+    @Test(arguments: [0, 1] as [UInt64])
+    func aBackupKnowsAForcedStartBeforeTheLogDoes(entriesSince: UInt64) throws {
+        let member = try MemberFixture()
+        try member.fill(3, second: 1)
+        let parent = member.state.history
+        let forced = parent.child(.forced, index: member.lastIndex - entriesSince, revision: 1)
+        try HistoryFile(in: "\(member.path)/member", storage: member.storage)
+            .save(HistoryClaim(of: member.member.id, .settled, in: forced))
+        let file = "\(member.directory.path)/backup"
+        _ = try backup(member, file)
+        let saved = try LoadedSnapshot.read(file, storage: member.storage).image.history
+        #expect(saved == (entriesSince > 0 ? forced : parent))
+    }
+
     @Test func backupVerifyRestore() throws {
         let member = try MemberFixture()
         try member.fill(50, second: 1)

@@ -59,10 +59,9 @@ package struct EtcdExport {
     /// etcd's snapshot has no history, and the member's peers would refuse it without one.
     private func copyHistory(of source: StateSource, _ storage: some FileStorage) throws(DumpError)
     {
-        let member = try? MemberFiles.find(directory, wal: walDirectory, storage: storage)
-            .memberPath
+        let files = try? MemberFiles.find(directory, wal: walDirectory, storage: storage)
         var claim =
-            member.flatMap { try? HistoryFile(in: $0, storage: storage).read() }
+            files?.historyClaim(storage)
             ?? HistoryClaim(of: source.metadata.memberID, .settled, in: .inherited)
         claim.history.learn(source.state.history)
         guard claim.history != .inherited else { return }

@@ -1,4 +1,6 @@
+import Cluster
 import RaftModel
+import StateRecovery
 import Storage
 package import StorageIO
 
@@ -144,6 +146,11 @@ package struct MemberFiles: Equatable, Sendable {
         return try DumpError.catching { () throws(StorageError) in
             try VoteRecord.look(at: votePath, storage: storage)
         }
+    }
+
+    /// Returns nil if `member/history` is missing, unreadable or damaged.
+    func historyClaim(_ storage: some FileStorage) -> HistoryClaim? {
+        memberPath.flatMap { try? HistoryFile(in: $0, storage: storage).read() }
     }
 
     func knownKvds(_ storage: some FileStorage) throws(DumpError) -> KnownKvdPeersLookup {

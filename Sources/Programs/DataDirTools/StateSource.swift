@@ -1,3 +1,4 @@
+import Cluster
 import RaftModel
 import StateMachine
 import StateRecovery
@@ -207,9 +208,21 @@ struct StateSource {
         if let vote = try files.vote(storage), vote.member == metadata.memberID {
             hardState.recall(term: vote.term, vote: vote.vote)
         }
+        if let claim = files.historyClaim(storage), claim.member == metadata.memberID {
+            learnForcedStart(of: claim.history, in: follower.state)
+        }
         return StateSource(
             state: follower.state, metadata: metadata, hardState: hardState,
             tail: follower.replay.entries)
+    }
+
+    /// The log records a forced start only with the next SYNC. Without this, the entries until then
+    /// would count as the parent's.
+    private static func learnForcedStart(of noted: ClusterHistory, in state: MemberState) {
+        guard noted.origin == .forced, noted.generation > state.history.generation,
+            state.appliedIndex > noted.fork.index
+        else { return }
+        state.history.learn(noted)
     }
 
     /// Throws if the target was not reached, or if damage precedes it.
