@@ -18,11 +18,14 @@ struct HistoryGate {
     private var contacts: [MemberID: Contact] = [:]
     private var refusals: [MemberID: (conflict: HistoryConflict, at: Int64)] = [:]
     private(set) var former: (member: FormerMember, at: Int64)?
-    /// These were admitted, and no longer agree. Their messages may still be on the way.
+    /// These were admitted, and have to connect again. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
     /// The first members seen after the founding term. All others were added.
     private var possibleFounders: Set<MemberID>?
+    /// Until a member has started, the log may still name the history. A peer's name can then be
+    /// that of an earlier restore, which this member's leader has never met.
+    private var takesPeersName = false
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -64,7 +67,8 @@ struct HistoryGate {
             return
         }
         for (member, tag) in other.tags { claim.record(member, tag: tag) }
-        if other.history.name != nil || claim.stage == .joining || claim.yields(to: other) {
+        let takesName = other.history.name != nil && (takesPeersName || claim.stage != .settled)
+        if takesName || claim.stage == .joining || claim.yields(to: other) {
             claim.history.learn(other.history)
         }
     }
@@ -76,6 +80,19 @@ struct HistoryGate {
         if claim.isStranger(peer, listing: members) { return .stranger }
         let hasStarted = members.contains { $0.id == peer && !$0.clientURLs.isEmpty }
         return .unproven(memberCount: members.count, hasStarted: hasStarted)
+    }
+
+    /// Whether the leader has told its claim before its election, while another peer has settled.
+    /// Only the leader's present tags show whether that peer is of an earlier restore.
+    func needsNewClaim(of leader: MemberID) -> Bool {
+        contacts[leader]?.claim?.stage == .fresh
+            && contacts.values.contains { $0.claim?.stage == .settled }
+    }
+
+    /// Forgets a peer's contact. Its messages are dropped until it connects again.
+    mutating func dismiss(_ peer: MemberID) {
+        contacts[peer] = nil
+        if dismissed.count < Self.peersMax { dismissed.insert(peer) }
     }
 
     /// Binds this member to the history of its first leader, or of its first voter.
@@ -92,6 +109,7 @@ struct HistoryGate {
 
     mutating func follow(_ state: MemberState) {
         claim.follow(state)
+        takesPeersName = state.membership.members.contains { !$0.clientURLs.isEmpty }
         if possibleFounders == nil, state.appliedTerm > 1 {
             possibleFounders = Set(state.membership.ids)
         }
@@ -112,8 +130,7 @@ struct HistoryGate {
         for (peer, contact) in contacts.sorted(by: { $0.key < $1.key }) {
             if hasYielded || !admits(contact, of: peer, membership) {
                 found.append(peer)
-                contacts[peer] = nil
-                if dismissed.count < Self.peersMax { dismissed.insert(peer) }
+                dismiss(peer)
             } else if claim.stage == .settled, membership.enrolled(peer) != nil, isReachable(peer) {
                 absorb(contact, of: peer)
             }

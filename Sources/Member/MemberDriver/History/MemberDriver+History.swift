@@ -48,6 +48,7 @@ extension MemberDriver {
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
+        if gate.claim.stage == .fresh { renewClaims(ofLeadersIn: messages) }
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
         if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
@@ -61,6 +62,14 @@ extension MemberDriver {
         guard isHeld else { return messages }
         historyNote.hold(messages)
         return []
+    }
+
+    private func renewClaims(ofLeadersIn messages: [Message]) {
+        for message in messages where message.settlesHistory && !message.answersVote {
+            guard gate.needsNewClaim(of: message.from) else { continue }
+            gate.dismiss(message.from)
+            io.disconnect(message.from)
+        }
     }
 
     /// Makes a change, and brings state, gate, connections and file into agreement.

@@ -1,0 +1,79 @@
+import Cluster
+import MemberDriver
+import MemberEngine
+import RaftModel
+import StateMachine
+import Testing
+
+/// A member of an unnamed history meets a named one that has begun alike.
+@Suite struct SettlingTests {
+    private let cluster = EngineCluster(size: 5)
+    private let name = ClusterHistory.Name(0xabc)
+    private var node: ClusterNode { cluster.members[0] }
+
+    private func start(_ stage: HistoryClaim.Stage) {
+        for member in cluster.members { member.crash() }
+        node.claim = HistoryClaim(of: cluster.ids[0], stage, in: .init(origin: .new), tag: 7)
+        node.restart()
+        cluster.settle()
+    }
+
+    private func claim(
+        of peer: Int, _ stage: HistoryClaim.Stage = .settled, name: ClusterHistory.Name? = nil
+    ) -> HistoryClaim {
+        var history = ClusterHistory(origin: .new)
+        history.name = name
+        return HistoryClaim(of: cluster.ids[peer], stage, in: history, tag: 10 + UInt64(peer))
+    }
+
+    private func admits(_ claim: HistoryClaim) throws -> Bool {
+        try #require(node.driver).admit(claim.member, claim: claim, isKvd: true) == nil
+    }
+
+    private func follows(_ leader: Int) -> Bool {
+        node.driver?.receive([
+            Message(.heartbeat, to: cluster.ids[0], from: cluster.ids[leader], term: 5)
+        ])
+        cluster.settle()
+        return node.engine.leader == cluster.ids[leader]
+    }
+
+    @Test(arguments: [1, 2]) func aFreshMemberTakesOnlyItsLeadersName(leader: Int) throws {
+        start(.fresh)
+        #expect(try admits(claim(of: 1)) && admits(claim(of: 2, name: name)))
+        #expect(follows(leader))
+        #expect(try admits(claim(of: 2, name: name)))
+        #expect(node.driver?.historyClaim.history.name == (leader == 2 ? name : nil))
+    }
+
+    /// The leader and the named peer have worked with different dirs of the fourth member.
+    @Test func aFreshMemberLearnsWhoHasElectedItsLeader() throws {
+        start(.fresh)
+        var (leader, named) = (claim(of: 1), claim(of: 2, name: name))
+        leader.record(cluster.ids[3], tag: 20)
+        named.record(cluster.ids[3], tag: 21)
+        #expect(try admits(claim(of: 1, .fresh)) && admits(named))
+        #expect(!follows(1))
+        #expect(try admits(leader) && follows(1))
+        #expect(try !admits(named))
+    }
+
+    @Test func aFoundingNeedsNoSecondConnection() throws {
+        start(.fresh)
+        #expect(try admits(claim(of: 1, .fresh)) && admits(claim(of: 2, .fresh)))
+        #expect(follows(1))
+    }
+
+    /// An earlier version may have applied the entry with the name, and dropped it.
+    @Test func aMemberThatHasRunTakesTheNameOfAnyPeer() throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        var image = node.engine.state.image()
+        image.history = .inherited
+        node.crash()
+        node.restore(image)
+        start(.settled)
+        try #require(node.engine.state.history.name == nil)
+        #expect(try admits(claim(of: 2, name: name)))
+        #expect(node.driver?.historyClaim.history.name == name)
+    }
+}
