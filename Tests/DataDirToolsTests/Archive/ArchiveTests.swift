@@ -59,6 +59,19 @@ import V3Store
         #expect(site.refusal(at(3)).contains("the writes around it have no times"))
     }
 
+    /// The leader loses its quorum between a write and its SYNC.
+    @Test func aLaterSnapshotDoesNotDateAWrite() throws {
+        try member.run(1...1).sync(at: 10)
+        try member.put()
+        try member.round(at: 10)
+        member.isSent = true
+        member.stop()
+        try member.round(at: 20)
+        #expect(try member.folder.files().last?.kind == .snapshot)
+        #expect(site.refusal(at(15)).contains("the writes around it have no times"))
+        #expect(try site.state(at(19.5)).appliedIndex == member.index)
+    }
+
     @Test func aLogWithoutSyncsHasTheTimesThatItsMemberSaw() throws {
         func observe(_ tenths: ClosedRange<Int>) throws {
             for tenth in tenths {

@@ -46,7 +46,10 @@ package struct TimeSearch {
 
     /// Takes a time at which the last entry so far, `index`, was the last of the cluster.
     package mutating func take(_ time: Int64, at index: UInt64) {
-        if !isDone { take(time, at: index, covering: index) }
+        guard !isDone else { return }
+        take(time, at: index, covering: index)
+        // Only a SYNC follows writes closely. A leader without a quorum commits none.
+        if found?.reliesOnLeader == true { found = nil }
     }
 
     private mutating func take(_ known: Int64, at index: UInt64, covering last: UInt64) {
