@@ -136,7 +136,10 @@ final class Timeline {
                 || !members.isDisjoint(with: other.members))
     }
 
+    /// A member that has only heard a leader has the first state of that leader's history.
     func descends(from other: Timeline) -> Bool {
-        sequence(first: self, next: \.parent).contains { $0 === other }
+        sequence(first: self, next: \.parent).contains {
+            $0 === other || ($0 !== self && !$0.hasCommits && !$0.excludes(other))
+        }
     }
 }
