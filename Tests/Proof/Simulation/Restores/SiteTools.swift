@@ -22,6 +22,10 @@ struct SiteTools {
             let index = WrittenState(at: backup.file, site.shared)?.image.index,
             index > volume.timeline.firstIndex
         else { return nil }
+        // A sole voter commits what its log has. The timeline lacks that until it is applied.
+        guard index <= volume.timeline.lastIndex || volume.timeline.membership.ids.count > 1 else {
+            return nil
+        }
         site.note("\(backup.file) has \(volume) at \(index)")
         return RestoreOrder(source: backup.file, meant: (volume.timeline, index))
     }
