@@ -89,6 +89,10 @@ final class SiteLinks {
             return false
         }
         site.require(!isForeign, Self.rule, "\(own.status), and admits: \(peer.status)")
+        let ours = driver.historyClaim
+        if ours.stage == .settled, ours.history.name == nil, claim?.stage == .fresh {
+            own.volume.guests[peer.volume.member] = ObjectIdentifier(peer.volume)
+        }
         var abilities = PeerAbilities(isKvd: true, takesSnapshotFiles: true, ordersProposals: true)
         abilities.keepsByteNames = true
         driver.learnt(abilities, of: peer.volume.member)

@@ -29,6 +29,8 @@ final class Volume: CustomStringConvertible {
     var acknowledgedAt: Int64 = 0
     /// The members that it has long known to have started.
     var acquaintances: Set<MemberID> = []
+    /// The fresh dirs that it has admitted after it had settled, while its history had no name.
+    var guests: [MemberID: ObjectIdentifier] = [:]
 
     init(
         _ storage: SimulatedStorage, of member: MemberID, on machine: Machine, _ start: Start,
@@ -39,6 +41,11 @@ final class Volume: CustomStringConvertible {
         description = "\(machine.name)/\(machine.site.volumes.count)"
         timeline.members.insert(member)
         machine.site.volumes.append(self)
+    }
+
+    /// It cannot know that its guest never took part, so it may refuse the guest's successor.
+    func hasMetTwin(of other: Volume) -> Bool {
+        guests[other.member].map { $0 != ObjectIdentifier(other) } ?? false
     }
 }
 
