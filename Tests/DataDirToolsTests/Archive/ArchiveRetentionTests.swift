@@ -57,6 +57,35 @@ import V3Store
         #expect(try site.storage.list(site.path).count == (token == "test" ? 2 : 1))
     }
 
+    /// Only a log names a history without a load. This snapshot fits before the parent's files.
+    @Test func aFolderWithoutALogStays() throws {
+        let stranger = try ArchivingMember(site, name: 7).run(1...1, value: "b")
+        let folder = try stranger.folder
+        for log in try folder.files() where log.kind == .log {
+            try site.storage.remove(folder.path(of: log))
+        }
+        stranger.stop()
+        let parent = try ArchivingMember(site).run(2...2, archives: false).run(3...3)
+        let source = try parent.folder.path
+        parent.stop()
+        let restored = try site.restore { $0.source = source }
+        try pruning(ArchivingMember(site, name: 2, from: restored)).run(11...25)
+        #expect(try site.storage.kind(of: source) == nil)
+        #expect(try site.state(.end, in: folder.path).contentHash == stranger.state.contentHash)
+    }
+
+    @Test func aFolderWithoutNewEntriesKeepsTheLogThatNamesItsHistory() throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...6)
+        let folder = try member.folder
+        for second in 7...30 { try member.round(at: Double(second)) }
+        #expect(try site.storage.list(site.path) == [folder.name])
+        let contents = try #require(try FolderContents(folder, loadingWithin: nil))
+        #expect(contents.history == member.state.history)
+        #expect(contents.files.count { $0.kind == .log } == 1)
+        #expect(try site.state(.end).contentHash == member.state.contentHash)
+        #expect(try site.verify().isWell)
+    }
+
     @Test func theOriginalOfACopyThatRanBesideItStays() throws {
         let original = try ArchivingMember(site, name: 1).run(1...1)
         let copy = try pruning(ArchivingMember(site, name: 1)).run(1...1, archives: false)

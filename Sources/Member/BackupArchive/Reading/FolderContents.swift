@@ -26,6 +26,8 @@ struct FolderContents<IO: FileStorage> {
     let end: ArchivePoint
     let owner: WALMetadata
     private(set) var label = ArchiveLabel()
+    /// False if no log can be read. `history` is then unknown, unless a snapshot was loaded.
+    private(set) var isLabelled = false
 
     /// The clocks of two members may differ by so many nanoseconds.
     private static var skewMax: Int64 { 2_000_000_000 }
@@ -47,7 +49,7 @@ struct FolderContents<IO: FileStorage> {
             ?? WALMetadata(memberID: .none, clusterID: ClusterID(0))
         for file in files.reversed() where file.kind == .log {
             guard let reader = try? EntryReader(file, in: folder) else { continue }
-            label = reader.label
+            (label, isLabelled) = (reader.label, true)
             return
         }
         guard let memory, let snapshot = stretches.last?.snapshots.last else { return }

@@ -30,10 +30,12 @@ struct ArchiveRetention<IO: FileStorage> {
         guard let newest, let line = tree.history(of: newest) else { return 0 }
         for own in line.folders.reversed() where own.folder.isOf(owner) {
             guard let base = base(of: own, cutoff) else { continue }
-            let old = Array(own.files.prefix { $0.end != base.end })
+            // The last log names the folder's history.
+            let label = own.files.last { $0.kind == .log }
+            let old = own.files.prefix { $0.end != base.end }.filter { $0 != label }
             let others = replaced(by: own, in: line, tree).filter {
                 $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
-                    && !$0.folder.isLocked
+                    && $0.isLabelled && !$0.folder.isLocked
             }
             guard !old.isEmpty || !others.isEmpty else { return 0 }
             try own.folder.check(base)
