@@ -89,9 +89,8 @@ final class SiteLinks {
             return false
         }
         site.require(!isForeign, Self.rule, "\(own.status), and admits: \(peer.status)")
-        let ours = driver.historyClaim
-        if ours.stage == .settled, ours.history.name == nil, claim?.stage == .fresh {
-            own.volume.guests[peer.volume.member] = ObjectIdentifier(peer.volume)
+        if own.engine.state.history.name == nil, claim?.stage == .fresh {
+            own.volume.welcome(peer.volume)
         }
         var abilities = PeerAbilities(isKvd: true, takesSnapshotFiles: true, ordersProposals: true)
         abilities.keepsByteNames = true

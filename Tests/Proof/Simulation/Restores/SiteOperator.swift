@@ -167,7 +167,7 @@ final class SiteOperator {
             let all = site.volumes.filter { $0.timeline === timeline }
             let left = all.filter { !$0.isGone && !$0.isIncomplete && $0.start != .forced }
             let voters = left.filter {
-                timeline.membership[$0.member] != nil && !left.contains(where: $0.hasMetTwin)
+                timeline.membership[$0.member] != nil && !left.contains(where: $0.mayRefuse)
             }
             // The log may be about to make any added member a voter.
             guard 2 * voters.count > timeline.membership.ids.count,

@@ -29,8 +29,8 @@ final class Volume: CustomStringConvertible {
     var acknowledgedAt: Int64 = 0
     /// The members that it has long known to have started.
     var acquaintances: Set<MemberID> = []
-    /// The fresh dirs that it has admitted after it had settled, while its history had no name.
-    var guests: [MemberID: ObjectIdentifier] = [:]
+    /// The fresh dirs that it has admitted while its history had no name.
+    private var guests: [ObjectIdentifier: MemberID] = [:]
 
     init(
         _ storage: SimulatedStorage, of member: MemberID, on machine: Machine, _ start: Start,
@@ -43,9 +43,14 @@ final class Volume: CustomStringConvertible {
         machine.site.volumes.append(self)
     }
 
-    /// It cannot know that its guest never took part, so it may refuse the guest's successor.
-    func hasMetTwin(of other: Volume) -> Bool {
-        guests[other.member].map { $0 != ObjectIdentifier(other) } ?? false
+    func welcome(_ guest: Volume) { guests[ObjectIdentifier(guest)] = guest.member }
+
+    /// It cannot know that a guest never took part. So it may refuse another dir of that member,
+    /// and whoever has admitted one.
+    func mayRefuse(_ other: Volume) -> Bool {
+        let known = other.guests.merging([ObjectIdentifier(other): other.member]) { $1 }
+        return other !== self
+            && guests.contains { own in known.contains { $0.value == own.value && $0 != own } }
     }
 }
 
