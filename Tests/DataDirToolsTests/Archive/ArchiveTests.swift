@@ -59,7 +59,7 @@ import V3Store
         #expect(site.refusal(at(3)).contains("the writes around it have no times"))
     }
 
-    /// The leader loses its quorum between a write and its SYNC.
+    /// The member learns of a write's SYNC only after its snapshot, and may lack other writes.
     @Test func aLaterSnapshotDoesNotDateAWrite() throws {
         try member.run(1...1).sync(at: 10)
         try member.put()
@@ -68,8 +68,14 @@ import V3Store
         member.stop()
         try member.round(at: 20)
         #expect(try member.folder.files().last?.kind == .snapshot)
-        #expect(site.refusal(at(15)).contains("the writes around it have no times"))
-        #expect(try site.state(at(19.5)).appliedIndex == member.index)
+        for second in [15, 19.5] {
+            #expect(site.refusal(at(second)).contains("its times end before that"))
+        }
+        try member.sync(at: 10.5)
+        let synced = member.index
+        try member.sync(at: 21)
+        try member.round(at: 21)
+        #expect(try site.state(at(15)).appliedIndex == synced)
     }
 
     @Test func aLogWithoutSyncsHasTheTimesThatItsMemberSaw() throws {

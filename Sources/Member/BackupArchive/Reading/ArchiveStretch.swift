@@ -163,8 +163,11 @@ struct ArchiveStretch<IO: FileStorage> {
         _ time: Int64, from snapshot: ArchiveFile, _ term: UInt64
     ) throws(BackupError) -> TimeSearch {
         var (search, index) = (TimeSearch(for: time, term: term), snapshot.end.index)
-        for file in files.drop(while: { $0 != snapshot }) where !search.isDone {
-            guard file.kind == .log, !isReplaced(file) else {
+        search.take(snapshot.end.time, at: index)
+        // A later snapshot dates nothing: its member may have lost the leader, or the quorum.
+        for file in files.drop(while: { $0 != snapshot }) where file.kind == .log && !search.isDone
+        {
+            guard !isReplaced(file) else {
                 search.take(file.end.time, at: index)
                 continue
             }

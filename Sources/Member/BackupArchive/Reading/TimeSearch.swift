@@ -2,7 +2,7 @@ package import RaftModel
 package import StateMachine
 
 /// Finds the last entry of a wall time. Entries have no times, so it takes the known times on both
-/// sides: SYNC commands, snapshots and `TimeStamp`s.
+/// sides: SYNC commands, `TimeStamp`s, and the snapshot from which it begins.
 ///
 ///     ─── before ─── write ── write ─── after ───▶
 ///                 ▲ the time
@@ -46,10 +46,7 @@ package struct TimeSearch {
 
     /// Takes a time at which the last entry so far, `index`, was the last of the cluster.
     package mutating func take(_ time: Int64, at index: UInt64) {
-        guard !isDone else { return }
-        take(time, at: index, covering: index)
-        // Only a SYNC follows writes closely. A leader without a quorum commits none.
-        if found?.reliesOnLeader == true { found = nil }
+        if !isDone { take(time, at: index, covering: index) }
     }
 
     private mutating func take(_ known: Int64, at index: UInt64, covering last: UInt64) {
