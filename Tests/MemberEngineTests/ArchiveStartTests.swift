@@ -14,4 +14,14 @@ import Testing
         }
         #expect(hasServedUnnamed && cluster[0].isCurrent && cluster[0].state.history.name != nil)
     }
+
+    @Test func aFollowerThatIsCutOffRecordsNoTimes() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let follower = (leader + 1) % 3
+        cluster.tick(times: 20)
+        #expect(cluster[leader].knowsCommitIndex && cluster[follower].knowsCommitIndex)
+        cluster.cutOff = [follower]
+        cluster.tick(times: 4)
+        #expect(cluster[follower].isCurrent && !cluster[follower].knowsCommitIndex)
+    }
 }

@@ -170,6 +170,10 @@ public struct Raft: Sendable {
 
     public var id: MemberID { configuration.id }
     public var isLeader: Bool { role == .leader }
+    /// Whether this member leads, or has missed at most two heartbeats of its leader.
+    package var hearsLeader: Bool {
+        isLeader || (leader != .none && electionElapsedTicks <= 3 * configuration.heartbeatTicks)
+    }
     public var lastIndex: UInt64 { log.lastIndex }
     /// The index after the last compacted entry.
     public var firstIndex: UInt64 { log.firstIndex }

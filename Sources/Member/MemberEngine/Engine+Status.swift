@@ -163,6 +163,10 @@ extension Engine {
             && !awaitsName
     }
 
+    /// Whether `commitIndex` is the cluster's at this time. A follower that is cut off stays
+    /// current until its election timeout.
+    package var knowsCommitIndex: Bool { isCurrent && raft.hearsLeader }
+
     /// Whether the state is whole and recent. Unlike `standing` it does not rely on the members.
     package var isComparable: Bool {
         !needsStateTransfer && !isTakingSnapshot && !isRejoining

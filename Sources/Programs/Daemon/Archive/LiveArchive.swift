@@ -83,7 +83,7 @@ final class LiveArchive {
     }
 
     private func observeTime(now: Int64) {
-        guard engine.state.logMode != .own, engine.isCurrent else { return }
+        guard engine.state.logMode != .own, engine.knowsCommitIndex else { return }
         times.observe(
             commitIndex: engine.commitIndex, monotonic: now, wall: WallClock.unixNanoseconds)
     }
