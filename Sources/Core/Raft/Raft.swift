@@ -170,7 +170,7 @@ public struct Raft: Sendable {
 
     public var id: MemberID { configuration.id }
     public var isLeader: Bool { role == .leader }
-    /// Whether this member leads, or has missed at most two heartbeats of its leader.
+    /// Whether this member leads, or has heard its leader within three heartbeats.
     package var hearsLeader: Bool {
         isLeader || (leader != .none && electionElapsedTicks <= 3 * configuration.heartbeatTicks)
     }

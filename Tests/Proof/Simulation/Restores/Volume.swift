@@ -46,7 +46,7 @@ final class Volume: CustomStringConvertible {
     func welcome(_ guest: Volume) { guests[ObjectIdentifier(guest)] = guest.member }
 
     /// It cannot know that a guest never took part. So it may refuse another dir of that member,
-    /// and whoever has admitted one.
+    /// and each peer that has admitted one.
     func mayRefuse(_ other: Volume) -> Bool {
         let known = other.guests.merging([ObjectIdentifier(other): other.member]) { $1 }
         return other !== self
