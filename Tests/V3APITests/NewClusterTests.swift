@@ -57,7 +57,12 @@ import Testing
         #expect(try get("/version", cluster, 0).contains("2.3.8"))
         #expect(cluster.members[0]?.log.contains("etcd Version: 2.3.8") == true)
         #expect(try cluster.client(0).json("GET", "/version", "{}").text == Self.version3)
-        try waitUntil("the refusal") { try put(cluster, 0).text.contains("needs all members") }
+        var answers: Set<String> = []
+        try waitUntil("the refusal, but \(answers)") {
+            let answer = try put(cluster, 0)
+            try #require(answer.status != 200, "\(answers)")
+            return answers.insert(answer.text).memberAfterInsert.contains("needs all members")
+        }
         try cluster.start(2)
         try waitUntil("the first write") { try put(cluster, 0).status == 200 }
         #expect(try get("/version", cluster, 0) == Self.version3)

@@ -8,8 +8,15 @@ package final class KvdProcess {
     package let clientPort: Int
     package let logPath: String
     private let process: ChildProcess
+
+    private struct Started {
+        let process: ChildProcess
+        let logPath: String
+        let thread = pthread_self()
+    }
+
     /// The processes of all instances, by their ids.
-    private static let running = Mutex<[Int32: ChildProcess]>([:])
+    private static let running = Mutex<[Int32: Started]>([:])
 
     /// Leaves the tests' terminal. Children share it, and a member with a terminal ends at SIGHUP.
     private static let leaveTerminal: Void = {
@@ -38,12 +45,25 @@ package final class KvdProcess {
         _ = Self.leaveTerminal
         process = try Invocation([executable.path] + arguments, environment: variables)
             .start(output: .file(logPath))
-        Self.running.withLock { [process] in $0[process.id] = process }
+        let started = Started(process: process, logPath: logPath)
+        Self.running.withLock { $0[started.process.id] = started }
     }
 
     /// Kills all servers when a signal ends this process.
     static func killAll() {
-        for process in running.withLock({ $0 }).values { process.send(SIGKILL) }
+        for started in running.withLock({ $0 }).values { started.process.send(SIGKILL) }
+    }
+
+    /// Describes the servers that this thread has started, which are those of a synchronous test.
+    static func summariesOfThisThread() -> [String] {
+        let own = running.withLock { $0 }.values.filter { $0.thread == pthread_self() }
+        return own.sorted { $0.logPath < $1.logPath }.map { started in
+            let log = (try? String(contentsOfFile: started.logPath, encoding: .utf8)) ?? ""
+            let end = log.split(separator: "\n").suffix(8).map { $0.prefix(300) }
+            let state = started.process.status.map { "\($0)" } ?? "running"
+            let name = URL(fileURLWithPath: started.logPath).lastPathComponent
+            return "\(name), \(state): \(end.joined(separator: " ⏎ "))"
+        }
     }
 
     deinit {

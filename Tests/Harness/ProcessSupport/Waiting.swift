@@ -11,7 +11,10 @@ package enum Patience {
 package struct DeadlineExceeded: Error, CustomStringConvertible {
     package let description: String
 
-    init(_ what: String, _ timeout: Duration) { description = "not within \(timeout): \(what)" }
+    /// The servers' logs are deleted with the test's folder, and a report may show only one line.
+    init(_ what: String, _ timeout: Duration, servers: [String] = []) {
+        description = (["not within \(timeout): \(what)"] + servers).joined(separator: " ● ")
+    }
 }
 
 /// Polls until `condition` holds. Throws after `timeout`, multiplied by `Patience.factor`.
@@ -31,7 +34,9 @@ package func waitFor<Value>(
     let deadline = ContinuousClock.now + timeout
     while true {
         if let value = try find() { return value }
-        guard ContinuousClock.now < deadline else { throw DeadlineExceeded(what(), timeout) }
+        guard ContinuousClock.now < deadline else {
+            throw DeadlineExceeded(what(), timeout, servers: KvdProcess.summariesOfThisThread())
+        }
         usleep(2_000)
     }
 }
