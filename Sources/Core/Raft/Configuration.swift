@@ -68,6 +68,7 @@ extension Raft {
         /// candidates. Leaders of past terms are told the current term.
         public var checkQuorum: Bool
         /// Linearizable reads by a round of heartbeats (kinds 15 and 16, context in 8 and 9).
+        /// Without it a leader still serves the members that `setIsKvd` has named.
         public var readIndex: Bool
         /// Leadership can be handed over without a timeout (kinds 13 and 14).
         public var leaderTransfer: Bool

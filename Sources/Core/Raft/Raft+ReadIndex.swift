@@ -32,9 +32,17 @@ extension Raft {
         return .asked
     }
 
+    /// Whether a member knows read rounds and the requests of a recovery.
+    ///
+    /// Members can disagree on `features`: one may never have met a member that is down, or its
+    /// damaged log may not list the others. They must still serve each other.
+    func understandsReads(_ member: MemberID) -> Bool {
+        features.readIndex || knownKvds.contains(member)
+    }
+
     mutating func receiveReadIndex(_ message: Message) {
         guard let context = Self.number(from: message.context) else { return malformed(message) }
-        guard role == .leader, features.readIndex else { return }
+        guard role == .leader, understandsReads(message.from) else { return }
         if message.readPurpose == .state { return sendState(message) }
         if message.reject { forgetAcknowledgements(message) }
         reads.add(ReadRounds.Request(context: context, from: message.from))

@@ -69,7 +69,7 @@ extension Raft {
     /// can get lost.
     mutating func requestRecovery() {
         guard !isEligible, leader != .none, leader != id else { return }
-        if let rejoin, rejoin.goal == nil, understandsRecovery(leader) {
+        if let rejoin, rejoin.goal == nil, understandsReads(leader) {
             outbox.append(
                 Message(
                     .readIndex, to: leader, from: id, term: term, index: durability.lastIndex,
@@ -80,9 +80,7 @@ extension Raft {
 
     /// - Parameter commit: the commit index of a member that lacks the last applied entry.
     mutating func requestState(of member: MemberID, withEntriesAfter commit: UInt64? = nil) {
-        guard needsStateTransfer, snapshotSender == .none, understandsRecovery(member) else {
-            return
-        }
+        guard needsStateTransfer, snapshotSender == .none, understandsReads(member) else { return }
         var request = Message(
             .readIndex, to: member, from: id, term: term, logTerm: log.term(at: appliedIndex) ?? 0,
             index: appliedIndex, context: Self.bytes(of: 0))
@@ -95,11 +93,6 @@ extension Raft {
                 ).entries
         }
         outbox.append(request)
-    }
-
-    /// Only the asked member has to understand a request. A damaged log may not show the others.
-    private func understandsRecovery(_ member: MemberID) -> Bool {
-        features.readIndex || knownKvds.contains(member)
     }
 
     /// Returns whether the read index responds to this member's request for `goal`, and records the

@@ -64,8 +64,7 @@ extension Raft {
     /// Each heartbeat carries the last read round, which makes up for lost ones.
     mutating func sendHeartbeats() {
         openReadRound(atMost: ReadRounds.openMax, sending: false)
-        let hasRounds = features.readIndex && reads.lastOpened > 0
-        let context = hasRounds ? Self.bytes(of: reads.lastOpened) : []
+        let context = reads.lastOpened > 0 ? Self.bytes(of: reads.lastOpened) : []
         for i in members.all.indices where members.all[i].id != id {
             // The commit index is capped at the member's match index. Otherwise the member could
             // commit a conflicting entry.
@@ -73,7 +72,7 @@ extension Raft {
             outbox.append(
                 Message(
                     .heartbeat, to: members.all[i].id, from: id, term: term, commit: commit,
-                    context: context))
+                    context: understandsReads(members.all[i].id) ? context : []))
         }
     }
 

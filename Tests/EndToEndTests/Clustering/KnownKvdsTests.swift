@@ -70,6 +70,27 @@ import Testing
         }
     }
 
+    @Test func aLeaderThatHasNeverMetADeadMemberServesItsFollowersReads() throws {
+        let cluster = try KvdCluster(size: 3)
+        for n in [0, 2] { try cluster.start(n) }
+        try cluster.waitReady()
+        cluster.killNine(2)
+        try cluster.startAndWait(1)
+        try waitUntil("0 knows both") { try allAreKvd(0, cluster) }
+        let status = try cluster.client(1).json("POST", "/v3/maintenance/status", "{}").json
+        let late = try #require((status["header"] as? [String: Any])?["member_id"] as? String)
+        try waitUntil("the late member leads") {
+            let target = #"{"targetID":"\#(late)"}"#
+            _ = try cluster.client(0).json("POST", "/v3/maintenance/transfer-leadership", target)
+            return try cluster.client(1).request("GET", "/v2/stats/leader").status == 200
+        }
+        #expect(try !allAreKvd(1, cluster))
+        let v2 = try cluster.client(0).request("GET", "/v2/keys/_ready?quorum=true")
+        #expect(v2.status == 200, "\(v2.text)")
+        let v3 = try cluster.client(0).json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
+        #expect(v3.status == 200, "\(v3.text)")
+    }
+
     @Test func whoIsRemovedLeavesTheNote() throws {
         let cluster = try start()
         let members = try cluster.client(0).request("GET", "/v2/members").json["members"]

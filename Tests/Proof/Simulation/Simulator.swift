@@ -78,7 +78,7 @@ package final class Simulator: World {
         }
         for (i, fault) in scenario.faults.enumerated() { schedule(.fault(i), at: fault.at) }
         schedule(.operate, after: Simulation.second)
-        workloads = makeV2Workloads() + makePortWorkloads()
+        workloads = makeV2Workloads() + makePortWorkloads() + [FinalReads(self)]
         for workload in workloads { workload.begin() }
     }
 

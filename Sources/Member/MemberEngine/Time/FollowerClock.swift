@@ -55,7 +55,7 @@ struct FollowerClock {
             now: now, term: term, canAnswer: canAnswer,
             nextIn: isKnown ? Self.refreshInterval : timeouts.election / 2)
         let answer = raft.readIndex(context: TimeQuestion.context(askedAt: now))
-        // The leader does not answer if it does not know that all members are kvds.
+        // A leader before 0.5.1 does not answer unless it knows that all members are kvds.
         return !isKnown && (answer == .unsupported || isRepeated)
     }
 
