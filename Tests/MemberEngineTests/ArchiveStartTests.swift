@@ -23,5 +23,24 @@ import Testing
         cluster.cutOff = [follower]
         cluster.tick(times: 4)
         #expect(cluster[follower].isCurrent && !cluster[follower].knowsCommitIndex)
+        #expect(cluster[leader].knowsCommitIndex)
+    }
+
+    @Test func aLeaderThatIsCutOffRecordsNoTimes() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        cluster.tick(times: 20)
+        cluster.cutOff = [leader]
+        cluster.tick(times: 4)
+        #expect(cluster[leader].isLeader && cluster[leader].isCurrent)
+        #expect(!cluster[leader].knowsCommitIndex)
+        cluster.cutOff = []
+        cluster.tick()
+        #expect(cluster[leader].knowsCommitIndex)
+    }
+
+    @Test func aSoleMemberRecordsTimes() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 1)
+        cluster.tick(times: 20)
+        #expect(cluster[leader].knowsCommitIndex)
     }
 }

@@ -69,6 +69,15 @@ struct Members: Sendable {
         for i in all.indices { all[i].vote = .none }
     }
 
+    mutating func tick() {
+        for i in all.indices { all[i].silentTicks? += 1 }
+    }
+
+    /// Whether a quorum of voters, including `id` itself, has responded within so many ticks.
+    func hasQuorumResponded(to id: MemberID, within ticks: Int) -> Bool {
+        all.count { $0.isVoter && ($0.id == id || $0.silentTicks ?? .max <= ticks) } >= quorum
+    }
+
     /// Returns whether a quorum of voters, including `id` itself, was active since the last call.
     mutating func takeQuorumActivity(of id: MemberID) -> Bool {
         var active = 0

@@ -54,6 +54,8 @@ struct Progress: Sendable {
     var isRecentlyActive = false
     /// The member responded in the interval before the last quorum check.
     var wasActive = false
+    /// The ticks since the member's last response to this leader; nil before the first.
+    var silentTicks: Int?
     /// The commit index in the last append to the member.
     var commitSent: UInt64 = 0
     /// An append is due even without new entries. Its answer shows whether earlier ones were lost.
@@ -74,7 +76,7 @@ struct Progress: Sendable {
         vote = .none
         match = 0
         self.next = next
-        (isRecentlyActive, wasActive) = (false, false)
+        (isRecentlyActive, wasActive, silentTicks) = (false, false, nil)
         commitSent = 0
         isAppendDue = false
         readRound = 0
@@ -83,6 +85,8 @@ struct Progress: Sendable {
         (lastSent, isReading) = (Raft.LogPosition(index: 0, term: 0), false)
         become(.probe)
     }
+
+    mutating func responded() { (isRecentlyActive, silentTicks) = (true, 0) }
 
     mutating func becomeProbe() {
         // A snapshot that arrived counts as an acknowledgement of its index.

@@ -80,7 +80,7 @@ extension Raft {
 
     mutating func receiveAppendResponse(_ message: Message) {
         guard role == .leader, let i = members.position(of: message.from) else { return }
-        members.all[i].isRecentlyActive = true
+        members.all[i].responded()
         guard !message.reject else { return receiveRefusal(message, ofMemberAt: i) }
         guard message.index <= log.lastIndex else { return malformed(message) }
         let isNewMatch = members.all[i].acknowledged(message.index)
@@ -115,7 +115,7 @@ extension Raft {
 
     mutating func receiveHeartbeatResponse(_ message: Message) {
         guard role == .leader, let i = members.position(of: message.from) else { return }
-        members.all[i].isRecentlyActive = true
+        members.all[i].responded()
         members.all[i].isPaused = false
         // A member whose disk is slow answers heartbeats too, so the answer frees no window.
         if members.all[i].match < log.lastIndex { members.all[i].isAppendDue = true }

@@ -170,9 +170,11 @@ public struct Raft: Sendable {
 
     public var id: MemberID { configuration.id }
     public var isLeader: Bool { role == .leader }
-    /// Whether this member leads, or has heard its leader within three heartbeats.
-    package var hearsLeader: Bool {
-        isLeader || (leader != .none && electionElapsedTicks <= 3 * configuration.heartbeatTicks)
+    /// Whether this member has heard its leader within three heartbeats, or a quorum if it leads.
+    package var isInTouch: Bool {
+        let ticks = 3 * configuration.heartbeatTicks
+        if isLeader { return members.hasQuorumResponded(to: id, within: ticks) }
+        return leader != .none && electionElapsedTicks <= ticks
     }
     public var lastIndex: UInt64 { log.lastIndex }
     /// The index after the last compacted entry.
@@ -207,6 +209,7 @@ public struct Raft: Sendable {
     }
 
     private mutating func tickAsLeader() {
+        members.tick()
         if electionElapsedTicks >= configuration.electionTicks {
             electionElapsedTicks = 0
             guard isMember(id) else { return becomeFollower(term: term, leader: .none) }

@@ -163,9 +163,9 @@ extension Engine {
             && !awaitsName
     }
 
-    /// Whether `commitIndex` is the cluster's at this time. A follower that is cut off stays
-    /// current until its election timeout.
-    package var knowsCommitIndex: Bool { isCurrent && raft.hearsLeader }
+    /// Whether `commitIndex` is the cluster's at this time. A member that is cut off stays
+    /// current for up to two election timeouts.
+    package var knowsCommitIndex: Bool { isCurrent && raft.isInTouch }
 
     /// Whether the state is whole and recent. Unlike `standing` it does not rely on the members.
     package var isComparable: Bool {
