@@ -187,10 +187,9 @@ extension Simulator {
         let host = random.coin() ? leaderHost : pickRunningHost(&random)
         guard let host else { return }
         coverage.count(.memberPaused)
-        host.pausedUntil = now + fault.duration * 3
+        host.pause(for: fault.duration * 3)
         // The wall times in messages that wait for the member get stale.
         checker.expiry.wallsDisturbed(until: host.pausedUntil)
-        host.leaderSeenAt = max(host.leaderSeenAt, host.pausedUntil)
     }
 
     // MARK: Disks and clocks

@@ -61,7 +61,7 @@ final class Host {
     var readIndexMin: UInt64 = 0
     /// The last write that it has acknowledged itself. No read of it may ever lack that.
     var acknowledgedIndex: UInt64 = 0
-    /// When it last knew a leader, started, or continued after a pause.
+    /// When it last knew a leader, started, or continued after a long pause.
     var leaderSeenAt: Int64 = 0
 
     // MARK: The disk
@@ -124,10 +124,18 @@ final class Host {
 
     /// Whether it has known no leader for `count` election timeouts.
     func isAlone(forTimeouts count: Double) -> Bool {
-        let timeout = Int64(simulator.conditions.electionTicks) * 100 * Simulation.millisecond
-        return process?.engine.leader == MemberID.none
-            && simulator.now - leaderSeenAt >= Int64(count * Double(timeout))
+        process?.engine.leader == MemberID.none
+            && simulator.now - leaderSeenAt >= Int64(count * Double(electionTimeout))
     }
+
+    /// A member notices only a pause that is longer than an election timeout.
+    func pause(for duration: Int64) {
+        pausedUntil = simulator.now + duration
+        if duration > electionTimeout { leaderSeenAt = max(leaderSeenAt, pausedUntil) }
+    }
+
+    /// In virtual time.
+    private var electionTimeout: Int64 { Int64(simulator.conditions.electionTicks) * tickInterval }
 
     private var tickInterval: Int64 {
         100 * Simulation.millisecond * 1_000_000 / (1_000_000 + driftPerMillion)
