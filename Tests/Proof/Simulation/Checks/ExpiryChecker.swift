@@ -49,6 +49,7 @@ struct ExpiryChecker {
     private var lost: Int64 = 0
     /// The value of `lost` in each term that has a SYNC.
     private var losses: [(term: UInt64, lost: Int64)] = []
+    private var syncCount = 0
     private var lastSync: (time: Int64?, writtenAt: Int64, term: UInt64) = (nil, 0, 0)
     /// Whether the wall clocks are right and only outages happen, so that no time may get lost.
     private let isTimeKept: Bool
@@ -134,11 +135,12 @@ struct ExpiryChecker {
     mutating func synced(_ sync: Sync, writtenAt: Int64, term: UInt64) throws(Violation) {
         if term != lastSync.term {
             let passed = max(0, writtenAt - lastSync.writtenAt)
-            if !isTimeKept { lost += passed }
+            // The votes for a cluster's first leader are held, and tell it no wall time.
+            if !isTimeKept || syncCount == 1 { lost += passed }
             losses.append((term, lost))
             if let last = lastSync.time { excuse(sync.time - last - passed, inTerm: term) }
         }
-        lastSync = (sync.time, writtenAt, term)
+        (lastSync, syncCount) = ((sync.time, writtenAt, term), syncCount + 1)
         let error = sync.shown - Simulation.wallAtStart - writtenAt
         guard isTimeKept, error.magnitude > Simulation.second else { return }
         throw Violation(
