@@ -9,11 +9,12 @@ import Testing
 @Suite struct SettlingTests {
     private let cluster = EngineCluster(size: 5)
     private let name = ClusterHistory.Name(0xabc)
+    private var history = ClusterHistory(origin: .new)
     private var node: ClusterNode { cluster.members[0] }
 
     private func start(_ stage: HistoryClaim.Stage) {
         for member in cluster.members { member.crash() }
-        node.claim = HistoryClaim(of: cluster.ids[0], stage, in: .init(origin: .new), tag: 7)
+        node.claim = HistoryClaim(of: cluster.ids[0], stage, in: history, tag: 7)
         node.restart()
         cluster.settle()
     }
@@ -21,7 +22,7 @@ import Testing
     private func claim(
         of peer: Int, _ stage: HistoryClaim.Stage = .settled, name: ClusterHistory.Name? = nil
     ) -> HistoryClaim {
-        var history = ClusterHistory(origin: .new)
+        var history = history
         history.name = name
         return HistoryClaim(of: cluster.ids[peer], stage, in: history, tag: 10 + UInt64(peer))
     }
@@ -30,9 +31,9 @@ import Testing
         try #require(node.driver).admit(claim.member, claim: claim, isKvd: true) == nil
     }
 
-    private func follows(_ leader: Int) -> Bool {
+    private func follows(_ leader: Int, term: UInt64 = 5) -> Bool {
         node.driver?.receive([
-            Message(.heartbeat, to: cluster.ids[0], from: cluster.ids[leader], term: 5)
+            Message(.heartbeat, to: cluster.ids[0], from: cluster.ids[leader], term: term)
         ])
         cluster.settle()
         return node.engine.leader == cluster.ids[leader]
@@ -58,10 +59,23 @@ import Testing
         #expect(try !admits(named))
     }
 
+    /// The first leader was restored again, and its new dir has elected the second one.
+    @Test(arguments: [false, true])
+    mutating func aRestoredMemberLearnsWhoHasElectedItsNextLeader(isTwin: Bool) throws {
+        history = ClusterHistory(origin: .restored)
+        start(.fresh)
+        #expect(try admits(claim(of: 1, .fresh)) && admits(claim(of: 2, .fresh)))
+        #expect(follows(1) && follows(1, term: 6))
+        #expect(!follows(2, term: 7))
+        var next = claim(of: 2)
+        next.record(cluster.ids[1], tag: isTwin ? 20 : 11)
+        #expect(try admits(next) == !isTwin && follows(2, term: 7) == !isTwin)
+    }
+
     @Test func aFoundingNeedsNoSecondConnection() throws {
         start(.fresh)
         #expect(try admits(claim(of: 1, .fresh)) && admits(claim(of: 2, .fresh)))
-        #expect(follows(1))
+        #expect(follows(1) && follows(2, term: 6))
     }
 
     /// An earlier version may have applied the entry with the name, and dropped it.

@@ -26,6 +26,8 @@ struct HistoryGate {
     /// Until a member has started, the log may still name the history. A peer's name can then be
     /// that of an earlier restore, which this member's leader has never met.
     private var takesPeersName = false
+    /// The peer whose message has settled this member.
+    private var settledWith = MemberID.none
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -82,11 +84,15 @@ struct HistoryGate {
         return .unproven(memberCount: members.count, hasStarted: hasStarted)
     }
 
-    /// Whether the leader has told its claim before its election, while another peer has settled.
-    /// Only the leader's present tags show whether that peer is of an earlier restore.
+    /// Whether a member of another restore can have elected this member's next leader.
+    var checksLeaders: Bool { claim.stage == .fresh || claim.history.origin == .restored }
+
+    /// Whether the leader has told its claim before its election, while another member has settled
+    /// without it. Only the leader's present tags show whether that one is of an earlier restore.
     func needsNewClaim(of leader: MemberID) -> Bool {
-        contacts[leader]?.claim?.stage == .fresh
-            && contacts.values.contains { $0.claim?.stage == .settled }
+        guard contacts[leader]?.claim?.stage == .fresh else { return false }
+        if claim.stage == .settled { return leader != settledWith }
+        return contacts.values.contains { $0.claim?.stage == .settled }
     }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.
@@ -98,7 +104,7 @@ struct HistoryGate {
     /// Binds this member to the history of its first leader, or of its first voter.
     mutating func settle(with peer: MemberID) {
         if let contact = contacts[peer] { absorb(contact, of: peer) }
-        claim.stage = .settled
+        (claim.stage, settledWith) = (.settled, peer)
     }
 
     mutating func outlive(forced member: MemberID) { claim.outlived.insert(member) }

@@ -48,7 +48,7 @@ extension MemberDriver {
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
-        if gate.claim.stage == .fresh { renewClaims(ofLeadersIn: messages) }
+        if gate.checksLeaders { renewClaims(ofLeadersIn: messages) }
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
         if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
