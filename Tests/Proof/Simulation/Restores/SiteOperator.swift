@@ -166,9 +166,9 @@ final class SiteOperator {
         for timeline in site.timelines {
             let all = site.volumes.filter { $0.timeline === timeline }
             let left = all.filter { !$0.isGone && !$0.isIncomplete && $0.start != .forced }
-            let voters = left.filter {
-                timeline.membership[$0.member] != nil && !left.contains(where: $0.mayRefuse)
-            }
+            // Members pass on the tags that they know, so a refusal can spread to any of them.
+            guard left.allSatisfy({ !left.contains(where: $0.mayRefuse) }) else { continue }
+            let voters = left.filter { timeline.membership[$0.member] != nil }
             // The log may be about to make any added member a voter.
             guard 2 * voters.count > timeline.membership.ids.count,
                 timeline.beginning != .alone || left.count == all.count
