@@ -153,13 +153,13 @@ import V3Store
         #expect(cluster.keys(on: leader).leaseCount == 0)
     }
 
-    @Test func theLogConfirmsALeaderWithoutReadRounds() throws {
+    @Test func aLeaderThatLacksAMembersFeaturesRenewsWithoutTheLog() throws {
         let (cluster, leader) = try EngineCluster.withV3()
         cluster.grant(7, ttl: 2, on: leader)
         cluster[leader].setAllMembersAreKvd(false)
         let index = cluster[leader].lastLogIndex
         #expect(cluster.number(for: .renewLease(7), on: leader) == 2)
-        #expect(cluster[leader].lastLogIndex == index + 1)
+        #expect(cluster[leader].lastLogIndex == index)
         #expect(cluster.ticksUntilEnd(of: 7, on: leader) == 21)
     }
 

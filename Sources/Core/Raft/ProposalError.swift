@@ -43,7 +43,10 @@ public enum TransferError: Error, Equatable, Sendable, CustomStringConvertible {
         case .alreadyLeader:
             "the member is the leader already. Choose another"
         case .unsupported:
-            "some members run etcd 2.x, which has no transfer. Upgrade them, or stop the leader"
+            """
+            a member runs etcd 2.x, which has no transfer, or has never connected. Upgrade or \
+            start it, or stop the leader
+            """
         }
     }
 }

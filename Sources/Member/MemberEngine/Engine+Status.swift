@@ -16,10 +16,12 @@ extension Engine {
     package var isHandingOver: Bool { raft.isTransferring }
     package var leadership: Leadership { leaders.leadership }
     package var term: UInt64 { raft.term }
-    /// An etcd 3 has the same features of Raft as a kvd, so those do not tell in its log.
+    /// With v3 or beside etcd 3, Raft's features do not tell, because they are always on.
     package var allMembersAreKvd: Bool {
-        guard state.logMode.admitsEtcds else { return raft.features == .kvd }
-        return membership.listed.allSatisfy { $0.id == memberID || isKvd($0.id) }
+        let admitsEtcds = state.logMode.admitsEtcds
+        guard admitsEtcds || state.usesV3 else { return raft.features == .kvd }
+        let members = admitsEtcds ? membership.listed : membership.members
+        return members.allSatisfy { $0.id == memberID || isKvd($0.id) }
     }
 
     package func isKvd(_ member: MemberID) -> Bool { raft.isKvd(member) }

@@ -27,6 +27,10 @@ import Testing
         return try #require(status["term"] as? Int)
     }
 
+    private func leads(_ n: Int, _ cluster: KvdCluster) throws -> Bool {
+        try cluster.client(n).request("GET", "/v2/stats/leader").status == 200
+    }
+
     private func start() throws -> KvdCluster {
         let cluster = try KvdCluster(size: 3).started()
         for n in 0..<3 {
@@ -82,13 +86,16 @@ import Testing
         try waitUntil("the late member leads") {
             let target = #"{"targetID":"\#(late)"}"#
             _ = try cluster.client(0).json("POST", "/v3/maintenance/transfer-leadership", target)
-            return try cluster.client(1).request("GET", "/v2/stats/leader").status == 200
+            return try leads(1, cluster)
         }
         #expect(try !allAreKvd(1, cluster))
         let v2 = try cluster.client(0).request("GET", "/v2/keys/_ready?quorum=true")
         #expect(v2.status == 200, "\(v2.text)")
         let v3 = try cluster.client(0).json("POST", "/v3/kv/put", #"{"key":"YQ=="}"#)
         #expect(v3.status == 200, "\(v3.text)")
+        cluster.killNine(0)
+        try waitUntil("it steps down, as v3 is in use") { try !leads(1, cluster) }
+        #expect(try !allAreKvd(1, cluster))
     }
 
     @Test func whoIsRemovedLeavesTheNote() throws {

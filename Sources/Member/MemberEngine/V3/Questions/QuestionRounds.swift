@@ -1,7 +1,6 @@
 import DequeModule
 import Raft
 import RaftModel
-import StateMachine
 
 /// The work of one term's leader that waits until a quorum has confirmed its leadership.
 ///
@@ -63,11 +62,7 @@ struct QuestionRounds {
             return
         }
         requestedAt = now
-        guard raft.readIndex(context: lastContext) == .unsupported,
-            (try? raft.propose(ClusterCommand.barrier.entryData(id: 0))) != nil
-        else { return }
-        // A voter has not told that it is a kvd. A committed entry confirms the leadership, too.
-        confirm(lastContext, index: raft.lastIndex)
+        raft.readIndex(context: lastContext)
     }
 
     /// A read index also confirms all earlier rounds. Other contexts are ignored.
