@@ -141,7 +141,11 @@ final class Host {
         100 * Simulation.millisecond * 1_000_000 / (1_000_000 + driftPerMillion)
     }
 
-    func advance() { process?.driver.advance() }
+    func advance() {
+        // The operator's requests also reach a paused member, which then sees a shorter pause.
+        leaderSeenAt = min(leaderSeenAt, simulator.now)
+        process?.driver.advance()
+    }
 
     /// Checks that a follower gives up its leader only after an election timeout without a message.
     func tick() {
