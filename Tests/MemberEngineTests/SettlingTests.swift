@@ -12,9 +12,10 @@ import Testing
     private var history = ClusterHistory(origin: .new)
     private var node: ClusterNode { cluster.members[0] }
 
-    private func start(_ stage: HistoryClaim.Stage) {
+    private func start(_ stage: HistoryClaim.Stage, knowing peers: [Int] = []) {
         for member in cluster.members { member.crash() }
         node.claim = HistoryClaim(of: cluster.ids[0], stage, in: history, tag: 7)
+        for peer in peers { node.claim?.record(cluster.ids[peer], tag: claim(of: peer).tag) }
         node.restart()
         cluster.settle()
     }
@@ -70,6 +71,22 @@ import Testing
         var next = claim(of: 2)
         next.record(cluster.ids[1], tag: isTwin ? 20 : 11)
         #expect(try admits(next) == !isTwin && follows(2, term: 7) == !isTwin)
+    }
+
+    @Test mutating func aLeaderThatHasStartedHereNeedsNoSecondConnection() throws {
+        let hasStarted = cluster.tick(until: {
+            node.engine.membership[cluster.ids[2]]?.clientURLs.isEmpty == false
+        })
+        try #require(hasStarted)
+        history = ClusterHistory(origin: .restored)
+        var image = node.engine.state.image()
+        image.history = history
+        node.crash()
+        node.restore(image)
+        start(.settled, knowing: [2])
+        try #require(node.driver?.historyClaim.history.origin == .restored)
+        try #require(try admits(claim(of: 2, .fresh)))
+        #expect(follows(2, term: 50))
     }
 
     @Test func aFoundingNeedsNoSecondConnection() throws {

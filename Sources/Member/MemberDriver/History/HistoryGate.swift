@@ -89,10 +89,13 @@ struct HistoryGate {
 
     /// Whether the leader has told its claim before its election, while another member has settled
     /// without it. Only the leader's present tags show whether that one is of an earlier restore.
-    func needsNewClaim(of leader: MemberID) -> Bool {
+    func needsNewClaim(of leader: MemberID, _ membership: Membership) -> Bool {
         guard contacts[leader]?.claim?.stage == .fresh else { return false }
-        if claim.stage == .settled { return leader != settledWith }
-        return contacts.values.contains { $0.claim?.stage == .settled }
+        guard claim.stage == .settled else {
+            return contacts.values.contains { $0.claim?.stage == .settled }
+        }
+        // A leader that has started in this history is of it, and must not lose a heartbeat.
+        return leader != settledWith && membership.enrolled(leader)?.clientURLs.isEmpty != false
     }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.

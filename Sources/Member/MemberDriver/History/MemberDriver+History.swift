@@ -66,7 +66,7 @@ extension MemberDriver {
 
     private func renewClaims(ofLeadersIn messages: [Message]) {
         for message in messages where message.settlesHistory && !message.answersVote {
-            guard gate.needsNewClaim(of: message.from) else { continue }
+            guard gate.needsNewClaim(of: message.from, engine.membership) else { continue }
             gate.dismiss(message.from)
             io.disconnect(message.from)
         }
