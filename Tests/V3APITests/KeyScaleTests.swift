@@ -115,12 +115,11 @@ import V3Model
         _ what: String, on servers: (work: KeysClient, base: KeysClient),
         _ work: () throws -> Void, with base: () throws -> Void
     ) throws {
-        // The kernel adds a running thread's time late, so each figure covers several calls.
-        let (count, callsCount) = (Self.scale == nil ? 5 : 31, 10)
+        let count = Self.scale == nil ? 3 : 15
         var (times, bases) = ([Duration](), [Duration]())
         for _ in 0..<count {
-            times.append(try servers.work.cost(times: callsCount, of: work))
-            bases.append(try servers.base.cost(times: callsCount, of: base))
+            times.append(try servers.work.cost(of: work))
+            bases.append(try servers.base.cost(of: base))
         }
         let (time, usual) = (times.sorted()[count / 2], bases.reduce(.zero, +) / count)
         #expect(time < usual * 8, "\(what)")

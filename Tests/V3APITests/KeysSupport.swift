@@ -83,13 +83,20 @@ struct KeysClient {
     static func name(_ prefix: String, _ number: Int) -> String { "\(prefix)\(1_000_000 + number)" }
 
     /// Returns the first member's mean processor time for a call of `work`.
-    func cost(times count: Int, of work: () throws -> Void) throws -> Duration {
+    ///
+    /// The kernel adds a running thread's time only at its ticks, up to 10 ms apart. So the calls go
+    /// on for several of those.
+    func cost(of work: () throws -> Void) throws -> Duration {
         var (clock, start, end) = (clockid_t(), timespec(), timespec())
         let status = clock_getcpuclockid(try #require(cluster.members[0]).processID, &clock)
         try #require(status == 0)
         clock_gettime(clock, &start)
-        for _ in 0..<count { try work() }
-        clock_gettime(clock, &end)
+        var count = 0
+        repeat {
+            try work()
+            count += 1
+            try #require(clock_gettime(clock, &end) == 0)
+        } while Duration(end) - Duration(start) < .milliseconds(25)
         return (Duration(end) - Duration(start)) / count
     }
 
