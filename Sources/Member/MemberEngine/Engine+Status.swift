@@ -16,10 +16,14 @@ extension Engine {
     package var isHandingOver: Bool { raft.isTransferring }
     package var leadership: Leadership { leaders.leadership }
     package var term: UInt64 { raft.term }
+    /// Whether the log is kvd's and has v3. The driver then excludes an etcd 2.3, so a member that
+    /// has never connected need not keep Raft's features off.
+    var excludesEtcd2: Bool { state.usesV3 && state.logMode == .own }
+
     /// With v3 or beside etcd 3, Raft's features do not tell, because they are always on.
     package var allMembersAreKvd: Bool {
         let admitsEtcds = state.logMode.admitsEtcds
-        guard admitsEtcds || state.usesV3 else { return raft.features == .kvd }
+        guard admitsEtcds || excludesEtcd2 else { return raft.features == .kvd }
         let members = admitsEtcds ? membership.listed : membership.members
         return members.allSatisfy { $0.id == memberID || isKvd($0.id) }
     }

@@ -292,7 +292,7 @@ extension Engine {
     }
 
     private func performDuties() {
-        if state.usesV3 { setAllMembersAreKvd(true) }
+        if excludesEtcd2 { setAllMembersAreKvd(true) }
         sharing.proposeAdoption(&raft, state, isAlone: isAlone)
         if publication.isDue, leader != .none, isMember {
             proposals.add(
@@ -626,10 +626,8 @@ extension Engine {
     }
 
     /// Turns on the features that etcd 2.3 does not understand, if every member is a kvd.
-    ///
-    /// They are always on with v3, because the driver then excludes an etcd 2.3.
     package func setAllMembersAreKvd(_ areKvd: Bool) {
-        let areKvd = areKvd || state.usesV3
+        let areKvd = areKvd || excludesEtcd2
         let features: Raft.Features = areKvd ? .kvd : .etcd23
         guard raft.features != features else { return }
         raft.setFeatures(features)
