@@ -84,8 +84,8 @@ struct KeysClient {
 
     /// Returns the first member's mean processor time for a call of `work`.
     ///
-    /// The kernel adds a running thread's time only at its ticks, up to 10 ms apart. So the calls go
-    /// on for several of those.
+    /// The kernel adds a running thread's time only at its ticks, up to 10 ms apart. So the calls
+    /// go on for several of those.
     func cost(of work: () throws -> Void) throws -> Duration {
         var (clock, start, end) = (clockid_t(), timespec(), timespec())
         let status = clock_getcpuclockid(try #require(cluster.members[0]).processID, &clock)
