@@ -19,6 +19,7 @@ final class ClusterNode {
     var timesShortWaits = false
     /// Takes effect with the next restart.
     var claim: HistoryClaim?
+    private(set) var toldClaim: [MemberID] = []
     /// What each peer lists as its members.
     var listings: [MemberID: [Member]] = [:]
     private unowned let cluster: EngineCluster
@@ -255,6 +256,8 @@ extension ClusterNode: MemberIO {
     func membersChanged(_ others: [Member]) {}
 
     func disconnect(_ member: MemberID) {}
+
+    func tellClaim(to member: MemberID) { toldClaim.append(member) }
 
     func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         jobs.append { [listings] in then(listings[member.id]) }

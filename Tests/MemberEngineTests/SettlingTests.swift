@@ -12,10 +12,9 @@ import Testing
     private var history = ClusterHistory(origin: .new)
     private var node: ClusterNode { cluster.members[0] }
 
-    private func start(_ stage: HistoryClaim.Stage, knowing peers: [Int] = []) {
+    private func start(_ stage: HistoryClaim.Stage) {
         for member in cluster.members { member.crash() }
         node.claim = HistoryClaim(of: cluster.ids[0], stage, in: history, tag: 7)
-        for peer in peers { node.claim?.record(cluster.ids[peer], tag: claim(of: peer).tag) }
         node.restart()
         cluster.settle()
     }
@@ -30,6 +29,14 @@ import Testing
 
     private func admits(_ claim: HistoryClaim) throws -> Bool {
         try #require(node.driver).admit(claim.member, claim: claim, isKvd: true) == nil
+    }
+
+    private func campaign(_ candidate: Int, further: UInt64 = 0) {
+        node.driver?.receive([
+            Message(
+                .vote, to: cluster.ids[0], from: cluster.ids[candidate], term: 5,
+                logTerm: node.engine.lastLogTerm, index: node.engine.lastLogIndex + further)
+        ])
     }
 
     private func follows(_ leader: Int, term: UInt64 = 5) -> Bool {
@@ -55,44 +62,48 @@ import Testing
         leader.record(cluster.ids[3], tag: 20)
         named.record(cluster.ids[3], tag: 21)
         #expect(try admits(claim(of: 1, .fresh)) && admits(named))
+        campaign(1)
         #expect(!follows(1))
         #expect(try admits(leader) && follows(1))
         #expect(try !admits(named))
     }
 
-    /// The first leader was restored again, and its new dir has elected the second one.
+    /// A candidate with a longer log has followed a leader since it has told its claim.
     @Test(arguments: [false, true])
-    mutating func aRestoredMemberLearnsWhoHasElectedItsNextLeader(isTwin: Bool) throws {
-        history = ClusterHistory(origin: .restored)
+    func aFreshMemberAsksALeaderThatHasFollowedAnother(hasFollowed: Bool) throws {
         start(.fresh)
-        #expect(try admits(claim(of: 1, .fresh)) && admits(claim(of: 2, .fresh)))
-        #expect(follows(1) && follows(1, term: 6))
-        #expect(!follows(2, term: 7))
+        #expect(try admits(claim(of: 1, .fresh)))
+        campaign(1, further: hasFollowed ? 1 : 0)
+        #expect(follows(1) == !hasFollowed)
+        #expect(try admits(claim(of: 1)) && follows(1))
+    }
+
+    /// The first leader has begun again, and its new dir has elected the second one.
+    @Test(arguments: [false, true], [HistoryClaim.Stage.fresh, .settled])
+    func aMemberLearnsWhoHasElectedItsNextLeader(isTwin: Bool, stage: HistoryClaim.Stage) throws {
+        start(.fresh)
+        #expect(try admits(claim(of: 1, .fresh)))
+        campaign(1)
+        #expect(follows(1))
+        #expect(try admits(claim(of: 2, stage)) && !follows(2, term: 7))
         var next = claim(of: 2)
         next.record(cluster.ids[1], tag: isTwin ? 20 : 11)
         #expect(try admits(next) == !isTwin && follows(2, term: 7) == !isTwin)
     }
 
-    @Test mutating func aLeaderThatHasStartedHereNeedsNoSecondConnection() throws {
-        let hasStarted = cluster.tick(until: {
-            node.engine.membership[cluster.ids[2]]?.clientURLs.isEmpty == false
-        })
-        try #require(hasStarted)
-        history = ClusterHistory(origin: .restored)
-        var image = node.engine.state.image()
-        image.history = history
-        node.crash()
-        node.restore(image)
-        start(.settled, knowing: [2])
-        try #require(node.driver?.historyClaim.history.origin == .restored)
-        try #require(try admits(claim(of: 2, .fresh)))
-        #expect(follows(2, term: 50))
+    @Test func aLeaderThatHasToldItsNameNeedsNoSecondConnection() throws {
+        start(.fresh)
+        #expect(try admits(claim(of: 1, name: name)) && admits(claim(of: 2, .fresh)))
+        #expect(follows(1))
+        #expect(node.toldClaim == [cluster.ids[1], cluster.ids[2]].sorted())
+        #expect(try admits(claim(of: 2, name: name)) && follows(2, term: 6))
     }
 
-    @Test func aFoundingNeedsNoSecondConnection() throws {
-        start(.fresh)
-        #expect(try admits(claim(of: 1, .fresh)) && admits(claim(of: 2, .fresh)))
-        #expect(follows(1) && follows(2, term: 6))
+    /// Beside etcds the history gets no name.
+    @Test mutating func anInheritedHistoryNeedsNoSecondConnection() throws {
+        history = .inherited
+        start(.settled)
+        #expect(try admits(claim(of: 1)) && follows(1))
     }
 
     /// An earlier version may have applied the entry with the name, and dropped it.

@@ -52,6 +52,9 @@ package protocol MemberIO: AnyObject {
     /// Closes the streams of a member, which then connects again.
     func disconnect(_ member: MemberID)
 
+    /// Tells a member `historyClaim` beside its open streams. It may get lost.
+    func tellClaim(to member: MemberID)
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void)
 

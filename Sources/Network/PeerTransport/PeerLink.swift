@@ -104,6 +104,13 @@ final class PeerLink {
         }
     }
 
+    /// The peer judges the headers of a POST, and ignores a message of a local kind.
+    func tellClaim() {
+        // Otherwise the next connection tells the claim.
+        guard isIdentified else { return }
+        post(Message(.beat, to: id, from: configuration.member))
+    }
+
     // MARK: Sending
 
     /// Sends `message`. On a stream it leaves with the next `flush`.

@@ -163,6 +163,9 @@ package final class PeerTransport {
     /// Closes the streams of a peer. Both ends dial again.
     package func disconnect(_ peer: MemberID) { self[member: peer]?.disconnect() }
 
+    /// Gives a peer this member's present claim, and leaves the streams open.
+    package func tellClaim(to peer: MemberID) { self[member: peer]?.tellClaim() }
+
     /// Sets the members of the running cluster that this member joins with an empty log.
     ///
     /// Their messages are accepted, and answered by POST, until the log names them. One of them may

@@ -122,6 +122,8 @@ final class ServerIO: MemberIO {
 
     func disconnect(_ member: MemberID) { parts?.peers.disconnect(member) }
 
+    func tellClaim(to member: MemberID) { parts?.peers.tellClaim(to: member) }
+
     func askVersions(
         of members: [Member], then: @escaping ([MemberID: MemberVersions?]) -> Void
     ) {

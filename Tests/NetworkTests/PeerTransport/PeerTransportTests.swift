@@ -27,6 +27,21 @@ import Testing
         Message(.heartbeat, to: to.id, from: from.id, term: 2, commit: commit)
     }
 
+    @Test func aNewClaimArrivesBesideTheOpenStreams() async throws {
+        try await withNodes(2) { nodes in
+            try await connect(nodes)
+            let (teller, judge) = (nodes[0], nodes[1])
+            let claim = HistoryClaim(of: teller.id, .settled, in: .inherited, tag: 7)
+            teller.recorder.change { $0.ownClaim = claim }
+            try await teller.run { $0.tellClaim(to: judge.id) }
+            try await eventually("the claim") { judge.seen.claims[teller.id] == claim }
+            try await teller.send([heartbeat(teller, judge, 1)])
+            try await eventually("the heartbeat") { !judge.seen.messages.isEmpty }
+            #expect(judge.seen.messages == [heartbeat(teller, judge, 1)])
+            #expect(nodes.allSatisfy { $0.seen.unreachable.isEmpty })
+        }
+    }
+
     @Test func streamsCarryMessagesInOrder() async throws {
         try await withNodes(3) { nodes in
             try await connect(nodes)

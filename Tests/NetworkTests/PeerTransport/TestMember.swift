@@ -41,6 +41,8 @@ final class Recorder: PeerTransportDelegate, Sendable {
         var resuming: ResumingSinks?
         /// Answers that its partial snapshot is not known yet.
         var isBusy = false
+        var ownClaim: HistoryClaim?
+        var claims: [MemberID: HistoryClaim] = [:]
     }
 
     private let state = Mutex(State())
@@ -90,6 +92,13 @@ final class Recorder: PeerTransportDelegate, Sendable {
 
     func standing(of member: MemberID) -> PeerStanding {
         state.withLock { $0.standings[member] ?? .member }
+    }
+
+    var historyClaim: HistoryClaim? { state.withLock { $0.ownClaim } }
+
+    func admit(_ peer: MemberID, claim: HistoryClaim?, isKvd: Bool) -> HistoryConflict? {
+        state.withLock { $0.claims[peer] = claim }
+        return nil
     }
 
     var members: [Member] { state.withLock { $0.members } }

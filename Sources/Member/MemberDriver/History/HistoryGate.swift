@@ -26,8 +26,12 @@ struct HistoryGate {
     /// Until a member has started, the log may still name the history. A peer's name can then be
     /// that of an earlier restore, which this member's leader has never met.
     private var takesPeersName = false
-    /// The peer whose message has settled this member.
-    private var settledWith = MemberID.none
+    /// The leader whose message has settled this member.
+    private var firstLeader = MemberID.none
+    /// The term of each peer's last campaign before it had followed a leader.
+    private var freshCandidates: [MemberID: UInt64] = [:]
+    /// These have been asked for their claims while they led.
+    private var renewedLeaders: Set<MemberID> = []
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -84,30 +88,46 @@ struct HistoryGate {
         return .unproven(memberCount: members.count, hasStarted: hasStarted)
     }
 
-    /// Whether a member of another restore can have elected this member's next leader.
-    var checksLeaders: Bool { claim.stage == .fresh || claim.history.origin == .restored }
+    /// The peers that judge this member by its claim.
+    var judges: [MemberID] { contacts.filter { $0.value.claim != nil }.keys.sorted() }
 
-    /// Whether the leader has told its claim before its election, while another member has settled
-    /// without it. Only the leader's present tags show whether that one is of an earlier restore.
-    func needsNewClaim(of leader: MemberID, _ membership: Membership) -> Bool {
-        guard contacts[leader]?.claim?.stage == .fresh else { return false }
-        guard claim.stage == .settled else {
-            return contacts.values.contains { $0.claim?.stage == .settled }
+    /// Whether the leader may have told its claim before its election. Another dir of a third
+    /// member can have elected it since, and only its present claim shows that.
+    func needsNewClaim(of leader: MemberID, term: UInt64) -> Bool {
+        guard let theirs = contacts[leader]?.claim, theirs.history.name == nil else { return false }
+        switch claim.stage {
+        case .joining: return false
+        case .fresh:
+            guard theirs.stage == .fresh else { return false }
+            return freshCandidates[leader] != term
+                || contacts.values.contains { $0.claim?.stage == .settled }
+        case .settled:
+            guard leader != firstLeader, claim.history != .inherited else { return false }
+            return theirs.stage == .fresh || !renewedLeaders.contains(leader)
         }
-        // A leader that has started in this history is of it, and must not lose a heartbeat.
-        return leader != settledWith && membership.enrolled(leader)?.clientURLs.isEmpty != false
+    }
+
+    /// Records that a peer campaigns with the log of a fresh dir.
+    mutating func noticeFreshCandidate(_ peer: MemberID, term: UInt64) {
+        if freshCandidates.count < Self.peersMax { freshCandidates[peer] = term }
+    }
+
+    mutating func awaitNewClaim(of leader: MemberID) {
+        dismiss(leader)
+        if renewedLeaders.count >= Self.peersMax { renewedLeaders.removeAll() }
+        renewedLeaders.insert(leader)
     }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.
-    mutating func dismiss(_ peer: MemberID) {
+    private mutating func dismiss(_ peer: MemberID) {
         contacts[peer] = nil
         if dismissed.count < Self.peersMax { dismissed.insert(peer) }
     }
 
     /// Binds this member to the history of its first leader, or of its first voter.
-    mutating func settle(with peer: MemberID) {
+    mutating func settle(with peer: MemberID, isLeader: Bool) {
         if let contact = contacts[peer] { absorb(contact, of: peer) }
-        (claim.stage, settledWith) = (.settled, peer)
+        (claim.stage, firstLeader) = (.settled, isLeader ? peer : .none)
     }
 
     mutating func outlive(forced member: MemberID) { claim.outlived.insert(member) }

@@ -48,14 +48,15 @@ extension MemberDriver {
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
-        if gate.checksLeaders { renewClaims(ofLeadersIn: messages) }
+        if gate.claim.stage == .fresh { noticeFreshCandidates(in: messages) }
+        renewClaims(ofLeadersIn: messages)
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
         if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
         var isHeld = historyNote.isHolding
         if gate.claim.stage != .settled, let first = messages.first(where: \.settlesHistory) {
             if !first.answersVote { gate.newcomers.join(first.from) }
-            updateHistory { $0.settle(with: first.from) }
+            updateHistory { $0.settle(with: first.from, isLeader: !first.answersVote) }
             messages.removeAll { gate.dismissed.contains($0.from) }
             isHeld = gate.claim.isWorthSaving
         }
@@ -64,10 +65,19 @@ extension MemberDriver {
         return []
     }
 
+    private func noticeFreshCandidates(in messages: [Message]) {
+        for request in messages where request.asksForVote {
+            guard (request.logTerm, request.index) <= logEnd else { continue }
+            gate.noticeFreshCandidate(request.from, term: request.term)
+        }
+    }
+
     private func renewClaims(ofLeadersIn messages: [Message]) {
         for message in messages where message.settlesHistory && !message.answersVote {
-            guard gate.needsNewClaim(of: message.from, engine.membership) else { continue }
-            gate.dismiss(message.from)
+            guard message.from != engine.leader,
+                gate.needsNewClaim(of: message.from, term: message.term)
+            else { continue }
+            gate.awaitNewClaim(of: message.from)
             io.disconnect(message.from)
         }
     }
@@ -84,6 +94,8 @@ extension MemberDriver {
             }
             state.history.learn(gate.claim.history)
             if gate.claim.history != before.history { log.info("this is \(state.history)") }
+            // Without the name, they would drop this member's first heartbeats if it led.
+            if gate.claim.history.name != before.history.name { gate.judges.forEach(io.tellClaim) }
         }
         gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)

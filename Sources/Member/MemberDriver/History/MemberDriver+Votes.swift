@@ -8,7 +8,7 @@ extension MemberDriver {
     /// The members of one restore start within about so many election timeouts.
     private static var rivalWaitCount: Int64 { 10 }
 
-    private var logEnd: (term: UInt64, index: UInt64) { (engine.lastLogTerm, engine.lastLogIndex) }
+    var logEnd: (term: UInt64, index: UInt64) { (engine.lastLogTerm, engine.lastLogIndex) }
 
     func withholdsVote(_ request: Message) -> Bool {
         // Raft refuses a shorter log by itself, and learns the term. Without that term, this member

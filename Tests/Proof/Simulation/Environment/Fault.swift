@@ -37,6 +37,8 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case backup, restore, recover, force, wipe, oldDirectory
         /// A restore whose result is checked, and never started.
         case restoreDrill
+        /// All members begin while some links are down, and one of them soon begins again.
+        case beginTwice
     }
 
     package var kind: Kind

@@ -35,7 +35,7 @@ extension Simulator {
         case .clockJump, .clockDrift: disturbClock(fault, &random)
         case .addMember, .removeMember, .updateMember, .transfer, .snapshot:
             operate(fault, &random)
-        case .backup, .restore, .restoreDrill, .recover, .force, .wipe, .oldDirectory:
+        case .backup, .restore, .restoreDrill, .recover, .force, .wipe, .oldDirectory, .beginTwice:
             preconditionFailure("only a site has several histories")
         }
     }

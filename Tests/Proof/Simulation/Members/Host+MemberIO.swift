@@ -143,6 +143,8 @@ extension Host: MemberIO {
     /// Each message has its claim, as a POST has.
     func disconnect(_ member: MemberID) {}
 
+    func tellClaim(to member: MemberID) {}
+
     func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         wait(.milliseconds(1)) { then([member]) }
     }

@@ -143,6 +143,7 @@ extension MixedMember: MemberIO {
     func setSpacePressure(_ pressure: SpacePressure) {}
     func membersChanged(_ others: [Member]) {}
     func disconnect(_ member: MemberID) {}
+    func tellClaim(to member: MemberID) {}
     func discard(_ garbage: [Garbage]) {}
     func refuseClients() {}
 }

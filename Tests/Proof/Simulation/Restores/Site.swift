@@ -150,10 +150,14 @@ final class Site: World {
             let pairs = machines.flatMap {
                 [Network.pair($0.slot, machine.slot), Network.pair(machine.slot, $0.slot)]
             }
-            network.cut(pairs)
-            schedule(after: 3 * fault.duration) { [self] in network.heal(pairs) }
+            cut(pairs, for: 3 * fault.duration)
         default: person.act(fault.kind, on: machine)
         }
+    }
+
+    func cut(_ pairs: [Int], for duration: Int64) {
+        network.cut(pairs)
+        schedule(after: duration) { [self] in network.heal(pairs) }
     }
 
     private func endAllFaults() {

@@ -66,8 +66,8 @@ final class SiteLinks {
         return nil
     }
 
-    /// A member that has never heard of a peer's first dir takes a second one of the same point for
-    /// a late start. No protocol could tell, so the network keeps these two apart.
+    /// Two members that know no two dirs of one member take each other for a late start of the same
+    /// point. No protocol could tell, so the network keeps these two apart.
     private func cannotTellApart(_ peer: SiteMember) -> Bool {
         let (ours, theirs) = (own.volume.timeline, peer.volume.timeline)
         guard ours.excludes(theirs), ours.beginsLike(theirs) else { return false }
@@ -75,10 +75,29 @@ final class SiteLinks {
         return !areNamed && !knowsTwin(of: peer) && !peer.links.knowsTwin(of: own)
     }
 
+    /// Whether this member knows another dir of the peer, or of a member that the peer knows.
     private func knowsTwin(of peer: SiteMember) -> Bool {
-        let tag = own.driver?.historyClaim.tags[peer.volume.member] ?? HistoryClaim.noTag
-        return own.volume.acquaintances.contains(peer.volume.member)
-            || ![HistoryClaim.noTag, peer.driver?.historyClaim.tag].contains(tag)
+        let (ours, theirs) = (own.driver?.historyClaim.tags, peer.driver?.historyClaim.tags)
+        // Only a fresh dir is surely not the one that has started.
+        let seemsNew =
+            peer.driver?.historyClaim.stage != .settled
+            && !(peer.volume.isVouchedFor && hasTag(of: peer))
+        return (own.volume.acquaintances.contains(peer.volume.member) && seemsNew)
+            || (theirs ?? [:]).contains { member, tag in
+                (tag != HistoryClaim.noTag || member == peer.volume.member)
+                    && ![HistoryClaim.noTag, tag].contains(ours?[member] ?? tag)
+            }
+    }
+
+    private func hasTag(of peer: SiteMember) -> Bool {
+        own.driver?.historyClaim.tags[peer.volume.member] == peer.driver?.historyClaim.tag
+    }
+
+    /// Marks the dirs that this member has rightly taken for its own history's so far.
+    func vouch() {
+        for peer in streams.values where !peer.volume.isVouchedFor && hasTag(of: peer) {
+            peer.volume.isVouchedFor = !own.volume.timeline.excludes(peer.volume.timeline)
+        }
     }
 
     private func admits(_ peer: SiteMember, _ claim: HistoryClaim?, isForeign: Bool) -> Bool {
@@ -114,7 +133,7 @@ final class SiteLinks {
         site.require(
             !replaysInvitation(of: peer) && !peer.links.replaysInvitation(of: own), Self.rule,
             "\(own.status), and sends to: \(peer.status)")
-        let isPost = message.kind == .snapshot || !isConnected(to: message.to)
+        let isPost = [.snapshot, .beat].contains(message.kind) || !isConnected(to: message.to)
         let claim = isPost ? own.driver?.historyClaim : nil
         let isForeign = own.volume.timeline.excludes(peer.volume.timeline)
         site.schedule(after: arrival.first - site.now) {
@@ -130,6 +149,7 @@ final class SiteLinks {
     private func receive(
         _ message: Message, _ file: OpenSnapshot<SimulatedStorage>?, from sender: Volume
     ) throws {
+        guard message.kind != .beat else { return }
         if let file {
             let sink = try own.files.incoming.take(
                 file.metadata, identity: file.identity, offset: 0)

@@ -110,6 +110,7 @@ final class SiteMember {
 
     private func checkState() {
         links.joinLeader()
+        links.vouch()
         let (timeline, index) = (volume.timeline, engine.appliedIndex)
         volume.durablyApplied = max(volume.durablyApplied, engine.durablyAppliedIndex)
         guard exchange(&checkedIndex, with: index) != index else { return }
@@ -184,6 +185,10 @@ extension SiteMember: MemberIO {
     }
 
     func disconnect(_ member: MemberID) { links.close(member) }
+
+    func tellClaim(to member: MemberID) {
+        links.send(Message(.beat, to: member, from: volume.member))
+    }
 
     func askMembers(of member: Member, then: @escaping ([Member]?) -> Void) {
         wait(.milliseconds(1)) { then([member]) }

@@ -24,6 +24,7 @@ final class SiteOperator {
         case .recover, .force: continueAlone(on: machine, isForced: kind == .force)
         case .wipe: wipe(site.random.coin() ? [machine] : drawMajority())
         case .oldDirectory: bringBack(to: site.random.coin() ? [machine] : site.machines)
+        case .beginTwice: beginTwice(on: machine)
         case .addMember: add(machine)
         default: preconditionFailure("a site has no fault \(kind)")
         }
@@ -89,9 +90,9 @@ final class SiteOperator {
     }
 
     /// Returns false if the restore is refused.
-    private func restoreMembers(by order: RestoreOrder) -> Bool {
-        let (chosen, earlier) = (drawMajority(), site.timelines)
-        for machine in chosen {
+    private func restore(_ machines: [Machine], by order: RestoreOrder) -> Bool {
+        let earlier = site.timelines
+        for machine in machines {
             guard
                 let volume = tools.restore(order, for: machine)
                     ?? tools.restore(order, for: machine)
@@ -101,6 +102,12 @@ final class SiteOperator {
             }
             machine.mount(volume)
         }
+        return true
+    }
+
+    private func restoreMembers(by order: RestoreOrder) -> Bool {
+        let chosen = drawMajority()
+        guard restore(chosen, by: order) else { return false }
         let rest = site.machines.filter { machine in !chosen.contains { $0 === machine } }
         site.coverage.count(rest.isEmpty ? .restoredAll : .restoredMajority)
         for machine in rest where site.random.coin() {
@@ -130,6 +137,26 @@ final class SiteOperator {
         for machine in machines { machine.volume?.isGone = true }
         site.coverage.count(.dirWiped)
         found(on: machines)
+    }
+
+    private func beginTwice(on machine: Machine) {
+        let order = site.random.coin() ? backups.last : nil
+        let pause = site.random.around(2500 * Simulation.millisecond)
+        begin(site.machines, by: order, cutFor: pause)
+        site.schedule(after: pause) { [self] in
+            if !site.faultsAreOver { begin([machine], by: order, cutFor: pause) }
+        }
+    }
+
+    /// Restores or wipes the machines, while each link is down by chance.
+    private func begin(_ machines: [Machine], by order: RestoreOrder?, cutFor duration: Int64) {
+        for a in site.machines.indices {
+            for b in 0..<a where site.random.chance(percent: 30) {
+                site.cut([Network.pair(a, b), Network.pair(b, a)], for: duration)
+            }
+        }
+        guard let order else { return wipe(machines) }
+        _ = restore(machines, by: order)
     }
 
     /// Mounts the dirs that the machines had in an earlier history.

@@ -29,6 +29,8 @@ final class Volume: CustomStringConvertible {
     var acknowledgedAt: Int64 = 0
     /// The members that it has long known to have started.
     var acquaintances: Set<MemberID> = []
+    /// Another member has recorded its tag in good faith, and may carry it into another history.
+    var isVouchedFor = false
     /// The fresh dirs that it has admitted while its history had no name.
     private var guests: [ObjectIdentifier: MemberID] = [:]
 

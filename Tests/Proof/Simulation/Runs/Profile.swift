@@ -32,7 +32,7 @@ package struct Profile: Sendable {
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
         memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
-        etcdImport, repair, pair, restores, mixed,
+        etcdImport, repair, pair, restores, foundings, mixed,
     ]
 
     static let everything = Profile(
@@ -286,6 +286,12 @@ package struct Profile: Sendable {
             .oldDirReturned, .otherHistoryRefused, .twinRefused, .historyRevived, .memberInvited,
             .powerLostInCall, .snapshotInstalled, .writeAcknowledged,
         ])
+
+    static let foundings = Profile(
+        name: "foundings", purpose: "a member begins twice, and some members meet each of its dirs",
+        members: [3, 3, 5], faults: [(.beginTwice, 6000), (.backup, 8000), (.kill, 10_000)],
+        network: true, snapshots: true, features: [.histories],
+        requiredEvents: [.twinRefused, .restoredTwice, .historyRevived, .writeAcknowledged])
 
     static let pair = Profile(
         name: "pair", purpose: "the member with the longer of two logs has a damaged store",
