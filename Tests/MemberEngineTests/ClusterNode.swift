@@ -19,6 +19,7 @@ final class ClusterNode {
     var timesShortWaits = false
     /// Takes effect with the next restart.
     var claim: HistoryClaim?
+    private(set) var disconnected: [MemberID] = []
     private(set) var toldClaim: [MemberID] = []
     /// What each peer lists as its members.
     var listings: [MemberID: [Member]] = [:]
@@ -255,7 +256,7 @@ extension ClusterNode: MemberIO {
 
     func membersChanged(_ others: [Member]) {}
 
-    func disconnect(_ member: MemberID) {}
+    func disconnect(_ member: MemberID) { disconnected.append(member) }
 
     func tellClaim(to member: MemberID) { toldClaim.append(member) }
 

@@ -99,6 +99,48 @@ import Testing
         #expect(try admits(claim(of: 2, name: name)) && follows(2, term: 6))
     }
 
+    /// A majority has gone back to earlier copies. They may repeat the term, and its leader.
+    @Test(arguments: [0, 1] as [UInt64], [false, true])
+    func aLeaderThatWasBehindIsJudgedAfterItsFirstEntries(further: UInt64, isCopy: Bool) throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
+        let (driver, term) = (try #require(node.driver), node.engine.term + further)
+        for other in cluster.members.dropFirst() { other.crash() }
+        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
+        theirs.history.name = theirs.history.name ?? name
+        for _ in 0..<2 {
+            #expect(try admits(theirs))
+            driver.receive([
+                Message(
+                    .vote, to: cluster.ids[0], from: theirs.member, term: term, logTerm: 1, index: 5
+                ),
+                Message(.heartbeat, to: cluster.ids[0], from: theirs.member, term: term),
+            ])
+        }
+        #expect(node.disconnected == [theirs.member, theirs.member])
+        theirs.marks = isCopy ? TermMarks() : driver.historyClaim.marks
+        if isCopy { theirs.marks.appliedSync(index: 7, term: term, time: 1) }
+        theirs.marks.end = (isCopy ? 7 : node.engine.appliedIndex + further, term)
+        #expect(try admits(theirs) == !isCopy)
+        if !isCopy { #expect(follows(peer, term: term) && node.disconnected.count == 2) }
+    }
+
+    @Test func aContradictingAppendEndsAMemberOnlyIfTheNewClaimAgrees() throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        let (driver, term) = (try #require(node.driver), node.engine.term + 1)
+        var theirs = HistoryClaim(of: cluster.ids[1], .settled, in: driver.historyClaim.history)
+        let append = Message(
+            .append, to: cluster.ids[0], from: theirs.member, term: term, logTerm: term,
+            index: node.engine.appliedIndex)
+        #expect(try admits(theirs))
+        driver.receive([append])
+        #expect(node.engine.stopReason == nil && node.disconnected == [theirs.member])
+        theirs.marks.end = (append.index + 1, term)
+        #expect(try admits(theirs))
+        driver.receive([append])
+        #expect(node.engine.stopReason == .otherHistory(leader: theirs.member, index: append.index))
+    }
+
     /// Beside etcds the history gets no name.
     @Test mutating func anInheritedHistoryNeedsNoSecondConnection() throws {
         history = .inherited

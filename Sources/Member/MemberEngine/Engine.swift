@@ -572,9 +572,7 @@ extension Engine {
                 continue
             case .append:
                 counters.received(message, now: now)
-                if message.term >= term,
-                    message.contradicts(committed: appliedIndex, term: state.appliedTerm)
-                {
+                if isContradicted(by: message) {
                     return stopServing(.otherHistory(leader: message.from, index: appliedIndex))
                 }
             case .readIndex:
@@ -593,6 +591,11 @@ extension Engine {
             }
             raft.step(message)
         }
+    }
+
+    /// Whether an append shows that a present leader lacks entries that this member has applied.
+    package func isContradicted(by append: Message) -> Bool {
+        append.term >= term && append.contradicts(committed: appliedIndex, term: state.appliedTerm)
     }
 
     private func receiveProposal(_ proposal: Message) {

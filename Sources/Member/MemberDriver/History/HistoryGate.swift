@@ -21,17 +21,12 @@ struct HistoryGate {
     /// These were admitted, and have to connect again. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
     var newcomers = Newcomers()
+    var leaderCheck = LeaderCheck()
     /// The first members seen after the founding term. All others were added.
     private var possibleFounders: Set<MemberID>?
     /// Until a member has started, the log may still name the history. A peer's name can then be
     /// that of an earlier restore, which this member's leader has never met.
     private var takesPeersName = false
-    /// The leader whose message has settled this member.
-    private var firstLeader = MemberID.none
-    /// The term of each peer's last campaign before it had followed a leader.
-    private var freshCandidates: [MemberID: UInt64] = [:]
-    /// These have been asked for their claims while they led.
-    private var renewedLeaders: Set<MemberID> = []
 
     init(_ claim: HistoryClaim) { self.claim = claim }
 
@@ -91,31 +86,16 @@ struct HistoryGate {
     /// The peers that judge this member by its claim.
     var judges: [MemberID] { contacts.filter { $0.value.claim != nil }.keys.sorted() }
 
-    /// Whether the leader may have told its claim before its election. Another dir of a third
-    /// member can have elected it since, and only its present claim shows that.
     func needsNewClaim(of leader: MemberID, term: UInt64) -> Bool {
-        guard let theirs = contacts[leader]?.claim, theirs.history.name == nil else { return false }
-        switch claim.stage {
-        case .joining: return false
-        case .fresh:
-            guard theirs.stage == .fresh else { return false }
-            return freshCandidates[leader] != term
-                || contacts.values.contains { $0.claim?.stage == .settled }
-        case .settled:
-            guard leader != firstLeader, claim.history != .inherited else { return false }
-            return theirs.stage == .fresh || !renewedLeaders.contains(leader)
-        }
-    }
-
-    /// Records that a peer campaigns with the log of a fresh dir.
-    mutating func noticeFreshCandidate(_ peer: MemberID, term: UInt64) {
-        if freshCandidates.count < Self.peersMax { freshCandidates[peer] = term }
+        guard let theirs = contacts[leader]?.claim else { return false }
+        return leaderCheck.isOutdated(
+            theirs, of: leader, term: term, for: claim,
+            hasSettledPeer: contacts.values.contains { $0.claim?.stage == .settled })
     }
 
     mutating func awaitNewClaim(of leader: MemberID) {
         dismiss(leader)
-        if renewedLeaders.count >= Self.peersMax { renewedLeaders.removeAll() }
-        renewedLeaders.insert(leader)
+        leaderCheck.renew(leader)
     }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.
@@ -127,7 +107,8 @@ struct HistoryGate {
     /// Binds this member to the history of its first leader, or of its first voter.
     mutating func settle(with peer: MemberID, isLeader: Bool) {
         if let contact = contacts[peer] { absorb(contact, of: peer) }
-        (claim.stage, firstLeader) = (.settled, isLeader ? peer : .none)
+        claim.stage = .settled
+        if isLeader { leaderCheck.firstLeader = peer }
     }
 
     mutating func outlive(forced member: MemberID) { claim.outlived.insert(member) }

@@ -48,7 +48,7 @@ extension MemberDriver {
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
-        if gate.claim.stage == .fresh { noticeFreshCandidates(in: messages) }
+        for request in messages where request.asksForVote { noticeCampaign(request) }
         renewClaims(ofLeadersIn: messages)
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
@@ -65,20 +65,29 @@ extension MemberDriver {
         return []
     }
 
-    private func noticeFreshCandidates(in messages: [Message]) {
-        for request in messages where request.asksForVote {
-            guard (request.logTerm, request.index) <= logEnd else { continue }
-            gate.noticeFreshCandidate(request.from, term: request.term)
+    private func noticeCampaign(_ request: Message) {
+        let (theirs, peer) = ((request.logTerm, request.index), request.from)
+        if gate.claim.stage == .fresh {
+            if theirs <= logEnd { gate.leaderCheck.notice(.fresh, of: peer, term: request.term) }
+        } else if request.kind == .vote, theirs < (engine.state.appliedTerm, engine.appliedIndex) {
+            // After a pre-vote, a candidate can still catch up.
+            gate.leaderCheck.notice(.behind, of: peer, term: request.term)
         }
     }
 
     private func renewClaims(ofLeadersIn messages: [Message]) {
         for message in messages where message.settlesHistory && !message.answersVote {
-            guard message.from != engine.leader,
-                gate.needsNewClaim(of: message.from, term: message.term)
+            let (peer, term) = (message.from, message.term)
+            // An append can overtake the vote request, which has another stream.
+            if message.kind == .append, engine.isContradicted(by: message) {
+                gate.leaderCheck.notice(.behind, of: peer, term: term)
+            }
+            // An earlier copy of the present leader has the same id.
+            guard peer != engine.leader || gate.leaderCheck.saw(.behind, of: peer, term: term),
+                gate.needsNewClaim(of: peer, term: term)
             else { continue }
-            gate.awaitNewClaim(of: message.from)
-            io.disconnect(message.from)
+            gate.awaitNewClaim(of: peer)
+            io.disconnect(peer)
         }
     }
 

@@ -6,12 +6,14 @@ import TestSupport
 import TestTraits
 import Testing
 
-/// A founder begins twice. The two others stay connected, and each works with one of its dirs.
-@Suite(.long) struct SecondFoundingTests {
-    private static let neverCampaigns = [
-        "--election-timeout", "50000", "--initial-election-tick-advance=false",
+/// A member runs on while the others begin another history. Its connections are older than that.
+@Suite(.long) struct OldConnectionTests {
+    /// A member with these flags leaves the elections to the others.
+    private static let patientTiming = [
+        "--election-timeout", "20000", "--initial-election-tick-advance=false",
     ]
 
+    /// A founder begins twice, and each of the two others works with one of its dirs.
     @Test func aMemberOfTheFirstClusterDoesNotFollowTheSecond() throws {
         let (cluster, proxy) = (try KvdCluster(size: 3), try PeerProxy())
         defer { proxy.stop() }
@@ -28,7 +30,7 @@ import Testing
         cluster.killNine(0)
         try files.moveItem(atPath: dir, toPath: "\(dir).second")
 
-        for n in 1..<3 { try cluster.start(n, adding: Self.neverCampaigns) }
+        for n in 1..<3 { try cluster.start(n, adding: Self.patientTiming) }
         for n in 1..<3 { try cluster.members[n]?.waitForLog("became active") }
         proxy.set([Link(from: 0, to: 2): LinkRule(.closed)])
         try cluster.start(0)
@@ -48,9 +50,39 @@ import Testing
             return left.log.contains("the connection with \(ids[2]) became inactive")
         }
         try left.waitForLog("started twice")
+        try expectOnlyFirstKey(on: 1, of: cluster)
+    }
 
-        #expect(left.isRunning)
-        let log = try Invocation(built: "kvd-dump", ["wal", cluster.setups[1].dataDirectory])
+    @Test func aMemberWithLaterWritesDoesNotFollowEarlierCopies() throws {
+        let cluster = try KvdCluster(size: 3)
+        let (files, dirs) = (FileManager.default, cluster.setups.map(\.dataDirectory))
+        func startPair() throws {
+            try cluster.start(0)
+            try cluster.members[0]?.waitForLog("became active")
+            try cluster.start(2)
+        }
+        try cluster.start(1, adding: Self.patientTiming)
+        try startPair()
+        try cluster.waitReady()
+        for n in [0, 2] { cluster.killNine(n) }
+        for n in [0, 2] { try files.copyItem(atPath: dirs[n], toPath: "\(dirs[n]).copy") }
+        try startPair()
+        try put("first", on: 1, of: cluster)
+
+        for n in [0, 2] { cluster.killNine(n) }
+        for n in [0, 2] {
+            try files.removeItem(atPath: dirs[n])
+            try files.moveItem(atPath: "\(dirs[n]).copy", toPath: dirs[n])
+        }
+        try startPair()
+        try put("second", on: 2, of: cluster)
+        try cluster.members[1]?.waitForLog("earlier copies")
+        try expectOnlyFirstKey(on: 1, of: cluster)
+    }
+
+    private func expectOnlyFirstKey(on n: Int, of cluster: KvdCluster) throws {
+        #expect(cluster.members[n]?.isRunning == true)
+        let log = try Invocation(built: "kvd-dump", ["wal", cluster.setups[n].dataDirectory])
             .output()
         #expect(log.contains("/first") && !log.contains("/second"), "\(log)")
     }

@@ -1,0 +1,58 @@
+import Cluster
+import RaftModel
+
+/// Decides when a leader has to tell its claim again.
+///
+/// A connection can be older than an election. The leader may since have begun another history,
+/// with a second dir of a third member or with earlier copies. Only its present claim shows that.
+struct LeaderCheck {
+    /// What a candidate's log says about its dir.
+    enum Campaign {
+        /// It has never followed a leader.
+        case fresh
+        /// It lacks entries that this member has applied, so it cannot win in this history.
+        case behind
+    }
+
+    /// Callers can make ids up.
+    private static let peersMax = 256
+
+    /// The leader whose message has settled this member.
+    var firstLeader = MemberID.none
+    private var campaigns: [MemberID: (kind: Campaign, term: UInt64)] = [:]
+    /// These have been asked for their claims while they led.
+    private var renewed: Set<MemberID> = []
+
+    mutating func notice(_ kind: Campaign, of peer: MemberID, term: UInt64) {
+        if campaigns.count >= Self.peersMax { campaigns.removeAll() }
+        campaigns[peer] = (kind, term)
+    }
+
+    mutating func renew(_ leader: MemberID) {
+        if renewed.count >= Self.peersMax { renewed.removeAll() }
+        renewed.insert(leader)
+    }
+
+    func saw(_ kind: Campaign, of peer: MemberID, term: UInt64) -> Bool {
+        campaigns[peer].map { $0 == (kind, term) } ?? false
+    }
+
+    /// - Parameter hasSettledPeer: whether the leader's tags may show a peer to be of another dir.
+    func isOutdated(
+        _ theirs: HistoryClaim, of leader: MemberID, term: UInt64, for own: HistoryClaim,
+        hasSettledPeer: Bool
+    ) -> Bool {
+        // A late request of the true leader looks the same, but its present claim agrees.
+        if saw(.behind, of: leader, term: term), theirs.marks.end.term < term { return true }
+        guard theirs.history.name == nil else { return false }
+        switch own.stage {
+        case .joining: return false
+        case .fresh:
+            return theirs.stage == .fresh
+                && (hasSettledPeer || !saw(.fresh, of: leader, term: term))
+        case .settled:
+            guard leader != firstLeader, own.history != .inherited else { return false }
+            return theirs.stage == .fresh || !renewed.contains(leader)
+        }
+    }
+}
