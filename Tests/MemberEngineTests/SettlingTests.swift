@@ -39,6 +39,13 @@ import Testing
         ])
     }
 
+    private func campaignFromBehind(_ candidate: Int, term: UInt64) {
+        let peer = cluster.ids[candidate]
+        node.driver?.receive([
+            Message(.vote, to: cluster.ids[0], from: peer, term: term, logTerm: 1, index: 5)
+        ])
+    }
+
     private func follows(_ leader: Int, term: UInt64 = 5) -> Bool {
         node.driver?.receive([
             Message(.heartbeat, to: cluster.ids[0], from: cluster.ids[leader], term: term)
@@ -108,14 +115,11 @@ import Testing
         for other in cluster.members.dropFirst() { other.crash() }
         var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
         theirs.history.name = theirs.history.name ?? name
+        theirs.marks.end = (5, 1)
         for _ in 0..<2 {
             #expect(try admits(theirs))
-            driver.receive([
-                Message(
-                    .vote, to: cluster.ids[0], from: theirs.member, term: term, logTerm: 1, index: 5
-                ),
-                Message(.heartbeat, to: cluster.ids[0], from: theirs.member, term: term),
-            ])
+            campaignFromBehind(peer, term: term)
+            _ = follows(peer, term: term)
         }
         #expect(node.disconnected == [theirs.member, theirs.member])
         theirs.marks = isCopy ? TermMarks() : driver.historyClaim.marks
@@ -125,6 +129,17 @@ import Testing
         if !isCopy { #expect(follows(peer, term: term) && node.disconnected.count == 2) }
     }
 
+    @Test func aLateRequestDoesNotPartAMemberFromALeaderThatTellsNoTerms() throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        let (driver, term) = (try #require(node.driver), node.engine.term + 1)
+        for other in cluster.members.dropFirst() { other.crash() }
+        var theirs = HistoryClaim(of: cluster.ids[1], .settled, in: driver.historyClaim.history)
+        theirs.history.name = theirs.history.name ?? name
+        #expect(try admits(theirs))
+        campaignFromBehind(1, term: term)
+        #expect(follows(1, term: term) && node.disconnected.isEmpty)
+    }
+
     @Test func aContradictingAppendEndsAMemberOnlyIfTheNewClaimAgrees() throws {
         try #require(cluster.tick(until: { node.engine.isReadable }))
         let (driver, term) = (try #require(node.driver), node.engine.term + 1)
@@ -132,6 +147,7 @@ import Testing
         let append = Message(
             .append, to: cluster.ids[0], from: theirs.member, term: term, logTerm: term,
             index: node.engine.appliedIndex)
+        theirs.marks.end = (5, 1)
         #expect(try admits(theirs))
         driver.receive([append])
         #expect(node.engine.stopReason == nil && node.disconnected == [theirs.member])

@@ -43,7 +43,9 @@ struct LeaderCheck {
         hasSettledPeer: Bool
     ) -> Bool {
         // A late request of the true leader looks the same, but its present claim agrees.
-        if saw(.behind, of: leader, term: term), theirs.marks.end.term < term { return true }
+        // A kvd before 0.4.3 tells no terms, however often it is asked.
+        let told = theirs.marks.end.term
+        if saw(.behind, of: leader, term: term), 0 < told, told < term { return true }
         guard theirs.history.name == nil else { return false }
         switch own.stage {
         case .joining: return false
