@@ -129,6 +129,25 @@ import Testing
         if !isCopy { #expect(follows(peer, term: term) && node.disconnected.count == 2) }
     }
 
+    /// Their leader connects before its election or its first SYNC, and its vote request is lost.
+    @Test(arguments: [false, true])
+    func copiesThatRepeatTheTermAreJudgedByItsFirstSync(isElected: Bool) throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        cluster.tick(times: 10)
+        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
+        let (driver, term) = (try #require(node.driver), node.engine.term)
+        for other in cluster.members.dropFirst() { other.crash() }
+        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
+        theirs.history.name = theirs.history.name ?? name
+        theirs.marks.end = isElected ? (6, term) : (5, 1)
+        #expect(try admits(theirs))
+        _ = follows(peer, term: term)
+        #expect(node.disconnected == [theirs.member])
+        theirs.marks.appliedSync(index: 7, term: term, time: 1)
+        theirs.marks.end = (7, term)
+        #expect(try !admits(theirs))
+    }
+
     @Test func aLateRequestDoesNotPartAMemberFromALeaderThatTellsNoTerms() throws {
         try #require(cluster.tick(until: { node.engine.isReadable }))
         let (driver, term) = (try #require(node.driver), node.engine.term + 1)

@@ -104,6 +104,9 @@ package final class MemberState {
         if case .unfinished = applied { return applied }
         if case .conflict = applied { return applied }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
+        if entry.term != appliedTerm {
+            termMarks.appliedFirstEntry(ofTerm: entry.term, after: (appliedIndex, appliedTerm))
+        }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
         if !logMode.isOwn { recordFacts() }
         if case .unknown = applied { return .nothing }

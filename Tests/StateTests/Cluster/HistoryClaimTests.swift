@@ -194,6 +194,42 @@ import Testing
         }
     }
 
+    /// Returns the claim of a member that has applied entries with these terms, and no SYNC.
+    private func claim(applying terms: [UInt64]) throws -> HistoryClaim {
+        let state = MemberState()
+        for term in terms {
+            _ = state.apply(Entry(term: term, index: state.appliedIndex + 1), monotonic: 0, wall: 0)
+        }
+        var claim = settled(1, named(new, 1), tags: [:])
+        claim.marks = state.termMarks
+        claim.marks.end = (state.appliedIndex, state.appliedTerm)
+        return try #require(HistoryClaim(text: claim.text))
+    }
+
+    @Test func logsAgreeJustIfOneBeginsWithTheTermsOfTheOther() throws {
+        var logs: [[UInt64]] = [[1]]
+        for length in 1..<5 {
+            for log in logs where log.count == length {
+                logs += (log[length - 1]...4).map { log + [$0] }
+            }
+        }
+        let claims = try logs.map(claim(applying:))
+        for (a, first) in zip(logs, claims) {
+            for (b, second) in zip(logs, claims) {
+                let isPrefix = a.starts(with: b) || b.starts(with: a)
+                #expect(first.agrees(with: second) == isPrefix, "\(a), \(b)")
+            }
+        }
+    }
+
+    @Test(arguments: [2, 3] as [UInt64])
+    func aRestartRecallsTheCommittedBeginningsOfTerms(commit: UInt64) throws {
+        var restarted = try claim(applying: [])
+        restarted.marks.end = (9, 3)
+        restarted.marks.recall(try claim(applying: [1, 2, 3]).marks, through: commit)
+        #expect(try agree(restarted, claim(applying: [1, 2, 2])) == (commit < 3))
+    }
+
     @Test func theFirstNameStaysUntilAClusterIsForced() {
         var history = new
         for name: UInt64 in [1, 2] { history.learn(named(new, name)) }

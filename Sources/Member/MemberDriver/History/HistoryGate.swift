@@ -50,6 +50,9 @@ struct HistoryGate {
         }
         (contacts[peer], refusals[peer]) = (contact, nil)
         dismissed.remove(peer)
+        if let other = contact.claim {
+            leaderCheck.notice(other.marks, of: peer, beside: claim.marks)
+        }
         if isMember, claim.stage == .settled { absorb(contact, of: peer) }
         return nil
     }

@@ -28,6 +28,16 @@ struct LeaderCheck {
         campaigns[peer] = (kind, term)
     }
 
+    /// A peer that connects without the start of this member's term does not lead that term here.
+    /// Its vote request may have been lost.
+    mutating func notice(_ theirs: TermMarks, of peer: MemberID, beside own: TermMarks) {
+        let term = own.end.term
+        guard theirs.areTooEarly(for: term, beside: own), campaigns[peer]?.term ?? 0 < term else {
+            return
+        }
+        notice(.behind, of: peer, term: term)
+    }
+
     mutating func renew(_ leader: MemberID) {
         if renewed.count >= Self.peersMax { renewed.removeAll() }
         renewed.insert(leader)
@@ -43,9 +53,11 @@ struct LeaderCheck {
         hasSettledPeer: Bool
     ) -> Bool {
         // A late request of the true leader looks the same, but its present claim agrees.
-        // A kvd before 0.4.3 tells no terms, however often it is asked.
-        let told = theirs.marks.end.term
-        if saw(.behind, of: leader, term: term), 0 < told, told < term { return true }
+        if saw(.behind, of: leader, term: term),
+            theirs.marks.areTooEarly(for: term, beside: own.marks)
+        {
+            return true
+        }
         guard theirs.history.name == nil else { return false }
         switch own.stage {
         case .joining: return false

@@ -185,13 +185,13 @@ extension HistoryClaim {
 extension HistoryClaim {
     /// Numbers are in hex. Readers ignore further words.
     ///
-    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=…] [outlived=MEMBER.…]
-    ///     [contested] [quorum | noquorum]
+    ///     MEMBER STAGE HISTORY MEMBER.TAG.MEMBER.TAG… [unpublished] [terms=… [firsts=…]]
+    ///     [outlived=MEMBER.…] [contested] [quorum | noquorum]
     package var text: String {
         let pairs = tags.sorted { $0.key < $1.key }.flatMap { [$0.key.rawValue, $0.value] }
         let words: [String?] = [
             "\(member) \(stage.rawValue) \(history.text) \(pairs.dottedHex)",
-            isUnpublished ? "unpublished" : nil, marks.word,
+            isUnpublished ? "unpublished" : nil, marks.text,
             outlived.isEmpty ? nil : "outlived=\(outlived.sorted().map(\.rawValue).dottedHex)",
             mayBeContested ? "contested" : nil, hasQuorum.map { $0 ? "quorum" : "noquorum" },
         ]
@@ -210,7 +210,7 @@ extension HistoryClaim {
         mayBeContested = words.dropFirst(4).contains("contested")
         if words.dropFirst(4).contains("quorum") { hasQuorum = true }
         if words.dropFirst(4).contains("noquorum") { hasQuorum = false }
-        marks = words.dropFirst(4).compactMap { TermMarks(word: $0) }.first ?? marks
+        marks = TermMarks(words: words.dropFirst(4))
         if let word = words.dropFirst(4).first(where: { $0.hasPrefix("outlived=") }) {
             let ids = [UInt64](dottedHex: word.dropFirst("outlived=".count)) ?? []
             outlived = Set(ids.prefix(Self.tagsMax).map { MemberID($0) })

@@ -6,6 +6,8 @@
 ///     the later dir   term 5 ───────────────────┤ 200
 ///     the copies      term 5 ──┤ 100  term 6 ──▶
 package struct TermMarks: Sendable {
+    package typealias Position = (index: UInt64, term: UInt64)
+
     /// The first SYNC of a term. Its time tells two leaders of one term apart.
     private struct Start: Equatable {
         let index: UInt64
@@ -13,16 +15,28 @@ package struct TermMarks: Sendable {
         let time: UInt64
     }
 
-    private static let startsMax = 16
-    private static let prefix = "terms="
+    /// The first entry of a term, which can lie well before its first SYNC.
+    private struct Boundary {
+        let index: UInt64
+        let term: UInt64
+        let previousTerm: UInt64
+    }
+
+    private static let termsMax = 16
 
     private var starts: [Start] = []
+    private var boundaries: [Boundary] = []
     /// The first SYNCs up to this term are applied, or may be within a snapshot.
     private var passedTerm: UInt64 = 0
     /// The last applied entry.
-    package var end: (index: UInt64, term: UInt64) = (0, 0)
+    package var end: Position = (0, 0)
 
     package init() {}
+
+    package mutating func appliedFirstEntry(ofTerm term: UInt64, after last: Position) {
+        guard last.term > 0 else { return }
+        add([Boundary(index: last.index + 1, term: term, previousTerm: last.term)])
+    }
 
     package mutating func appliedSync(index: UInt64, term: UInt64, time: Int64) {
         guard term > passedTerm else { return }
@@ -36,12 +50,23 @@ package struct TermMarks: Sendable {
     package mutating func recall(_ earlier: TermMarks, through commit: UInt64) {
         var kept = TermMarks()
         kept.starts = earlier.starts.filter { $0.index <= commit }
-        if !contradicts(kept) { add(kept.starts) }
+        kept.boundaries = earlier.boundaries.filter { $0.index <= commit }
+        guard !contradicts(kept) else { return }
+        add(kept.starts)
+        add(kept.boundaries)
     }
 
-    private mutating func add(_ new: [Start]) {
-        let all = starts.filter { old in !new.contains { $0.term == old.term } } + new
-        starts = all.sorted { $0.term < $1.term }.suffix(Self.startsMax)
+    private mutating func add(_ new: [Start]) { starts = Self.merge(starts, new, by: \.term) }
+
+    private mutating func add(_ new: [Boundary]) {
+        boundaries = Self.merge(boundaries, new, by: \.term)
+    }
+
+    private static func merge<Mark>(_ old: [Mark], _ new: [Mark], by term: (Mark) -> UInt64)
+        -> [Mark]
+    {
+        let all = old.filter { mark in !new.contains { term($0) == term(mark) } } + new
+        return all.sorted { term($0) < term($1) }.suffix(termsMax)
     }
 
     /// Whether no log has the entries of both. Terms never fall within a log.
@@ -52,6 +77,13 @@ package struct TermMarks: Sendable {
         return hasRival || hasLaterTerm(than: other) || other.hasLaterTerm(than: self)
     }
 
+    /// Whether these marks are too early to show if the leader of `term` has the log of `other`.
+    /// A kvd before 0.4.3 tells none, so its later ones show no more.
+    package func areTooEarly(for term: UInt64, beside other: TermMarks) -> Bool {
+        guard end.term == term else { return 0 < end.term && end.term < term }
+        return other.starts.last?.term == term && starts.last?.term != term
+    }
+
     private func hasLaterTerm(than other: TermMarks) -> Bool {
         let theirs = other.entries
         return entries.contains { own in
@@ -59,35 +91,51 @@ package struct TermMarks: Sendable {
         }
     }
 
-    private var entries: [(index: UInt64, term: UInt64)] {
-        starts.map { ($0.index, $0.term) } + [end]
+    private var entries: [Position] {
+        let sides = boundaries.flatMap { [($0.index - 1, $0.previousTerm), ($0.index, $0.term)] }
+        return starts.map { ($0.index, $0.term) } + sides + [end]
     }
 }
 
 extension TermMarks: Equatable {
-    /// Ignores `end`, so that a member notes its claim once a term.
+    /// Compares only the starts, so that a member notes its claim once a term.
     package static func == (a: TermMarks, b: TermMarks) -> Bool { a.starts == b.starts }
 }
 
 // MARK: - Format
 
 extension TermMarks {
-    /// The end, and then each start. Numbers are in hex.
+    private static let startsPrefix = "terms="
+    private static let boundariesPrefix = "firsts="
+
+    /// The end and each start, and then each boundary, which a kvd before 0.5.1 ignores. Numbers
+    /// are in hex.
     ///
-    ///     terms=INDEX.TERM.INDEX.TERM.TIME.INDEX.TERM.TIME…
-    var word: String? {
+    ///     terms=INDEX.TERM.INDEX.TERM.TIME.INDEX.TERM.TIME… firsts=INDEX.TERM.PREVIOUS-TERM…
+    var text: String? {
         let numbers = [end.index, end.term] + starts.flatMap { [$0.index, $0.term, $0.time] }
-        return numbers == [0, 0] ? nil : Self.prefix + numbers.dottedHex
+        guard numbers != [0, 0] else { return nil }
+        let firsts = boundaries.flatMap { [$0.index, $0.term, $0.previousTerm] }
+        return Self.startsPrefix + numbers.dottedHex
+            + (firsts.isEmpty ? "" : " " + Self.boundariesPrefix + firsts.dottedHex)
     }
 
-    init?(word: some StringProtocol) {
-        guard word.starts(with: Self.prefix),
-            let numbers = [UInt64](dottedHex: word.dropFirst(Self.prefix.count)),
-            numbers.count % 3 == 2
-        else { return nil }
-        end = (numbers[0], numbers[1])
-        starts = stride(from: 2, to: numbers.count, by: 3).suffix(Self.startsMax).map {
-            Start(index: numbers[$0], term: numbers[$0 + 1], time: numbers[$0 + 2])
+    /// Leaves out the marks of a word that is missing or malformed.
+    init(words: some Collection<some StringProtocol>) {
+        func numbers(after prefix: String) -> [UInt64] {
+            words.first { $0.starts(with: prefix) }
+                .flatMap { [UInt64](dottedHex: $0.dropFirst(prefix.count)) } ?? []
         }
+        let terms = numbers(after: Self.startsPrefix)
+        let firsts = numbers(after: Self.boundariesPrefix)
+        guard terms.count % 3 == 2 else { return }
+        end = (terms[0], terms[1])
+        starts = stride(from: 2, to: terms.count, by: 3).suffix(Self.termsMax).map {
+            Start(index: terms[$0], term: terms[$0 + 1], time: terms[$0 + 2])
+        }
+        guard firsts.count.isMultiple(of: 3) else { return }
+        boundaries = stride(from: 0, to: firsts.count, by: 3).suffix(Self.termsMax)
+            .map { Boundary(index: firsts[$0], term: firsts[$0 + 1], previousTerm: firsts[$0 + 2]) }
+            .filter { $0.index > 0 }
     }
 }
