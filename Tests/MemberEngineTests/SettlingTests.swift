@@ -148,6 +148,22 @@ import Testing
         #expect(try !admits(theirs))
     }
 
+    @Test func aLeaderThatAppliesSlowlyIsHeardAgainBeforeAnElection() throws {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        cluster.tick(times: 10)
+        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
+        let (driver, term) = (try #require(node.driver), node.engine.term)
+        for other in cluster.members.dropFirst() { other.crash() }
+        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
+        theirs.marks.end = (6, term)
+        for _ in 0..<20 {
+            #expect(try admits(theirs))
+            _ = follows(peer, term: term)
+            cluster.tick()
+        }
+        #expect((2...5).contains(node.disconnected.count))
+    }
+
     @Test func aLateRequestDoesNotPartAMemberFromALeaderThatTellsNoTerms() throws {
         try #require(cluster.tick(until: { node.engine.isReadable }))
         let (driver, term) = (try #require(node.driver), node.engine.term + 1)

@@ -96,9 +96,9 @@ struct HistoryGate {
             hasSettledPeer: contacts.values.contains { $0.claim?.stage == .settled })
     }
 
-    mutating func awaitNewClaim(of leader: MemberID) {
+    mutating func awaitNewClaim(of leader: MemberID, now: Int64) {
         dismiss(leader)
-        leaderCheck.renew(leader)
+        leaderCheck.renew(leader, now: now)
     }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.

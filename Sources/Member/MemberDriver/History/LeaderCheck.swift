@@ -12,6 +12,8 @@ struct LeaderCheck {
         case fresh
         /// It lacks entries that this member has applied, so it cannot win in this history.
         case behind
+        /// It has seemed behind for longer than a copy would, so it only applies slowly.
+        case slow
     }
 
     /// Callers can make ids up.
@@ -19,13 +21,13 @@ struct LeaderCheck {
 
     /// The leader whose message has settled this member.
     var firstLeader = MemberID.none
-    private var campaigns: [MemberID: (kind: Campaign, term: UInt64)] = [:]
+    private var campaigns: [MemberID: (kind: Campaign, term: UInt64, askedAt: Int64)] = [:]
     /// These have been asked for their claims while they led.
     private var renewed: Set<MemberID> = []
 
     mutating func notice(_ kind: Campaign, of peer: MemberID, term: UInt64) {
         if campaigns.count >= Self.peersMax { campaigns.removeAll() }
-        campaigns[peer] = (kind, term)
+        campaigns[peer] = (kind, term, .max)
     }
 
     /// A peer that connects without the start of this member's term does not lead that term here.
@@ -38,13 +40,21 @@ struct LeaderCheck {
         notice(.behind, of: peer, term: term)
     }
 
-    mutating func renew(_ leader: MemberID) {
+    mutating func renew(_ leader: MemberID, now: Int64) {
+        if campaigns[leader]?.askedAt == .max { campaigns[leader]?.askedAt = now }
         if renewed.count >= Self.peersMax { renewed.removeAll() }
         renewed.insert(leader)
     }
 
+    /// The true leader of a term that this member has applied can lag, as when its disk stalls.
+    mutating func relent(upTo appliedTerm: UInt64, askedBefore time: Int64) {
+        for (peer, seen) in campaigns where seen.kind == .behind {
+            if seen.term <= appliedTerm, seen.askedAt < time { campaigns[peer]?.kind = .slow }
+        }
+    }
+
     func saw(_ kind: Campaign, of peer: MemberID, term: UInt64) -> Bool {
-        campaigns[peer].map { $0 == (kind, term) } ?? false
+        campaigns[peer].map { $0.kind == kind && $0.term == term } ?? false
     }
 
     /// - Parameter hasSettledPeer: whether the leader's tags may show a peer to be of another dir.

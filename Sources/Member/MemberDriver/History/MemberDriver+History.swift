@@ -86,7 +86,7 @@ extension MemberDriver {
             guard peer != engine.leader || gate.leaderCheck.saw(.behind, of: peer, term: term),
                 gate.needsNewClaim(of: peer, term: term)
             else { continue }
-            gate.awaitNewClaim(of: peer)
+            gate.awaitNewClaim(of: peer, now: io.clocks.monotonic)
             io.disconnect(peer)
         }
     }
@@ -107,6 +107,10 @@ extension MemberDriver {
             if gate.claim.history.name != before.history.name { gate.judges.forEach(io.tellClaim) }
         }
         gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
+        // A longer wait for a leader's claim would start an election.
+        let patience = engine.configuration.electionTimeout.inNanoseconds / 4
+        gate.leaderCheck.relent(
+            upTo: state.appliedTerm, askedBefore: io.clocks.monotonic - patience)
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
         let isOutnumbered = engine.leader == .none && gate.isOutnumbered(in: membership)
         engine.setHistoryRefusal(fence.isUp ? .fenced : isOutnumbered ? .otherHistory : nil)
