@@ -232,6 +232,24 @@ import Testing
         #expect(published > change)
     }
 
+    /// A leader with a slow disk can apply a promotion after the new member has.
+    @Test func theProposalsOfANewMemberKeepTheirOrder() throws {
+        let (cluster, leader) = try started(size: 3)
+        let id = MemberID(4)
+        let added = add(id, "http://new:1", on: leader, cluster)
+        #expect(cluster.tick(until: { cluster.effect(added, on: leader) != nil }))
+        let commands = [StorePath.attributes(id), "/1/k"].map {
+            Request(method: .put, path: Array($0.utf8), value: Array("{}".utf8)).encoded()
+        }
+        var proposal = Message(
+            .propose, to: cluster.ids[leader], from: id, term: cluster[leader].term,
+            entries: commands.map { Entry(data: $0) })
+        proposal.proposalOrder = (run: 1, sequence: 1)
+        cluster[leader].receive([proposal])
+        cluster.settle()
+        #expect(cluster.members[leader].entries.map(\.data).filter(commands.contains) == commands)
+    }
+
     /// A member that does not support learners would miscount the majority.
     @Test func withAnEtcdAMemberIsAddedAtOnce() throws {
         let (cluster, leader) = try started(size: 3)

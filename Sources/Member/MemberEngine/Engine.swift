@@ -606,7 +606,11 @@ extension Engine {
         for entry in proposal.entries where entry.kind == .confChange {
             confChanges.handOver(before: entry, &raft)
         }
-        guard membership[proposal.from] == nil else { return raft.step(proposal) }
+        // The sender of an ordered proposal has applied its promotion before it publishes itself.
+        // If a later command overtook its others, it would propose them a second time.
+        guard membership[proposal.from] == nil, proposal.proposalOrder == nil else {
+            return raft.step(proposal)
+        }
         var rest = proposal
         learners.holdPublications(in: &rest, membership)
         if !rest.entries.isEmpty { raft.step(rest) }
