@@ -51,7 +51,8 @@ extension MemberDriver {
         var request = LogCursor<IO.Disk>.Request(
             wanted.first...wanted.last.index, lastTerm: wanted.last.term,
             bytesMax: min(wanted.bytesMax, fitting ?? .max))
-        if !feeds.continuesSnapshot(wanted.member, at: wanted.first) {
+        // The publication that allows a snapshot may need this follower for its quorum.
+        if !feeds.continuesSnapshot(wanted.member, at: wanted.first), engine.mayTakeSnapshot {
             request.limit = (engine.snapshotIndex, engine.snapshotCostBytes)
         }
         return request

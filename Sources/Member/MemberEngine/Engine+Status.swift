@@ -58,6 +58,8 @@ extension Engine {
     package var durablyAppliedIndex: UInt64 { raft.appliedIndex }
     /// The index of the newest durable snapshot, or 0.
     package var snapshotIndex: UInt64 { snapshots.index }
+    /// See `Publication.allowsSnapshot`.
+    package var mayTakeSnapshot: Bool { publication.allowsSnapshot(of: state) }
     /// A follower gets the newest snapshot if that replaces more bytes of the log than these.
     package var snapshotCostBytes: Int {
         let slack = min(configuration.flow.catchUpSlackBytes, configuration.snapshotLogBytes)

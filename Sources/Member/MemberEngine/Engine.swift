@@ -213,7 +213,7 @@ extension Engine {
     package func releaseHold() { writeRun.release() }
 
     private func takeImageIfDue() {
-        guard !needsStateTransfer, !state.isWithinEntry, publication.allowsSnapshot(of: state),
+        guard !needsStateTransfer, !state.isWithinEntry, mayTakeSnapshot,
             snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
         else { return }
         effects.snapshot = state.image(confState: raft.confState)
