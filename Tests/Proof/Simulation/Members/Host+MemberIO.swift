@@ -141,7 +141,7 @@ extension Host: MemberIO {
     }
 
     /// Each message has its claim, as a POST has.
-    func disconnect(_ member: MemberID) {}
+    func disconnect(_ member: MemberID) { process?.hasDisconnected = true }
 
     func tellClaim(to member: MemberID) {}
 

@@ -296,9 +296,20 @@ final class Host {
         }
         guard admits(message.from, claim) else { return }
         meet(message.from, process)
-        let isLeaders = message.kind == .append || message.kind == .heartbeat
-        if isLeaders, message.term >= process.engine.term { ticksWithoutLeader = 0 }
+        let isLeaders =
+            [.append, .heartbeat].contains(message.kind) && message.term >= process.engine.term
+        process.hasDisconnected = false
         process.driver.receive([message])
+        if isLeaders, !awaitsClaim(after: message, process) { ticksWithoutLeader = 0 }
+    }
+
+    /// A member may briefly drop a leader's messages, to get its present claim.
+    private func awaitsClaim(after message: Message, _ process: MemberProcess) -> Bool {
+        guard process.hasDisconnected else { return false }
+        if process.awaitedClaim?.term != message.term {
+            process.awaitedClaim = (message.term, simulator.now)
+        }
+        return process.awaitedClaim.map { simulator.now - $0.since < electionTimeout / 2 } ?? false
     }
 
     /// Members learn each other's abilities when they connect, even if they have nothing to send.

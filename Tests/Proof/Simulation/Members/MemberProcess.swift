@@ -29,6 +29,10 @@ final class MemberProcess {
     /// The members that it has been connected with.
     var metPeers: Set<MemberID> = []
     var hasMetAll = false
+    /// Whether it has closed a connection while it took the last message.
+    var hasDisconnected = false
+    /// The term of the leader that it last asked for a new claim, and when it first did.
+    var awaitedClaim: (term: UInt64, since: Int64)?
     var isRetiring = false
     var refusesClients = false
     /// nil unless the profile has one.
