@@ -55,8 +55,10 @@ import Testing
                 "\(dump) store --archive \(remote) --api 3 --values --at-revision \(revision)"
             ).output.matches(of: /"(\/k\d)" .* "(\d+)"/).map { "\($0.1)=\($0.2)" }
         }
-        let last = try #require(states.keys.max())
-        try waitUntil("the last write at the target") { try restored(last) == states[last] }
+        // The snapshot of a restarted member can reach the target before the earlier logs.
+        for (revision, state) in states {
+            try waitUntil("revision \(revision) at the target") { try restored(revision) == state }
+        }
         for member in 0..<3 { cluster.killNine(member) }
         for (revision, state) in states { #expect(try restored(revision) == state, "\(revision)") }
         let report = try kvctl.run("\(dump) verify \(remote)")
