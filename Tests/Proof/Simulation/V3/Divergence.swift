@@ -31,7 +31,9 @@ final class Divergence: Workload {
             guard !followers.isEmpty else { return }
             let follower = simulator.clientRandom.pick(followers)
             if let diverged {
-                if diverged.engine?.needsStateTransfer == false { try restart(follower) }
+                guard diverged.engine?.needsStateTransfer == false else { return }
+                guard hasConverged(diverged, with: follower) else { return try restart(follower) }
+                diverged.hasDiverged = false
             } else if !simulator.faultsAreOver, followers.count == simulator.hosts.count - 1 {
                 changeKeys(of: follower)
             }
@@ -51,6 +53,12 @@ final class Divergence: Workload {
         host.process?.deliveredRevision = nil
         simulator.coverage.count(.storeDiverged)
         simulator.trace.note(simulator.now) { "the keys of \(host.id) change" }
+    }
+
+    /// Clients can delete and compact the extra key, and their compares can even out the revisions.
+    private func hasConverged(_ host: Host, with other: Host) -> Bool {
+        guard let own = host.engine?.state, let theirs = other.engine?.state else { return false }
+        return own.appliedIndex == theirs.appliedIndex && own.contentHash == theirs.contentHash
     }
 
     private func restart(_ host: Host) throws(Violation) {
