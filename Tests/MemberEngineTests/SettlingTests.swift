@@ -46,6 +46,17 @@ import Testing
         ])
     }
 
+    /// Runs the cluster past its first SYNC, and stops all other members. Returns one that may
+    /// lead, the term, and a claim of that member without marks.
+    private func outliveOthers() throws -> (peer: Int, term: UInt64, claim: HistoryClaim) {
+        try #require(cluster.tick(until: { node.engine.isReadable }))
+        cluster.tick(times: 10)
+        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
+        let history = try #require(node.driver).historyClaim.history
+        for other in cluster.members.dropFirst() { other.crash() }
+        return (peer, node.engine.term, HistoryClaim(of: cluster.ids[peer], .settled, in: history))
+    }
+
     private func follows(_ leader: Int, term: UInt64 = 5) -> Bool {
         node.driver?.receive([
             Message(.heartbeat, to: cluster.ids[0], from: cluster.ids[leader], term: term)
@@ -132,12 +143,7 @@ import Testing
     /// Their leader connects before its election or its first SYNC, and its vote request is lost.
     @Test(arguments: [false, true])
     func copiesThatRepeatTheTermAreJudgedByItsFirstSync(isElected: Bool) throws {
-        try #require(cluster.tick(until: { node.engine.isReadable }))
-        cluster.tick(times: 10)
-        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
-        let (driver, term) = (try #require(node.driver), node.engine.term)
-        for other in cluster.members.dropFirst() { other.crash() }
-        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
+        var (peer, term, theirs) = try outliveOthers()
         theirs.history.name = theirs.history.name ?? name
         theirs.marks.end = isElected ? (6, term) : (5, 1)
         #expect(try admits(theirs))
@@ -149,12 +155,7 @@ import Testing
     }
 
     @Test func aLeaderThatAppliesSlowlyIsHeardAgainBeforeAnElection() throws {
-        try #require(cluster.tick(until: { node.engine.isReadable }))
-        cluster.tick(times: 10)
-        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
-        let (driver, term) = (try #require(node.driver), node.engine.term)
-        for other in cluster.members.dropFirst() { other.crash() }
-        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
+        var (peer, term, theirs) = try outliveOthers()
         theirs.marks.end = (6, term)
         for _ in 0..<20 {
             #expect(try admits(theirs))
