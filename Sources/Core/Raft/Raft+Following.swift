@@ -48,7 +48,7 @@ extension Raft {
             return
         }
         if message.index < commitIndex {
-            return acknowledge(commitIndex, to: message.from)  // an old append that was overtaken
+            return acknowledgeCommit(to: message.from)  // an old append that was overtaken
         }
         guard log.term(at: message.index) == message.logTerm else { return refuse(message) }
         guard !lacksRoom(for: message) else { return }
@@ -90,11 +90,21 @@ extension Raft {
             Message(.appendResponse, to: sender, from: id, term: term, index: index))
     }
 
+    /// The sender has not shown these entries, so it has to compare them.
+    mutating func acknowledgeCommit(to sender: MemberID) {
+        var response = Message(
+            .appendResponse, to: sender, from: id, term: term, index: commitIndex)
+        addFingerprint(to: &response)
+        sendWhenDurable(response)
+    }
+
     /// Refuses an append. The hint is the last index at which this log can agree with one that has
     /// `logTerm` at the refused index, with the term there. etcd 2.x leaders ignore that term.
     private mutating func refuse(_ message: Message) {
         guard message.from != snapshotSender else { return }
-        let hint = log.lastIndex(ofTermUpTo: message.logTerm, atOrBefore: message.index)
+        // A kvd sends the uncommitted entries again, so that `diverges(from:)` can compare them.
+        let limit = isKvd(message.from) ? min(message.index, commitIndex) : message.index
+        let hint = log.lastIndex(ofTermUpTo: message.logTerm, atOrBefore: limit)
         outbox.append(
             Message(
                 .appendResponse, to: message.from, from: id, term: term,

@@ -17,7 +17,7 @@ extension Raft {
         try propose(entries)
         for i in first..<outbox.count where outbox[i].kind == .propose {
             lastProposalSequence += 1
-            outbox[i].term = term
+            (outbox[i].term, outbox[i].commit) = (term, commitIndex)
             outbox[i].proposalOrder = (run, lastProposalSequence)
         }
     }

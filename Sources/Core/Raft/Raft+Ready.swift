@@ -119,7 +119,7 @@ extension Raft {
         if message.kind == .appendResponse, let last = outbox.last, !last.reject,
             last.kind == .appendResponse, last.to == message.to, last.term == term
         {
-            outbox[outbox.count - 1].index = max(last.index, message.index)
+            if message.index > last.index { outbox[outbox.count - 1] = message }
         } else {
             outbox.append(message)
         }

@@ -54,9 +54,10 @@ extension Raft {
 
     /// Sends entries that begin at the member's `next`.
     mutating func send(_ entries: [Entry], bytes: Int, previousTerm: UInt64, toMemberAt i: Int) {
-        let append = Message(
+        var append = Message(
             .append, to: members.all[i].id, from: id, term: term, logTerm: previousTerm,
             index: members.all[i].next - 1, entries: entries, commit: commitIndex)
+        if members.all[i].state == .probe { addFingerprint(to: &append) }
         members.all[i].sent(append, bytes: bytes)
         outbox.append(append)
     }

@@ -83,17 +83,17 @@ extension Raft {
         let metadata = snapshot.metadata
         if canReplaceState(by: metadata) {
             replaceState(snapshot, from: message.from)
-            return acknowledge(commitIndex, to: message.from)
+            return acknowledgeCommit(to: message.from)
         }
         if metadata.index <= commitIndex {
             events.append(
                 .snapshotIgnored(index: metadata.index, commit: commitIndex, from: message.from))
-            return acknowledge(commitIndex, to: message.from)
+            return acknowledgeCommit(to: message.from)
         }
         if log.term(at: metadata.index) == metadata.term {
             // The log has these entries already and only learns that they are committed.
             learnCommit(metadata.index, from: message.from)
-            return acknowledge(commitIndex, to: message.from)
+            return acknowledgeCommit(to: message.from)
         }
         install(snapshot, from: message.from)
         acknowledge(log.lastIndex, to: message.from)

@@ -46,6 +46,7 @@ public import RaftModel
 ///     Raft+Following     the follower's log     Raft+Membership   conf changes and learners
 ///     Raft+StalledDisk   syncs that do not end  Raft+OrderedProposals
 ///     Raft+Backlog       the limit on memory    Raft+CompactedEntries
+///     Raft+Divergence    logs from disk copies
 public struct Raft: Sendable {
     let configuration: Configuration
     public internal(set) var features: Features

@@ -56,6 +56,11 @@ struct RaftLog: Sendable {
         return index == offset ? offsetTerm : entries[position(index)].term
     }
 
+    /// Returns nil if the entry is compacted or not there yet.
+    func entry(at index: UInt64) -> Entry? {
+        index > offset && index <= lastIndex ? entries[position(index)] : nil
+    }
+
     private func position(_ index: UInt64) -> Int {
         assert(index > offset && index <= lastIndex + 1)
         return Int(index - firstIndex)

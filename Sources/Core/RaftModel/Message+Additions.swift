@@ -2,7 +2,9 @@
 /// kind of message, so an etcd 2.3 ignores it, and its absence reads as 0.
 ///
 ///     kind                logTerm        index      commit         rejectHint
-///     propose             sender's run   sequence
+///     propose             sender's run   sequence   its commit
+///     append                                                       fingerprint
+///     appendResponse                                               fingerprint, unless it rejects
 ///     readIndex           applied term   applied                   purpose
 ///     readIndexResponse                             leader's time  purpose
 ///     heartbeat           memory level                             the member at that level
@@ -49,6 +51,15 @@ extension Message {
         set {
             assert(kind == .propose, "only a proposal has an order")
             (logTerm, index) = newValue ?? (0, 0)
+        }
+    }
+
+    /// Identifies the sender's entry at `index`, or is 0.
+    package var fingerprint: UInt64 {
+        get { rejectHint }
+        set {
+            assert(kind == .append || (kind == .appendResponse && !reject), "others need the hint")
+            rejectHint = newValue
         }
     }
 

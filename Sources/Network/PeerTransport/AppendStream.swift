@@ -14,8 +14,8 @@ internal import RaftModel
 ///
 /// Both ends keep the log position after the last frame, a term and an index, both zero at first.
 /// An append that continues there in the same term is sent as "entries": the receiver knows its
-/// sender, receiver, term and preceding entry. Any other append is sent whole and sets the
-/// position.
+/// sender, receiver, term and preceding entry. Any other append, or one with a fingerprint, is sent
+/// whole and sets the position.
 ///
 /// Source: `reference/peer-protocol.md` §5.2; `Fixtures/peer/msgapp-*.bin`.
 struct AppendStreamState: Equatable {
@@ -25,6 +25,7 @@ struct AppendStreamState: Equatable {
     /// Whether `message` can be sent as an "entries" frame.
     func isContinued(by message: Message) -> Bool {
         message.index == index && message.logTerm == term && message.term == term
+            && message.fingerprint == 0
     }
 
     /// Call after each whole message.

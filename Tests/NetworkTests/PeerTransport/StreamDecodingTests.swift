@@ -6,7 +6,7 @@ import Testing
 
 @testable import PeerTransport
 
-/// Invalid streams.
+/// Invalid streams, and what no captured one has.
 @Suite struct StreamDecodingTests {
     private static let local = MemberID(1)
     private static let peer = MemberID(2)
@@ -22,6 +22,17 @@ import Testing
 
     private func bigEndian(_ value: UInt64) -> [UInt8] {
         withUnsafeBytes(of: value.bigEndian) { Array($0) }
+    }
+
+    @Test func anAppendThatContinuesKeepsItsFingerprint() throws {
+        let first = Message(.append, to: Self.local, from: Self.peer, term: 2, logTerm: 2, index: 5)
+        var probe = first
+        probe.fingerprint = 77
+        var (encoder, bytes, messages) = (AppendStreamEncoder(), ByteBuffer(), [Message]())
+        for message in [first, probe] { encoder.encode(message, into: &bytes) }
+        var reader = appendReader()
+        try reader.read(&bytes, into: &messages)
+        #expect(messages == [first, probe])
     }
 
     @Test func refusesUnknownFrames() throws {
