@@ -39,22 +39,17 @@ import Testing
         ])
     }
 
-    private func campaignFromBehind(_ candidate: Int, term: UInt64) {
-        let peer = cluster.ids[candidate]
-        node.driver?.receive([
-            Message(.vote, to: cluster.ids[0], from: peer, term: term, logTerm: 1, index: 5)
-        ])
-    }
-
-    /// Runs the cluster past its first SYNC, and stops all other members. Returns one that may
-    /// lead, the term, and a claim of that member without marks.
-    private func outliveOthers() throws -> (peer: Int, term: UInt64, claim: HistoryClaim) {
+    /// Runs the cluster, and stops all other members. Returns a claim of one of them that agrees,
+    /// and its append as the next leader, which lacks an entry that this member has applied.
+    private func outliveOthers() throws -> (claim: HistoryClaim, append: Message) {
         try #require(cluster.tick(until: { node.engine.isReadable }))
-        cluster.tick(times: 10)
-        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
-        let history = try #require(node.driver).historyClaim.history
         for other in cluster.members.dropFirst() { other.crash() }
-        return (peer, node.engine.term, HistoryClaim(of: cluster.ids[peer], .settled, in: history))
+        node.engine.state.history.name = node.engine.state.history.name ?? name
+        let (history, term) = (try #require(node.driver).historyClaim.history, node.engine.term + 1)
+        let append = Message(
+            .append, to: cluster.ids[0], from: cluster.ids[1], term: term, logTerm: term,
+            index: node.engine.appliedIndex)
+        return (HistoryClaim(of: cluster.ids[1], .settled, in: history), append)
     }
 
     private func follows(_ leader: Int, term: UInt64 = 5) -> Bool {
@@ -117,80 +112,23 @@ import Testing
         #expect(try admits(claim(of: 2, name: name)) && follows(2, term: 6))
     }
 
-    /// A majority has gone back to earlier copies. They may repeat the term, and its leader.
-    @Test(arguments: [0, 1] as [UInt64], [false, true])
-    func aLeaderThatWasBehindIsJudgedAfterItsFirstEntries(further: UInt64, isCopy: Bool) throws {
-        try #require(cluster.tick(until: { node.engine.isReadable }))
-        let peer = cluster.leader == 0 ? 1 : try #require(cluster.leader)
-        let (driver, term) = (try #require(node.driver), node.engine.term + further)
-        for other in cluster.members.dropFirst() { other.crash() }
-        var theirs = HistoryClaim(of: cluster.ids[peer], .settled, in: driver.historyClaim.history)
-        theirs.history.name = theirs.history.name ?? name
-        theirs.marks.end = (5, 1)
-        for _ in 0..<2 {
-            #expect(try admits(theirs))
-            campaignFromBehind(peer, term: term)
-            _ = follows(peer, term: term)
-        }
-        #expect(node.disconnected == [theirs.member, theirs.member])
-        theirs.marks = isCopy ? TermMarks() : driver.historyClaim.marks
-        if isCopy { theirs.marks.appliedSync(index: 7, term: term, time: 1) }
-        theirs.marks.end = (isCopy ? 7 : node.engine.appliedIndex + further, term)
-        #expect(try admits(theirs) == !isCopy)
-        if !isCopy { #expect(follows(peer, term: term) && node.disconnected.count == 2) }
+    /// A majority has gone back to earlier copies, and its claims do not show that yet.
+    @Test(arguments: [false, true]) func aPeerWithAnotherLogIsRefused(isEmptied: Bool) throws {
+        var (theirs, append) = try outliveOthers()
+        #expect(try admits(theirs))
+        node.driver?.receive([append])
+        #expect(node.engine.stopReason == nil && node.engine.term < append.term)
+        #expect(try node.disconnected == [theirs.member] && !admits(theirs))
+        #expect(node.driver?.historyConflicts.first?.description.contains("copies") == true)
+        // The operator empties its dir, or replaces it.
+        if isEmptied { theirs.stage = .joining } else { cluster.tick(times: 60) }
+        #expect(try admits(theirs))
     }
 
-    /// Their leader connects before its election or its first SYNC, and its vote request is lost.
-    @Test(arguments: [false, true])
-    func copiesThatRepeatTheTermAreJudgedByItsFirstSync(isElected: Bool) throws {
-        var (peer, term, theirs) = try outliveOthers()
-        theirs.history.name = theirs.history.name ?? name
-        theirs.marks.end = isElected ? (6, term) : (5, 1)
-        #expect(try admits(theirs))
-        _ = follows(peer, term: term)
-        #expect(node.disconnected == [theirs.member])
-        theirs.marks.appliedSync(index: 7, term: term, time: 1)
-        theirs.marks.end = (7, term)
-        #expect(try !admits(theirs))
-    }
-
-    @Test func aLeaderThatAppliesSlowlyIsHeardAgainBeforeAnElection() throws {
-        var (peer, term, theirs) = try outliveOthers()
-        theirs.marks.end = (6, term)
-        for _ in 0..<20 {
-            #expect(try admits(theirs))
-            _ = follows(peer, term: term)
-            cluster.tick()
-        }
-        #expect((2...5).contains(node.disconnected.count))
-    }
-
-    @Test func aLateRequestDoesNotPartAMemberFromALeaderThatTellsNoTerms() throws {
-        try #require(cluster.tick(until: { node.engine.isReadable }))
-        let (driver, term) = (try #require(node.driver), node.engine.term + 1)
-        for other in cluster.members.dropFirst() { other.crash() }
-        var theirs = HistoryClaim(of: cluster.ids[1], .settled, in: driver.historyClaim.history)
-        theirs.history.name = theirs.history.name ?? name
-        #expect(try admits(theirs))
-        campaignFromBehind(1, term: term)
-        #expect(follows(1, term: term) && node.disconnected.isEmpty)
-    }
-
-    @Test func aContradictingAppendEndsAMemberOnlyIfTheNewClaimAgrees() throws {
-        try #require(cluster.tick(until: { node.engine.isReadable }))
-        let (driver, term) = (try #require(node.driver), node.engine.term + 1)
-        var theirs = HistoryClaim(of: cluster.ids[1], .settled, in: driver.historyClaim.history)
-        let append = Message(
-            .append, to: cluster.ids[0], from: theirs.member, term: term, logTerm: term,
-            index: node.engine.appliedIndex)
-        theirs.marks.end = (5, 1)
-        #expect(try admits(theirs))
-        driver.receive([append])
-        #expect(node.engine.stopReason == nil && node.disconnected == [theirs.member])
-        theirs.marks.end = (append.index + 1, term)
-        #expect(try admits(theirs))
-        driver.receive([append])
-        #expect(node.engine.stopReason == .otherHistory(leader: theirs.member, index: append.index))
+    @Test func aMemberStopsIfTheLeaderWithAnotherLogTellsNoHistory() throws {
+        let append = try outliveOthers().append
+        node.driver?.receive([append])
+        #expect(node.engine.stopReason == .otherHistory(leader: append.from, index: append.index))
     }
 
     /// Beside etcds the history gets no name.

@@ -198,6 +198,7 @@ extension MemberDriver {
     /// snapshot is inside the message.
     func receiveSnapshot(_ message: Message) {
         guard let snapshot = message.snapshot else { return drop(message) }
+        noteMarks(ofSnapshotIn: message)
         if let database = files.incoming.takeArrivedDatabase(snapshot.metadata) {
             return receive(database, snapshot, of: message)
         }
@@ -206,6 +207,8 @@ extension MemberDriver {
             return drop(message)
         }
         guard let state = arrived.state else { return reload(arrived.metadata, of: message) }
+        // The job follows the note, so no crash leaves the state without its marks.
+        guard !historyNote.isSaving else { return importSnapshot(of: message) { _ in state } }
         passToRaft(state, message)
     }
 

@@ -232,7 +232,7 @@ package final class MemberDriver<IO: MemberIO> {
         if isBesideEtcd3 { effects.messages = translateForEtcds(effects.messages) }
         if !effects.messages.isEmpty { io.send(effects.messages) }
         if effects.peersChanged { peersChanged() }
-        if gate.claim.history.name == nil, engine.state.history.name != nil { updateHistory() }
+        if gate.lags(behind: engine.state) { updateHistory() }
         io.deliver(answers: effects.answers, changes: effects.changes)
         // They hold a version of the keys, which the next turn would have to copy around.
         effects.changes.removeAll()

@@ -593,8 +593,13 @@ extension Engine {
         }
     }
 
+    /// Whether a message shows that its sender's log and this one cannot be of one history.
+    package func diverges(from message: Message) -> Bool {
+        (message.kind == .append && isContradicted(by: message)) || raft.diverges(from: message)
+    }
+
     /// Whether an append shows that a present leader lacks entries that this member has applied.
-    package func isContradicted(by append: Message) -> Bool {
+    private func isContradicted(by append: Message) -> Bool {
         append.term >= term && append.contradicts(committed: appliedIndex, term: state.appliedTerm)
     }
 

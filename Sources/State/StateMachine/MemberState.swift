@@ -21,6 +21,8 @@ package final class MemberState {
     /// It is no part of `contentHash`, because an etcd or an earlier kvd does not keep it.
     package var history = ClusterHistory.inherited
     package var termMarks = TermMarks()
+    /// Whether the last applied entry can be its term's first. Only then is the next one marked.
+    private var mayBeAtTermStart = false
     package var logOrigin: LogOrigin?
     package var etcdReplay: EtcdReplay
     /// Changes with each change outside clients' keys. Users and roles are below `/2`.
@@ -104,8 +106,9 @@ package final class MemberState {
         if case .unfinished = applied { return applied }
         if case .conflict = applied { return applied }
         if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
-        if entry.term != appliedTerm {
-            termMarks.appliedFirstEntry(ofTerm: entry.term, after: (appliedIndex, appliedTerm))
+        if entry.term != appliedTerm || mayBeAtTermStart {
+            mayBeAtTermStart = entry.term != appliedTerm
+            termMarks.applied(entry, after: (appliedIndex, appliedTerm))
         }
         (appliedIndex, appliedTerm) = (entry.index, entry.term)
         if !logMode.isOwn { recordFacts() }
@@ -533,6 +536,7 @@ package final class MemberState {
         v3.restore(image.v3)
         history.learn(image.history)
         termMarks.restoredSnapshot(term: image.term)
+        mayBeAtTermStart = true
         if let release, !logMode.isOwn { shareLog(with: release) }
         (appliedIndex, appliedTerm) = (image.index, image.term)
         (isWithinEntry, lacksKeys) = (false, false)

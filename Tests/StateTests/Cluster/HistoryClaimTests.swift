@@ -3,6 +3,7 @@ import Platform
 import RaftModel
 import StateMachine
 import Testing
+import V2Store
 
 @Suite struct HistoryClaimTests {
     private static let ids = (1...3).map { MemberID($0) }
@@ -195,10 +196,16 @@ import Testing
     }
 
     /// Returns the claim of a member that has applied entries with these terms, and no SYNC.
-    private func claim(applying terms: [UInt64]) throws -> HistoryClaim {
+    ///
+    /// - Parameter key: is set by each entry but the first of a term.
+    private func claim(applying terms: [UInt64], key: String? = nil) throws -> HistoryClaim {
         let state = MemberState()
         for term in terms {
-            _ = state.apply(Entry(term: term, index: state.appliedIndex + 1), monotonic: 0, wall: 0)
+            var entry = Entry(term: term, index: state.appliedIndex + 1)
+            if let key, term == state.appliedTerm {
+                entry.data = Request(method: .put, path: Array("/1/\(key)".utf8)).encoded()
+            }
+            _ = state.apply(entry, monotonic: 0, wall: 0)
         }
         var claim = settled(1, named(new, 1), tags: [:])
         claim.marks = state.termMarks
@@ -213,13 +220,36 @@ import Testing
                 logs += (log[length - 1]...4).map { log + [$0] }
             }
         }
-        let claims = try logs.map(claim(applying:))
+        let claims = try logs.map { try claim(applying: $0) }
         for (a, first) in zip(logs, claims) {
             for (b, second) in zip(logs, claims) {
                 let isPrefix = a.starts(with: b) || b.starts(with: a)
                 #expect(first.agrees(with: second) == isPrefix, "\(a), \(b)")
             }
         }
+    }
+
+    @Test func aRestartedMemberRefusesCopiesFromAHundredTermsAgo() throws {
+        let noted = try claim(applying: [1, 2, 2, 2] + Array(3...102)).text
+        var later = try claim(applying: [])
+        later.marks.recall(try #require(HistoryClaim(text: noted)).marks, through: .max)
+        #expect(try !later.agrees(with: claim(applying: [1, 2, 3])))
+        #expect(try later.agrees(with: claim(applying: [1, 2, 2])))
+        #expect(later.marks.recent != later.marks)
+    }
+
+    @Test func twoLeadersOfOneTermDifferByTheirFirstWrites() throws {
+        let own = try claim(applying: [1, 2, 2, 3], key: "a")
+        #expect(try agree(own, claim(applying: [1, 2, 2], key: "a")))
+        #expect(try agree(own, claim(applying: [1, 2], key: "b")))
+        #expect(try !agree(own, claim(applying: [1, 2, 2], key: "b")))
+    }
+
+    @Test(arguments: [2, 3] as [UInt64])
+    func aRestartRecallsATermsFirstWriteIfThatIsCommitted(commit: UInt64) throws {
+        var restarted = try claim(applying: [1, 2])
+        restarted.marks.recall(try claim(applying: [1, 2, 2], key: "a").marks, through: commit)
+        #expect(try agree(restarted, claim(applying: [1, 2, 2], key: "b")) == (commit < 3))
     }
 
     @Test(arguments: [2, 3] as [UInt64])

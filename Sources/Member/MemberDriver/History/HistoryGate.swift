@@ -17,6 +17,8 @@ struct HistoryGate {
     /// The last admitted contact of each peer.
     private var contacts: [MemberID: Contact] = [:]
     private var refusals: [MemberID: (conflict: HistoryConflict, at: Int64)] = [:]
+    /// When messages have shown that peers have other logs. Their claims may not show it yet.
+    private var divergedAt: [MemberID: Int64] = [:]
     private(set) var former: (member: FormerMember, at: Int64)?
     /// These were admitted, and have to connect again. Their messages may still be on the way.
     private(set) var dismissed: Set<MemberID> = []
@@ -48,17 +50,16 @@ struct HistoryGate {
         if contacts.count >= Self.peersMax {
             contacts = contacts.filter { membership.enrolled($0.key) != nil }
         }
-        (contacts[peer], refusals[peer]) = (contact, nil)
+        (contacts[peer], refusals[peer], divergedAt[peer]) = (contact, nil, nil)
         dismissed.remove(peer)
-        if let other = contact.claim {
-            leaderCheck.notice(other.marks, of: peer, beside: claim.marks)
-        }
         if isMember, claim.stage == .settled { absorb(contact, of: peer) }
         return nil
     }
 
     private func admits(_ contact: Contact, of peer: MemberID, _ membership: Membership) -> Bool {
-        if let other = contact.claim { return claim.agrees(with: other) }
+        if let other = contact.claim {
+            return claim.agrees(with: other) && (divergedAt[peer] == nil || other.stage == .joining)
+        }
         return newcomers.verdicts[peer] != .stranger
             && claim.admits(nameless: peer, isKvd: contact.isKvd, in: membership)
     }
@@ -96,10 +97,20 @@ struct HistoryGate {
             hasSettledPeer: contacts.values.contains { $0.claim?.stage == .settled })
     }
 
-    mutating func awaitNewClaim(of leader: MemberID, now: Int64) {
+    mutating func awaitNewClaim(of leader: MemberID) {
         dismiss(leader)
-        leaderCheck.renew(leader, now: now)
+        leaderCheck.renew(leader)
     }
+
+    /// Returns false if the peer tells no history, or this one has no name yet.
+    mutating func refuse(diverged peer: MemberID, now: Int64) -> Bool {
+        guard claim.history.name != nil, contacts[peer]?.claim != nil else { return false }
+        dismiss(peer)
+        divergedAt[peer] = now
+        return true
+    }
+
+    func marks(of peer: MemberID) -> TermMarks? { contacts[peer]?.claim?.marks }
 
     /// Forgets a peer's contact. Its messages are dropped until it connects again.
     private mutating func dismiss(_ peer: MemberID) {
@@ -118,6 +129,11 @@ struct HistoryGate {
 
     mutating func follow(_ contest: Contest) {
         claim.mayBeContested = contest.holdsWrites || contest.refusesWrites
+    }
+
+    /// Whether the state has a name or marks that are not noted. A snapshot would hide such marks.
+    func lags(behind state: MemberState) -> Bool {
+        claim.marks != state.termMarks || (claim.history.name == nil && state.history.name != nil)
     }
 
     mutating func follow(_ state: MemberState) {
@@ -161,6 +177,7 @@ struct HistoryGate {
     /// A peer that runs keeps calling.
     mutating func forgetRefusals(before time: Int64) {
         if !refusals.isEmpty { refusals = refusals.filter { $0.value.at >= time } }
+        if !divergedAt.isEmpty { divergedAt = divergedAt.filter { $0.value >= time } }
         if let at = former?.at, at < time { former = nil }
     }
 

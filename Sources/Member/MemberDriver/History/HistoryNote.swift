@@ -16,6 +16,7 @@ struct HistoryNote {
     init(saved: HistoryClaim) { self.saved = saved }
 
     var isHolding: Bool { held != nil }
+    var isSaving: Bool { nextAttemptAt == nil }
 
     mutating func hold(_ messages: [Message]) {
         held = Array(((held ?? []) + messages.map(\.withoutWallTime)).prefix(Self.heldMax))

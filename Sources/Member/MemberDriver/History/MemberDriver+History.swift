@@ -20,6 +20,7 @@ extension MemberDriver {
     package var historyClaim: HistoryClaim {
         var claim = gate.claim
         claim.follow(engine.state)
+        claim.marks = claim.marks.recent
         claim.hasQuorum = !fence.isUp && engine.leader != .none && reachesQuorum()
         return claim
     }
@@ -48,8 +49,9 @@ extension MemberDriver {
     func screen(_ messages: [Message]) -> [Message] {
         guard !fence.isUp else { return [] }
         var messages = messages
-        for request in messages where request.asksForVote { noticeCampaign(request) }
+        if gate.claim.stage == .fresh { noticeFreshCampaigns(in: messages) }
         renewClaims(ofLeadersIn: messages)
+        refuseDivergedPeers(in: messages)
         if !gate.dismissed.isEmpty { messages.removeAll { gate.dismissed.contains($0.from) } }
         if !gate.newcomers.isEmpty { messages = messages.flatMap(screenForNewcomers) }
         if messages.contains(where: \.asksForVote) { messages.removeAll(where: withholdsVote) }
@@ -65,30 +67,38 @@ extension MemberDriver {
         return []
     }
 
-    private func noticeCampaign(_ request: Message) {
-        let (theirs, peer) = ((request.logTerm, request.index), request.from)
-        if gate.claim.stage == .fresh {
-            if theirs <= logEnd { gate.leaderCheck.notice(.fresh, of: peer, term: request.term) }
-        } else if request.kind == .vote, theirs < (engine.state.appliedTerm, engine.appliedIndex) {
-            // After a pre-vote, a candidate can still catch up.
-            gate.leaderCheck.notice(.behind, of: peer, term: request.term)
+    private func noticeFreshCampaigns(in messages: [Message]) {
+        for request in messages
+        where request.asksForVote && (request.logTerm, request.index) <= logEnd {
+            gate.leaderCheck.noticeFreshCampaign(of: request.from, term: request.term)
         }
     }
 
     private func renewClaims(ofLeadersIn messages: [Message]) {
         for message in messages where message.settlesHistory && !message.answersVote {
-            let (peer, term) = (message.from, message.term)
-            // An append can overtake the vote request, which has another stream.
-            if message.kind == .append, engine.isContradicted(by: message) {
-                gate.leaderCheck.notice(.behind, of: peer, term: term)
+            let peer = message.from
+            guard peer != engine.leader, gate.needsNewClaim(of: peer, term: message.term) else {
+                continue
             }
-            // An earlier copy of the present leader has the same id.
-            guard peer != engine.leader || gate.leaderCheck.saw(.behind, of: peer, term: term),
-                gate.needsNewClaim(of: peer, term: term)
-            else { continue }
-            gate.awaitNewClaim(of: peer, now: io.clocks.monotonic)
+            gate.awaitNewClaim(of: peer)
             io.disconnect(peer)
         }
+    }
+
+    private func refuseDivergedPeers(in messages: [Message]) {
+        for message in messages where engine.diverges(from: message) {
+            guard gate.refuse(diverged: message.from, now: io.clocks.monotonic) else { continue }
+            io.disconnect(message.from)
+        }
+    }
+
+    /// A snapshot has no marks for the terms that it covers, so its sender's are noted.
+    func noteMarks(ofSnapshotIn message: Message) {
+        guard let index = message.snapshot?.metadata.index, engine.needsSnapshot(of: message),
+            let marks = gate.marks(of: message.from)
+        else { return }
+        engine.state.termMarks.recall(marks, through: index)
+        updateHistory()
     }
 
     /// Makes a change, and brings state, gate, connections and file into agreement.
@@ -107,10 +117,6 @@ extension MemberDriver {
             if gate.claim.history.name != before.history.name { gate.judges.forEach(io.tellClaim) }
         }
         gate.forgetRefusals(before: io.clocks.monotonic - Self.conflictLife)
-        // A longer wait for a leader's claim would start an election.
-        let patience = engine.configuration.electionTimeout.inNanoseconds / 4
-        gate.leaderCheck.relent(
-            upTo: state.appliedTerm, askedBefore: io.clocks.monotonic - patience)
         engine.mayNameHistory = state.history.name == nil && gate.allowsNaming(membership)
         let isOutnumbered = engine.leader == .none && gate.isOutnumbered(in: membership)
         engine.setHistoryRefusal(fence.isUp ? .fenced : isOutnumbered ? .otherHistory : nil)

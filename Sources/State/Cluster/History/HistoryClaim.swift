@@ -69,7 +69,7 @@ package struct HistoryClaim: Equatable, Sendable {
 // MARK: - Comparing
 
 extension HistoryClaim {
-    /// Whether the two members may exchange messages. Both come to the same result.
+    /// Whether the two members may exchange messages. With equal knowledge, both say the same.
     package func agrees(with other: HistoryClaim) -> Bool {
         if stage == .joining || other.stage == .joining { return true }
         if let name = history.name, let otherName = other.history.name {

@@ -1,3 +1,5 @@
+package import RaftModel
+
 /// A few committed entries that identify a member's log within its history.
 ///
 /// Copies of data dirs have their history's name. If a majority goes back to such copies, it elects
@@ -16,13 +18,21 @@ package struct TermMarks: Sendable {
     }
 
     /// The first entry of a term, which can lie well before its first SYNC.
-    private struct Boundary {
+    private struct Boundary: Equatable {
         let index: UInt64
         let term: UInt64
         let previousTerm: UInt64
+        /// Of the next entry, because the first one is empty. It is 0 until that is applied.
+        var fingerprint: UInt64 = 0
+
+        func isRival(of other: Boundary) -> Bool {
+            term == other.term && fingerprint != 0 && ![0, fingerprint].contains(other.fingerprint)
+        }
     }
 
-    private static let termsMax = 16
+    /// More would not fit the 32 KiB that every release reads of `member/history`.
+    private static let termsMax = 128
+    private static let recentTermsMax = 16
 
     private var starts: [Start] = []
     private var boundaries: [Boundary] = []
@@ -33,9 +43,22 @@ package struct TermMarks: Sendable {
 
     package init() {}
 
-    package mutating func appliedFirstEntry(ofTerm term: UInt64, after last: Position) {
-        guard last.term > 0 else { return }
-        add([Boundary(index: last.index + 1, term: term, previousTerm: last.term)])
+    /// The part that a member tells its peers. It compares theirs with all of its own.
+    package var recent: TermMarks {
+        var marks = self
+        marks.starts = starts.suffix(Self.recentTermsMax)
+        marks.boundaries = boundaries.suffix(Self.recentTermsMax)
+        return marks
+    }
+
+    /// - Parameter last: the entry before it.
+    package mutating func applied(_ entry: Entry, after last: Position) {
+        if entry.term != last.term {
+            guard last.term > 0 else { return }
+            add([Boundary(index: entry.index, term: entry.term, previousTerm: last.term)])
+        } else if let place = boundaries.firstIndex(where: { $0.index == last.index }) {
+            boundaries[place].fingerprint = entry.fingerprint
+        }
     }
 
     package mutating func appliedSync(index: UInt64, term: UInt64, time: Int64) {
@@ -46,14 +69,20 @@ package struct TermMarks: Sendable {
 
     package mutating func restoredSnapshot(term: UInt64) { passedTerm = max(passedTerm, term) }
 
-    /// Takes the marks of an earlier run. Those after `commit` may be of a log that was replaced.
+    /// Takes the marks of an earlier run, or of a snapshot's sender. Those after `commit` may be of
+    /// entries that this log never gets.
     package mutating func recall(_ earlier: TermMarks, through commit: UInt64) {
         var kept = TermMarks()
         kept.starts = earlier.starts.filter { $0.index <= commit }
         kept.boundaries = earlier.boundaries.filter { $0.index <= commit }
+        for i in kept.boundaries.indices where kept.boundaries[i].index == commit {
+            kept.boundaries[i].fingerprint = 0
+        }
         guard !contradicts(kept) else { return }
+        let complete = boundaries.filter { $0.fingerprint != 0 }
         add(kept.starts)
         add(kept.boundaries)
+        add(complete)
     }
 
     private mutating func add(_ new: [Start]) { starts = Self.merge(starts, new, by: \.term) }
@@ -74,14 +103,8 @@ package struct TermMarks: Sendable {
         let hasRival = starts.contains { own in
             other.starts.contains { $0.term == own.term && $0 != own }
         }
-        return hasRival || hasLaterTerm(than: other) || other.hasLaterTerm(than: self)
-    }
-
-    /// Whether these marks are too early to show if the leader of `term` has the log of `other`.
-    /// A kvd before 0.4.3 tells none, so its later ones show no more.
-    package func areTooEarly(for term: UInt64, beside other: TermMarks) -> Bool {
-        guard end.term == term else { return 0 < end.term && end.term < term }
-        return other.starts.last?.term == term && starts.last?.term != term
+        return hasRival || boundaries.contains { other.boundaries.contains(where: $0.isRival) }
+            || hasLaterTerm(than: other) || other.hasLaterTerm(than: self)
     }
 
     private func hasLaterTerm(than other: TermMarks) -> Bool {
@@ -98,8 +121,10 @@ package struct TermMarks: Sendable {
 }
 
 extension TermMarks: Equatable {
-    /// Compares only the starts, so that a member notes its claim once a term.
-    package static func == (a: TermMarks, b: TermMarks) -> Bool { a.starts == b.starts }
+    /// Leaves out the end, so that a member notes its claim only when a term begins.
+    package static func == (a: TermMarks, b: TermMarks) -> Bool {
+        a.starts == b.starts && a.boundaries == b.boundaries
+    }
 }
 
 // MARK: - Format
@@ -111,11 +136,12 @@ extension TermMarks {
     /// The end and each start, and then each boundary, which a kvd before 0.5.1 ignores. Numbers
     /// are in hex.
     ///
-    ///     terms=INDEX.TERM.INDEX.TERM.TIME.INDEX.TERM.TIME… firsts=INDEX.TERM.PREVIOUS-TERM…
+    ///     terms=INDEX.TERM.INDEX.TERM.TIME.INDEX.TERM.TIME…
+    ///     firsts=INDEX.TERM.PREVIOUS-TERM.FINGERPRINT…
     var text: String? {
         let numbers = [end.index, end.term] + starts.flatMap { [$0.index, $0.term, $0.time] }
         guard numbers != [0, 0] else { return nil }
-        let firsts = boundaries.flatMap { [$0.index, $0.term, $0.previousTerm] }
+        let firsts = boundaries.flatMap { [$0.index, $0.term, $0.previousTerm, $0.fingerprint] }
         return Self.startsPrefix + numbers.dottedHex
             + (firsts.isEmpty ? "" : " " + Self.boundariesPrefix + firsts.dottedHex)
     }
@@ -133,9 +159,13 @@ extension TermMarks {
         starts = stride(from: 2, to: terms.count, by: 3).suffix(Self.termsMax).map {
             Start(index: terms[$0], term: terms[$0 + 1], time: terms[$0 + 2])
         }
-        guard firsts.count.isMultiple(of: 3) else { return }
-        boundaries = stride(from: 0, to: firsts.count, by: 3).suffix(Self.termsMax)
-            .map { Boundary(index: firsts[$0], term: firsts[$0 + 1], previousTerm: firsts[$0 + 2]) }
+        guard firsts.count.isMultiple(of: 4) else { return }
+        boundaries = stride(from: 0, to: firsts.count, by: 4).suffix(Self.termsMax)
+            .map {
+                Boundary(
+                    index: firsts[$0], term: firsts[$0 + 1], previousTerm: firsts[$0 + 2],
+                    fingerprint: firsts[$0 + 3])
+            }
             .filter { $0.index > 0 }
     }
 }
