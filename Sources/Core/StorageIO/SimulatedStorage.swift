@@ -37,14 +37,21 @@ public final class SimulatedStorage: FileStorage {
                 return
             }
             disk.observer = { call, now in
-                var copy = now
-                copy.observer = nil
-                copy.faults = []
-                copy.trace = nil
-                copy.random = SplitMix64(seed: seed &+ UInt64(copy.callCount) &* 0x9e37)
-                body(call, SimulatedStorage(copy))
+                body(call, Self.copy(of: now, seed: seed))
             }
         }
+    }
+
+    /// Returns a copy of the disk without its faults, as a snapshot of a volume has it.
+    package func copy(seed: UInt64) -> SimulatedStorage {
+        Self.copy(of: disk.withLock { $0 }, seed: seed)
+    }
+
+    private static func copy(of disk: SimulatedDisk, seed: UInt64) -> SimulatedStorage {
+        var copy = disk
+        (copy.observer, copy.faults, copy.trace) = (nil, [], nil)
+        copy.random = SplitMix64(seed: seed &+ UInt64(copy.callCount) &* 0x9e37)
+        return SimulatedStorage(copy)
     }
 
     /// Selects which unsynced changes survive a crash.

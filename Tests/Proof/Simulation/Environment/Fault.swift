@@ -39,6 +39,8 @@ package struct Fault: Equatable, Sendable, CustomStringConvertible {
         case restoreDrill
         /// All members begin while some links are down, and one of them soon begins again.
         case beginTwice
+        /// The volumes of all members are copied, or a majority goes back to such copies.
+        case copy, revert
     }
 
     package var kind: Kind

@@ -35,7 +35,8 @@ extension Simulator {
         case .clockJump, .clockDrift: disturbClock(fault, &random)
         case .addMember, .removeMember, .updateMember, .transfer, .snapshot:
             operate(fault, &random)
-        case .backup, .restore, .restoreDrill, .recover, .force, .wipe, .oldDirectory, .beginTwice:
+        case .backup, .restore, .restoreDrill, .recover, .force, .wipe, .oldDirectory, .beginTwice,
+            .copy, .revert:
             preconditionFailure("only a site has several histories")
         }
     }

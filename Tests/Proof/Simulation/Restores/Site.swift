@@ -12,6 +12,7 @@ import StorageIO
 ///        │   └─ SiteMember       a running member, with `SiteLinks` and a `SiteArchiver`
 ///        ├─ SiteOperator       restores, recovers, forces, wipes, and brings old volumes back
 ///        │   └─ RestoreChecker   compares each restore with the point that was asked for
+///        ├─ BranchChecker      follows the members once a majority has gone back to copies
 ///        └─ Timeline           the true states of one history, and the volumes that belong to it
 final class Site: World {
     static let archive = "/shared/archive"
@@ -36,6 +37,7 @@ final class Site: World {
     var volumes: [Volume] = []
     /// The history that has written each folder of the archive, and its last durable entry there.
     var folders: [String: (timeline: Timeline, index: UInt64)] = [:]
+    private(set) lazy var branches = BranchChecker(self)
     /// When each write was sent, by its number.
     private(set) var sentAt: [Int64] = [0]
 
@@ -51,6 +53,7 @@ final class Site: World {
     var fingerprint: UInt64 { digest.value }
     var wall: Int64 { Simulation.wallAtStart + now }
     var running: [SiteMember] { machines.compactMap(\.member) }
+    var status: String { running.map(\.status).joined(separator: "; ") }
     var initialCluster: String { machines.map { "\($0.name)=\($0.url)" }.joined(separator: ",") }
 
     /// The histories that have committed something, the oldest first.
@@ -93,7 +96,7 @@ final class Site: World {
         write()
         while step < scenario.steps { try next() }
         endAllFaults()
-        try person.reviveHistories()
+        try branches.hasReverted ? person.revertForGood() : person.reviveHistories()
         try person.restoreInTwoSteps()
         if let violation { throw violation }
         coverage.count(.endedInAgreement)
@@ -120,7 +123,7 @@ final class Site: World {
         }) {
             require(
                 now < begun + 60 * Simulation.second, rule,
-                "\(volumes) take no writes: \(running.map(\.status).joined(separator: "; "))")
+                "\(volumes) take no writes: \(status)")
             try next()
         }
     }

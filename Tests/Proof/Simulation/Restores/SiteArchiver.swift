@@ -58,7 +58,8 @@ final class SiteArchiver {
         case .wrote(let file, let folder):
             let (timeline, known) = (member.volume.timeline, site.folders[folder.path])
             site.require(
-                known == nil || known?.timeline === timeline, "a folder has one history",
+                known.map { timeline.continues($0.timeline, at: $0.index) } ?? true,
+                "a folder has one history",
                 "\(member.volume) continues \(folder.path)")
             if known == nil { site.note("\(member.volume) begins \(folder.path(of: file))") }
             site.folders[folder.path] = (timeline, file.end.index)

@@ -136,12 +136,16 @@ final class SiteLinks {
         let isPost = [.snapshot, .beat].contains(message.kind) || !isConnected(to: message.to)
         let claim = isPost ? own.driver?.historyClaim : nil
         let isForeign = own.volume.timeline.excludes(peer.volume.timeline)
+        let log = message.kind == .snapshot ? own.volume.log : nil
+        let chain = own.volume.log.chain(at: message.index)
         site.schedule(after: arrival.first - site.now) {
             guard sender.driver != nil, sender.links.reach(message.to) === peer,
                 isPost
                     ? peer.links.admits(sender, claim, isForeign: isForeign)
                     : sender.links.isConnected(to: message.to)
             else { return report(false) }
+            if let log { peer.offeredLog = log }
+            site.branches.check(message, with: chain, from: sender, to: peer)
             report((try? peer.links.receive(message, file, from: sender.volume)) != nil)
         }
     }
@@ -173,7 +177,7 @@ final class SiteLinks {
     func joinLeader() {
         guard let leader = leaders[own.engine.leader]?[own.engine.term] else { return }
         let (ours, theirs) = (own.volume.timeline, leader.timeline)
-        guard ours !== theirs else { return }
+        guard ours.trunk !== theirs.trunk else { return }
         site.require(!ours.excludes(theirs), Self.rule, "\(leader) leads: \(own.status)")
         site.note("\(own.volume) joins \(leader)")
         let (kept, merged) = ours.hasCommits ? (ours, theirs) : (theirs, ours)

@@ -20,13 +20,15 @@ final class SiteMember {
     /// nil after its end.
     private(set) var driver: MemberDriver<SiteMember>?
     private(set) lazy var links = SiteLinks(self)
+    /// The log of the leader whose snapshot has come last.
+    var offeredLog = LogRecord()
     private unowned let machine: Machine
     private let group: GroupCommit<SimulatedStorage>
     private var archiver: SiteArchiver?
     private var batches: [LogBatch] = []
     /// File jobs run in their order.
     private var jobsEndAt: Int64 = 0
-    private var checkedIndex: UInt64?
+    private var checked: (index: UInt64, chain: UInt64)?
 
     init(
         on machine: Machine, _ volume: Volume, _ start: MemberStart<SimulatedStorage>,
@@ -40,7 +42,7 @@ final class SiteMember {
         driver = MemberDriver(start, engine: engine, files: files, io: self)
         archiver = SiteArchiver(self, start.identity)
         engine.isReachable = { [unowned self] in links.isConnected(to: $0) }
-        record(start.log.entries)
+        volume.log.record(start.log.entries)
     }
 
     var status: String {
@@ -104,19 +106,16 @@ final class SiteMember {
 
     private static let lossRule = "no history loses an acknowledged write"
 
-    private func record(_ entries: [Entry]) {
-        for entry in entries { volume.log[entry.index] = Write(in: entry.data) }
-    }
-
     private func checkState() {
         links.joinLeader()
         links.vouch()
-        let (timeline, index) = (volume.timeline, engine.appliedIndex)
+        let index = engine.appliedIndex
         volume.durablyApplied = max(volume.durablyApplied, engine.durablyAppliedIndex)
-        guard exchange(&checkedIndex, with: index) != index else { return }
-        while timeline.lastIndex < index {
-            timeline.commit(volume.log[timeline.lastIndex + 1], now: site.now)
-        }
+        let before = exchange(&checked, with: (index, volume.log.chain(at: index)))
+        guard before?.index != index else { return }
+        site.branches.place(volume, at: index, after: before)
+        let timeline = volume.timeline
+        while timeline.lastIndex < index { timeline.commit(nextOf: volume.log, now: site.now) }
         if index == timeline.lastIndex { timeline.membership = engine.membership }
         site.digest.add(index ^ engine.state.contentHash)
         site.require(
@@ -156,7 +155,7 @@ extension SiteMember: MemberIO {
     }
 
     func write(_ batch: LogBatch) {
-        record(batch.entries)
+        volume.log.record(batch.entries)
         batches.append(batch)
         guard batches.count == 1 else { return }
         later(site.random.around(Int64(site.conditions.syncMicroseconds) * 1000)) {
@@ -178,7 +177,12 @@ extension SiteMember: MemberIO {
         }
     }
 
-    func send(_ messages: [Message]) { for message in messages { links.send(message) } }
+    func send(_ messages: [Message]) {
+        for message in messages {
+            if message.kind == .append { site.branches.sent(message.entries, from: volume) }
+            links.send(message)
+        }
+    }
 
     func send(_ file: OpenSnapshot<SimulatedStorage>, with message: Message) {
         links.send(message, file)
@@ -217,7 +221,9 @@ extension SiteMember: MemberIO {
 
     func note(_ event: MemberEvent) {
         if case .logHandedOver = event { checkState() }
-        if case .snapshotInstalled = event { site.coverage.count(.snapshotInstalled) }
+        guard case .snapshotInstalled = event else { return }
+        volume.log = offeredLog
+        site.coverage.count(.snapshotInstalled)
     }
 
     func setSpacePressure(_ pressure: SpacePressure) {}

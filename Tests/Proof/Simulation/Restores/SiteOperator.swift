@@ -4,6 +4,7 @@ import MemberEngine
 import Models
 import Platform
 import RaftModel
+import StateMachine
 import StorageIO
 
 /// An operator on a bad day, who takes each step at random and stops no other member for it.
@@ -12,6 +13,8 @@ final class SiteOperator {
     private let tools: SiteTools
     private var backups: [RestoreOrder] = []
     private var lastOrder: RestoreOrder?
+    /// Each has a volume for each machine.
+    private var copies: [[Volume]] = []
 
     init(_ site: Site) { (self.site, tools) = (site, SiteTools(site: site)) }
 
@@ -25,6 +28,8 @@ final class SiteOperator {
         case .wipe: wipe(site.random.coin() ? [machine] : drawMajority())
         case .oldDirectory: bringBack(to: site.random.coin() ? [machine] : site.machines)
         case .beginTwice: beginTwice(on: machine)
+        case .copy: copyVolumes()
+        case .revert: if !copies.isEmpty { revert(drawMajority(), to: drawCopies()) }
         case .addMember: add(machine)
         default: preconditionFailure("a site has no fault \(kind)")
         }
@@ -122,6 +127,28 @@ final class SiteOperator {
         }
     }
 
+    // MARK: Copies
+
+    /// Copies the volumes of one history, with the members running or stopped.
+    private func copyVolumes() {
+        let running = site.running
+        guard running.count == site.machines.count,
+            running.allSatisfy({ $0.engine.state.history.name != nil && $0.engine.isCurrent }),
+            running.allSatisfy({ $0.volume.timeline === running[0].volume.timeline })
+        else { return }
+        if site.random.coin() { for machine in site.machines { machine.mount(machine.volume) } }
+        copies.append(running.map { $0.volume.copy(on: site) })
+        for copy in copies[copies.count - 1] { copy.isGone = true }
+    }
+
+    private func drawCopies() -> [Volume] { site.random.pick(Array(copies.suffix(3))) }
+
+    private func revert(_ machines: [Machine], to copies: [Volume]) {
+        site.branches.hasReverted = true
+        site.coverage.count(.revertedToCopies)
+        for machine in machines { machine.mount(copies[machine.slot].copy(on: site)) }
+    }
+
     // MARK: Other steps
 
     private func continueAlone(on machine: Machine, isForced: Bool) {
@@ -205,6 +232,22 @@ final class SiteOperator {
             try site.awaitWrites(on: voters, "a majority of one history makes progress")
             site.coverage.count(.historyRevived)
         }
+    }
+
+    /// A majority of copies serves, and goes on when the members with later dirs return.
+    func revertForGood() throws(Violation) {
+        let chosen = drawMajority()
+        let rest = site.machines.filter { machine in !chosen.contains { $0 === machine } }
+        let later = rest.compactMap(\.volume)
+        for machine in rest { machine.mount(nil) }
+        revert(chosen, to: drawCopies())
+        let reverted = chosen.compactMap(\.volume)
+        try site.awaitWrites(on: reverted, "a majority of one history makes progress")
+        for volume in later { site.machines[volume.slot].mount(volume) }
+        for _ in 0..<5 {
+            try site.awaitWrites(on: reverted, "a majority of one history makes progress")
+        }
+        site.coverage.count(.historyRevived)
     }
 
     /// A restored majority serves beside the old members, which join it once they are restored.

@@ -59,7 +59,8 @@ struct Keys: Equatable {
 
 /// The true course of one history. It does not rest on the names that kvd gives.
 ///
-/// Each new volume has its own. Two become one when a member follows the other's leader.
+/// Each new volume has its own. Two become one when a member follows the other's leader. Copies of
+/// volumes stay in their timeline until they apply another entry, and then begin a branch.
 final class Timeline {
     /// Timelines can become one only if they begin alike.
     enum Beginning: Equatable {
@@ -73,6 +74,8 @@ final class Timeline {
     struct Point {
         var keys: Keys
         var write: Write?
+        /// See `LogRecord.chain(at:)`.
+        var chain: UInt64 = 0
         var committedAt: Int64 = 0
         /// The hash of the first member that was seen at this point.
         var hash: UInt64?
@@ -87,6 +90,7 @@ final class Timeline {
     /// As of `lastIndex`.
     var membership = Membership()
     var name: ClusterHistory.Name?
+    private var branchedFrom: Timeline?
 
     init(_ beginning: Beginning, at index: UInt64, _ keys: Keys, parent: Timeline? = nil) {
         (self.beginning, self.parent, firstIndex) = (beginning, parent, index)
@@ -100,10 +104,28 @@ final class Timeline {
         (firstIndex...lastIndex).contains(index) ? points[Int(index - firstIndex)] : nil
     }
 
-    func commit(_ write: Write?, now: Int64) {
+    func commit(nextOf log: LogRecord, now: Int64) {
         var keys = points[points.count - 1].keys
+        let (write, chain) = (log.write(at: lastIndex + 1), log.chain(at: lastIndex + 1))
         keys.apply(write)
-        points.append(Point(keys: keys, write: write, committedAt: now))
+        points.append(Point(keys: keys, write: write, chain: chain, committedAt: now))
+    }
+
+    var trunk: Timeline { branchedFrom?.trunk ?? self }
+
+    /// Whether the log has this timeline's entries, as far as both reach and up to `index`.
+    func agrees(with log: LogRecord, through index: UInt64) -> Bool {
+        let last = min(index, lastIndex)
+        return last <= firstIndex || self[last]?.chain == log.chain(at: last)
+    }
+
+    /// Returns a timeline with the points that this one shares with the log.
+    func branch(for log: LogRecord) -> Timeline {
+        let branch = Timeline(beginning, at: firstIndex, points[0].keys, parent: self)
+        let shared = (firstIndex...lastIndex).prefix { agrees(with: log, through: $0) }
+        branch.points = Array(points.prefix(shared.count))
+        (branch.members, branch.name, branch.branchedFrom) = (members, name, self)
+        return branch
     }
 
     /// Returns whether a member's state is this history's.
@@ -125,13 +147,18 @@ final class Timeline {
         }
     }
 
+    /// Whether this timeline is the other, or branches from it after `index`.
+    func continues(_ other: Timeline, at index: UInt64) -> Bool {
+        self === other || (trunk === other.trunk && self[index]?.chain == other[index]?.chain)
+    }
+
     func beginsLike(_ other: Timeline) -> Bool {
         beginning == other.beginning && beginning != .alone
     }
 
     /// Whether the two can no longer become one.
     func excludes(_ other: Timeline) -> Bool {
-        self !== other
+        trunk !== other.trunk
             && (!beginsLike(other) || (hasCommits && other.hasCommits)
                 || !members.isDisjoint(with: other.members))
     }

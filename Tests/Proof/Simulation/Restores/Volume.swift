@@ -23,8 +23,7 @@ final class Volume: CustomStringConvertible {
     var isIncomplete = false
     /// It was wiped, or has become another volume.
     var isGone = false
-    /// The writes in its log, by their index.
-    var log: [UInt64: Write] = [:]
+    var log = LogRecord()
     var durablyApplied: UInt64 = 0
     var acknowledgedAt: Int64 = 0
     /// The members that it has long known to have started.
@@ -43,6 +42,16 @@ final class Volume: CustomStringConvertible {
         description = "\(machine.name)/\(machine.site.volumes.count)"
         timeline.members.insert(member)
         machine.site.volumes.append(self)
+    }
+
+    /// Returns a snapshot of the volume, which has lost what was not synced.
+    func copy(on site: Site) -> Volume {
+        let disk = storage.copy(seed: site.random.next())
+        disk.crash()
+        let copy = Volume(disk, of: member, on: site.machines[slot], start, in: timeline)
+        copy.log = log
+        site.note("\(copy) is a copy of \(self)")
+        return copy
     }
 
     func welcome(_ guest: Volume) { guests[ObjectIdentifier(guest)] = guest.member }

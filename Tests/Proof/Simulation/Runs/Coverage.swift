@@ -58,6 +58,7 @@ package struct Coverage: Sendable {
         case pointRefused, choiceDemanded, toolInterrupted, incompleteDirRefused
         case clusterRecovered, clusterForced, dirWiped, oldDirReturned
         case otherHistoryRefused, twinRefused, twinKeptApart, historyRevived
+        case revertedToCopies, historyBranched
         // Checks.
         case historyChecked, storesCompared, endedInAgreement
     }

@@ -32,7 +32,7 @@ package struct Profile: Sendable {
     package static let all: [Profile] = [
         everything, calm, network, crashes, disks, membership, snapshots, clocks, outages, rot,
         memory, absence, v3, leases, watches, auth, cancels, locks, compares, space, ceiling,
-        etcdImport, repair, pair, restores, foundings, mixed,
+        etcdImport, repair, pair, restores, foundings, copies, mixed,
     ]
 
     static let everything = Profile(
@@ -292,6 +292,16 @@ package struct Profile: Sendable {
         members: [3, 3, 5], faults: [(.beginTwice, 6000), (.backup, 8000), (.kill, 10_000)],
         network: true, snapshots: true, features: [.histories],
         requiredEvents: [.twinRefused, .restoredTwice, .historyRevived, .writeAcknowledged])
+
+    static let copies = Profile(
+        name: "copies", purpose: "a majority goes back to earlier copies of its data dirs",
+        members: [3, 3, 5],
+        faults: [
+            (.copy, 1500), (.revert, 2500), (.oldDirectory, 8000), (.kill, 4000),
+            (.powerLoss, 6000), (.split, 4000),
+        ],
+        network: true, snapshots: true, features: [.histories],
+        requiredEvents: [.revertedToCopies, .historyBranched, .twinRefused, .historyRevived])
 
     static let pair = Profile(
         name: "pair", purpose: "the member with the longer of two logs has a damaged store",
