@@ -22,7 +22,7 @@ package struct TermMarks: Sendable {
         let index: UInt64
         let term: UInt64
         let previousTerm: UInt64
-        /// Of the next entry, because the first one is empty. It is 0 until that is applied.
+        /// It identifies the next entry, as the first is empty. It is 0 until that is applied.
         var fingerprint: UInt64 = 0
 
         func isRival(of other: Boundary) -> Bool {
