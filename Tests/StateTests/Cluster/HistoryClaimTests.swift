@@ -238,6 +238,14 @@ import V2Store
         #expect(later.marks.recent != later.marks)
     }
 
+    @Test(arguments: [(100, 900, true), (300, 3, true), (300, 200, true), (300, 900, false)])
+    func timesDecideOnlyWhereTheMarksHaveRunOut(terms: UInt64, time: Int64, agrees: Bool) {
+        var (later, other) = (TermMarks(), TermMarks())
+        for term in 4...terms { later.appliedSync(index: 10 * term, term: term, time: Int64(term)) }
+        other.appliedSync(index: 30, term: 3, time: time)
+        #expect(later.contradicts(other) == !agrees)
+    }
+
     @Test func twoLeadersOfOneTermDifferByTheirFirstWrites() throws {
         let own = try claim(applying: [1, 2, 2, 3], key: "a")
         #expect(try agree(own, claim(applying: [1, 2, 2], key: "a")))

@@ -104,7 +104,16 @@ package struct TermMarks: Sendable {
             other.starts.contains { $0.term == own.term && $0 != own }
         }
         return hasRival || boundaries.contains { other.boundaries.contains(where: $0.isRival) }
-            || hasLaterTerm(than: other) || other.hasLaterTerm(than: self)
+            || hasLaterTerm(than: other) || other.hasLaterTerm(than: self) || isOutlived(by: other)
+    }
+
+    /// Whether the other's last term is too old to compare, but has begun after recent ones. Clocks
+    /// can be wrong, so they decide only where the marks have run out.
+    private func isOutlived(by other: TermMarks) -> Bool {
+        guard starts.count == Self.termsMax, let last = other.starts.last,
+            last.term < starts[0].term
+        else { return false }
+        return last.time > starts[Self.termsMax - Self.recentTermsMax].time
     }
 
     private func hasLaterTerm(than other: TermMarks) -> Bool {
