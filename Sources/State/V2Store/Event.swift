@@ -150,10 +150,11 @@ extension Event {
 
     @inline(__always)
     func prefetchNodes() {
-        // `previous` follows `node`. Reading them as references would touch the nodes.
-        let nodes = withUnsafeMutablePointer(to: &storage.fields.pointee.node) {
-            UnsafeRawPointer($0).load(as: (Int, Int).self)
-        }
+        // `previous` follows `node`. Reading them as references would touch the nodes, and `&`
+        // would count as a write to an event that other threads read.
+        let offset = MemoryLayout<Fields>.offset(of: \.node) ?? 0
+        let nodes = UnsafeRawPointer(storage.fields).load(
+            fromByteOffset: offset, as: (Int, Int).self)
         // An item's header can end in a second cache line.
         let end = 16 + MemoryLayout<Item.Header>.size - 1
         withUnsafePointer(to: (nodes, nodes.0 &+ end, nodes.1 &+ end)) { kvd_prefetch_each($0, 4) }

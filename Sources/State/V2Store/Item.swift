@@ -121,11 +121,12 @@ extension Item {
     @inline(__always)
     private var fields: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
 
-    /// A pointer to the reference to a directory's content.
+    /// A pointer to the reference to a directory's content, which is the first field. Taking it
+    /// with `&` would count as a write, also in a directory that other threads read.
     @inline(__always)
     var childrenPointer: UnsafeMutablePointer<TreeNode?> {
         assert(isDirectory)
-        return withUnsafeMutablePointer(to: &fields.pointee.children) { $0 }
+        return UnsafeMutableRawPointer(fields).assumingMemoryBound(to: TreeNode?.self)
     }
 
     @inline(__always)

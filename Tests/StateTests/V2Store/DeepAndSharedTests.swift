@@ -1,5 +1,6 @@
 import Foundation
 import Platform
+import Synchronization
 import TestTraits
 import Testing
 
@@ -76,40 +77,74 @@ import Testing
         #expect(event.previousNode?.isDirectory == true)
     }
 
-    /// Readers on other threads see one version, whatever is written meanwhile. The thread
+    /// A reader on another thread sees one version, whatever is written meanwhile. The thread
     /// sanitizer checks here that no shared memory is changed.
-    @Test func versionsAreReadableDuringWrites() async throws {
-        let store = Store()
-        for number in 0..<2_000 { try store.set("/1/\(number % 40)/\(number)", "0") }
+    @Test func versionsAreReadableDuringWrites() throws {
+        var options = Store.Options()
+        options.historyEventsMax = 500
+        let store = Store(options: options)
+        let total = 2_000
+        for number in 0..<total { try store.set("/1/\(number % 40)/\(number)", "0") }
+        // No later write makes a copy of these directories.
+        for path in ["/1/a/k", "/1/b/k"] { try store.set(path, "0") }
         var random = SplitMix64(seed: 1)
         for round in 1...10 {
-            let tree = store.tree
-            let total = 2_000
-            async let first = Self.checksum(tree)
-            async let second = Self.checksum(tree)
-            for _ in 0..<1_000 {
-                let number = random.below(total)
-                try store.set("/1/\(number % 40)/\(number)", "\(round)")
-                if random.chance(percent: 10) {
-                    try store.delete("/1/\(number % 40)/\(number)")
+            let image = store.image
+            let before = Self.checksum(image)
+            let meanwhile = try Self.checksums(of: image) {
+                for _ in 0..<1_000 {
+                    Array("/1/a/k/1/b/k".utf8).withUnsafeBytes { paths in
+                        store.prefetch([.init(rebasing: paths[..<6]), .init(rebasing: paths[6...])])
+                    }
+                    let number = random.below(total)
                     try store.set("/1/\(number % 40)/\(number)", "\(round)")
+                    if random.chance(percent: 10) {
+                        try store.delete("/1/\(number % 40)/\(number)")
+                        try store.set("/1/\(number % 40)/\(number)", "\(round)")
+                    }
                 }
             }
-            let sums = await (first, second)
-            #expect(sums.0 == sums.1 && sums.0.files == total)
-            #expect(sums.0.newest <= tree.index)
+            #expect(meanwhile == [before])
+            #expect(before.files == total + 2 && before.events == options.historyEventsMax)
+            #expect(before.newest == image.currentIndex)
         }
     }
 
-    private struct Checksum: Equatable {
+    /// Reads the image during the writes, and once after them. A task or an ordered flag could
+    /// order the reads after the writes, and the sanitizer would then report nothing.
+    private static func checksums(of image: StoreImage, during writes: () throws -> Void) rethrows
+        -> Set<Checksum>
+    {
+        let isWriting = Atomic(true)
+        nonisolated(unsafe) var sums: Set<Checksum> = []
+        let reader = WorkerThread(named: "reader") {
+            while isWriting.load(ordering: .relaxed) { sums.insert(checksum(image)) }
+            sums.insert(checksum(image))
+        }
+        do {
+            defer {
+                isWriting.store(false, ordering: .relaxed)
+                reader.join()
+            }
+            try writes()
+        }
+        return sums
+    }
+
+    private struct Checksum: Hashable {
         var files = 0
+        var events = 0
         var newest: UInt64 = 0
         var bytes = 0
     }
 
-    private static func checksum(_ tree: Tree) async -> Checksum {
+    private static func checksum(_ image: StoreImage) -> Checksum {
         var sum = Checksum()
-        var walk = Node(item: tree.root).walk(isRecursive: true, skipsHidden: false)
+        let history = image.history
+        sum.events = (history.oldestIndex...history.lastIndex).count {
+            history[$0]?.node.modifiedIndex == $0
+        }
+        var walk = image.walk()
         while let step = walk.next() {
             guard case .file(let file) = step else { continue }
             sum.files += 1
