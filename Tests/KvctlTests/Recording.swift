@@ -109,11 +109,7 @@ final class RecordingSession {
         let bytes = try Data(contentsOf: URL(fileURLWithPath: folder.path(name)))
         var text = String(decoding: bytes, as: UTF8.self)
         for name in names { text = text.replacing(name.own, with: name.common) }
-        // An id is printed without its leading zeros.
-        text = text.replacing(/\b[0-9a-f]{11,16}\b/, with: "ID")
-            .replacing(/"expiration":"[^"]*"/, with: "\"expiration\":\"TIME\"")
-            // Normalizes a TTL of 500 seconds that has partly elapsed.
-            .replacing(/\b4[89]\d\b/, with: "500")
+        text = EtcdctlOutput.normalized(text)
             .replacing(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}/, with: "TIME")
         guard !text.isEmpty else { return [] }
         var lines = text.split(separator: "\n", omittingEmptySubsequences: false)

@@ -156,10 +156,7 @@ final class EtcdctlSession {
     private func output(_ command: ShellCommand, saysZero: Bool) -> String {
         var text = command.output
         for name in names { text = text.replacing(name.own, with: name.common) }
-        // An id is printed without its leading zeros.
-        text = text.replacing(/\b[0-9a-f]{11,16}\b/, with: "ID")
-            .replacing(/"expiration":"[^"]*"/, with: "\"expiration\":\"TIME\"")
-        text = EtcdctlTranscript.trimmed(text)
+        text = EtcdctlTranscript.trimmed(EtcdctlOutput.normalized(text))
         guard !command.isRunning, command.status != 0 || saysZero else { return text }
         return text + (text.isEmpty ? "" : "\n") + "exit \(command.status)"
     }

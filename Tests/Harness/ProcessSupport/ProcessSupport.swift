@@ -5,6 +5,7 @@ package import TestSupport
 ///
 ///     KvdProcess, KvdCluster   servers of this build, which are killed with their owner
 ///     GRPC/, Golden/           a gRPC client, and the replay of recorded exchanges
+///     EtcdctlOutput            what may differ from a recording of etcdctl
 ///     StallingDisk             faults of a member's disk
 ///     waitUntil, Patience      deadlines
 ///
