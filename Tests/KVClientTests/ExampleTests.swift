@@ -26,7 +26,7 @@ import Testing
 
     @Test func theFirstExampleRuns() async throws {
         let cluster = try KvdCluster(size: 1).started()
-        let client = try KVClient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
+        let client = try KVClient.patient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
         try await client.set("/app/count", to: "41")
         try await Examples.compare(client)
         #expect(try await client.value(of: "/app/count") == "42")

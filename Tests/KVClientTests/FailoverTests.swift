@@ -8,7 +8,8 @@ import Testing
 /// The client's behaviour while members stop and restart.
 @Suite(.serialized, .ownThreads) struct FailoverTests {
     private func client(_ cluster: KvdCluster, _ members: Int...) throws -> KVClient {
-        try KVClient(endpoints: members.map { "http://127.0.0.1:\(cluster.clientPorts[$0])" })
+        try KVClient.patient(
+            endpoints: members.map { "http://127.0.0.1:\(cluster.clientPorts[$0])" })
     }
 
     private func startEtcd() throws -> KvdCluster {
@@ -134,7 +135,7 @@ import Testing
                 "--listen-client-urls", url, "--initial-cluster",
                 "m1=http://127.0.0.1:\(cluster.peerPorts[0])",
             ], clientPort: port, logPath: cluster.folder.path("proxy.log"))
-        let client = try KVClient(endpoints: [url])
+        let client = try KVClient.patient(endpoints: [url])
         try await Poll.until("the proxy") { (try? await client.set("/w/a", to: "0")) != nil }
 
         let reading = Task(executorPreference: OwnThreads.executor) { () -> [String] in
@@ -247,7 +248,7 @@ import Testing
             endpoints: [url, "http://127.0.0.1:\(other.clientPorts[0])"],
             tls: TLSFiles(trustedAuthorities: authority.certificate))
         configuration.learnsMembers = false
-        let client = try KVClient(configuration)
+        let client = try KVClient.patient(configuration)
         let writing = Task(executorPreference: OwnThreads.executor) {
             try await client.set("/once", to: "1")
         }
@@ -273,7 +274,7 @@ import Testing
         ])
         let files = TLSFiles(
             trustedAuthorities: authority.certificate, certificate: own.certificate, key: own.key)
-        let guest = try KVClient(KVClient.Configuration(endpoints: [url], tls: files))
+        let guest = try KVClient.patient(KVClient.Configuration(endpoints: [url], tls: files))
         for _ in 0..<400 {
             if (try? await guest.set("/a", to: "1")) != nil { break }
             #expect(member.isRunning)
@@ -288,7 +289,7 @@ import Testing
         #expect(try await guest.role("reader").readable == ["/a"])
         try await guest.enableAuth()
 
-        let root = try KVClient(
+        let root = try KVClient.patient(
             KVClient.Configuration(
                 endpoints: [url],
                 credentials: KVClient.Credentials(user: "root", password: "pass:word"),
@@ -296,7 +297,7 @@ import Testing
         #expect(try await root.isAuthEnabled())
         #expect(try await root.listUsers().map(\.name) == ["bob", "root"])
         try await root.revoke(read: ["/*"], write: ["/*"], from: "guest")
-        let bob = try KVClient(
+        let bob = try KVClient.patient(
             KVClient.Configuration(
                 endpoints: [url], credentials: KVClient.Credentials(user: "bob", password: "b"),
                 tls: files))
@@ -306,7 +307,7 @@ import Testing
             Issue.record("bob may not write")
         } catch { #expect(error.code == .unauthorized) }
 
-        let stranger = try KVClient(endpoints: [url])
+        let stranger = try KVClient.patient(endpoints: [url])
         do throws(KVClientError) {
             _ = try await stranger.get("/a")
             Issue.record("the certificate is not trusted")

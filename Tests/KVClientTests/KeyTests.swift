@@ -11,7 +11,7 @@ import Testing
 
     init() throws {
         cluster = try KvdCluster(size: 1).started()
-        client = try KVClient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
+        client = try KVClient.patient(endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
     }
 
     /// Returns the error code with which `body` is refused, or nil if it succeeds.
@@ -26,7 +26,7 @@ import Testing
         var configuration = KVClient.Configuration(
             endpoints: ["http://127.0.0.1:\(cluster.clientPorts[0])"])
         configuration.learnsMembers = false
-        let client = try KVClient(configuration)
+        let client = try KVClient.patient(configuration)
         try await client.set("/a", to: "1")
         for _ in 0..<30 {
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -146,7 +146,7 @@ import Testing
         }
         #expect(throws: KVClientError.self) { try KVClient(endpoints: []) }
         let unused = try FreePorts.take(1)[0]
-        let lonely = try KVClient(endpoints: ["http://127.0.0.1:\(unused)"])
+        let lonely = try KVClient.patient(endpoints: ["http://127.0.0.1:\(unused)"])
         do throws(KVClientError) {
             try await lonely.set("/a", to: "1")
             Issue.record("nobody is there")

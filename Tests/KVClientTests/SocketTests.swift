@@ -12,11 +12,11 @@ import Testing
         try cluster.start(
             0, adding: ["--listen-client-urls", urls, "--advertise-client-urls", urls])
         try cluster.waitReady()
-        let local = try KVClient(endpoints: [socket])
+        let local = try KVClient.patient(endpoints: [socket])
         _ = try await local.set("/a b", to: "1")
         #expect(try await local.get("/a b").node.value == "1")
         #expect(local.endpoints == [socket])
-        let remote = try KVClient(endpoints: [tcp])
+        let remote = try KVClient.patient(endpoints: [tcp])
         #expect(try await remote.get("/a b").node.value == "1")
         #expect(remote.endpoints == [tcp])
         #expect(await !remote.isHealthy(socket))

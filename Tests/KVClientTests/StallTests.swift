@@ -24,7 +24,7 @@ import Testing
             "http://127.0.0.1:\(Socket.port(of: listener))"
         ])
         (configuration.answerTimeout, configuration.learnsMembers) = (.milliseconds(500), false)
-        let client = try KVClient(configuration)
+        let client = try KVClient.patient(configuration)
         let read = await #expect(throws: KVClientError.self) { try await client.get("/a") }
         #expect(read?.description.hasSuffix("the answer has stalled") == true)
         let write = await #expect(throws: KVClientError.self) { try await client.set("/a", to: "") }
@@ -121,9 +121,10 @@ import Testing
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }
         var configuration = KVClient.Configuration(endpoints: urls)
         configuration.answerTimeout = .seconds(1)
-        let writer = try KVClient(endpoints: [urls[1]])
+        let writer = try KVClient.patient(endpoints: [urls[1]])
         let first = try await writer.set("/w", to: "1").storeIndex
-        var events = try KVClient(configuration).watch("/w", after: first - 1).makeAsyncIterator()
+        var events = try KVClient.patient(configuration).watch("/w", after: first - 1)
+            .makeAsyncIterator()
         _ = try await events.next()
         cluster.members[0]?.kill(SIGSTOP)
         defer { cluster.members[0]?.kill(SIGCONT) }

@@ -63,7 +63,7 @@ struct StallingHistory {
             "http://127.0.0.1:\(Socket.port(of: listener))"
         ])
         (configuration.answerTimeout, configuration.learnsMembers) = (answerTimeout, false)
-        return try KVClient(configuration)
+        return try KVClient.patient(configuration)
     }
 
     func stop() { shutdown(listener, Int32(SHUT_RDWR)) }

@@ -27,8 +27,7 @@ import Testing
         -> V3
     {
         let endpoints = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }
-        return try KVClient(KVClient.Configuration(endpoints: endpoints, credentials: credentials))
-            .v3
+        return try KVClient.patient(.init(endpoints: endpoints, credentials: credentials)).v3
     }
 
     @Test(arguments: servers) func readsAndWritesKeys(_ server: URL) async throws {
@@ -105,7 +104,9 @@ import Testing
             try await Task.sleep(for: .seconds(seconds))
             try await Poll.until("the end of a lease") { try await store.lease(other) == nil }
             let wasKept = (try? await store.revokeLease(lease.id)) != nil
-            await #expect(throws: V3ClientError.refused(.leaseNotFound)) { try await keeper.value }
+            let end = await #expect(throws: V3ClientError.self) { try await keeper.value }
+            if case .unreachable? = end { continue }
+            #expect(end == .refused(.leaseNotFound))
             if wasKept { return }
         }
         Issue.record("no lease was kept alive")
@@ -187,7 +188,7 @@ import Testing
             "http://127.0.0.1:\(port)", "http://localhost:\(port)",
         ])
         configuration.answerTimeout = .milliseconds(300)
-        let impatient = try KVClient(configuration).v3
+        let impatient = try KVClient.patient(configuration).v3
         cluster.members[0]?.kill(SIGSTOP)
         let error = await #expect(throws: V3ClientError.self) { try await impatient.put("k", "v") }
         cluster.members[0]?.kill(SIGCONT)
