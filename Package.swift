@@ -255,6 +255,7 @@ let swiftTargets: [Target] = [
     program(
         "Sources/Programs/kvd-dump", ["CPriorityGuard", "DataDirTools", "StorageIO", arguments]),
 
+    module("Tests/Harness/ClientSupport", ["KVClient", "ProcessSupport"]),
     module(
         "Tests/Harness/ProcessSupport",
         ["CNghttp2", "Cluster", "TestSupport", "TextFormats", "V3Model"]),
@@ -346,12 +347,14 @@ let swiftTargets: [Target] = [
             "BenchSuite", "CKvd", "LoadGenerator", "Platform", "ProcessSupport", "TestSupport",
             histogram,
         ]),
-    tests("KVClientTests", ["KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
+    tests(
+        "KVClientTests",
+        ["ClientSupport", "KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
     tests(
         "KvctlTests",
         [
-            "KVClient", "KvctlCommands", "NameLookup", "Platform", "ProcessSupport", "StorageIO",
-            "TestSupport", "TestTraits", "TextFormats", nioCore,
+            "ClientSupport", "KVClient", "KvctlCommands", "NameLookup", "Platform",
+            "ProcessSupport", "StorageIO", "TestSupport", "TestTraits", "TextFormats", nioCore,
         ]),
     tests(
         "MemberEngineTests",

@@ -1,3 +1,4 @@
+import ClientSupport
 import KVClient
 import ProcessSupport
 import TestSupport

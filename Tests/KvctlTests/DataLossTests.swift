@@ -1,3 +1,4 @@
+import ClientSupport
 import Foundation
 import KVClient
 import ProcessSupport
@@ -174,7 +175,7 @@ import Testing
     }
 
     @Test func theLibraryRefusesTheIndexZero() async throws {
-        let client = try KVClient(endpoints: [kvctl.endpoints])
+        let client = try KVClient.patient(endpoints: [kvctl.endpoints])
         let (key, never) = ("/app/color", KVClient.Comparison.modifiedIndex(0))
         await #expect(throws: KVClientError.self) {
             try await client.compareAndSwap(key, never, to: "red")

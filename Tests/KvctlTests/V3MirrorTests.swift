@@ -1,3 +1,4 @@
+import ClientSupport
 import Foundation
 import KVClient
 import ProcessSupport
@@ -46,7 +47,7 @@ import Testing
 
     @Test func copiesAndFollowsV3KeysWithTheirLeases() async throws {
         let mirror = "kvctl mirror --api 3 --to \(there.endpoints)"
-        let client = try KVClient(endpoints: [kvctl.endpoints]).v3
+        let client = try KVClient.patient(endpoints: [kvctl.endpoints]).v3
         for part in 0..<6 {
             try await client.transaction(then: (0..<100).map { .put("k\(part)-\($0)", "v") })
         }
@@ -64,7 +65,8 @@ import Testing
         try await client.put("session", "1", lease: lease)
         try wait(for: "ls", toPrint: "session\n")
         #expect(
-            try await KVClient(endpoints: [there.endpoints]).v3.lease(lease, withKeys: true)?.keys
+            try await KVClient.patient(endpoints: [there.endpoints]).v3.lease(
+                lease, withKeys: true)?.keys
                 == ["session"])
     }
 }

@@ -1,15 +1,15 @@
-import KVClient
+package import KVClient
 import ProcessSupport
 
 extension KVClient {
     /// Returns a client whose time for a connection grows with the deadlines of the tests.
-    static func patient(_ configuration: Configuration) throws(KVClientError) -> KVClient {
+    package static func patient(_ configuration: Configuration) throws(KVClientError) -> KVClient {
         var configuration = configuration
         configuration.connectTimeout *= Patience.factor
         return try KVClient(configuration)
     }
 
-    static func patient(endpoints: [String]) throws(KVClientError) -> KVClient {
+    package static func patient(endpoints: [String]) throws(KVClientError) -> KVClient {
         try patient(Configuration(endpoints: endpoints))
     }
 }
