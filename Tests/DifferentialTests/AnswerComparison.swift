@@ -6,11 +6,19 @@ import TestSupport
 /// Status, significant headers and the body's bytes must be equal, indices included, as both stores
 /// are at the same index. Some values are replaced first: cluster ids, Raft's term and index,
 /// members' URLs and ids, the order of unsorted listings, and times. Two keys that expire together
-/// may be removed a second or two apart.
+/// may be removed a second or two apart, and further after a slow exchange.
 struct AnswerComparison {
     /// The servers' URLs and ids, with their replacements.
     let etcdNames: [(own: String, common: String)]
     let kvdNames: [(own: String, common: String)]
+
+    private(set) var lastExchange = Duration.zero
+    private(set) var longestExchange = Duration.zero
+
+    /// Notes the time in which both servers answered. It bounds how far apart they read the clock.
+    mutating func noteExchange(took time: Duration) {
+        (lastExchange, longestExchange) = (time, max(time, longestExchange))
+    }
 
     /// The differences as sentences.
     func problems(
@@ -73,13 +81,14 @@ struct AnswerComparison {
         guard let a = CanonicalJSON(etcd), let b = CanonicalJSON(kvd) else {
             return eventsProblem(etcd, kvd)
         }
-        // A write with a TTL returns exactly that TTL.
+        // A write with a TTL returns that TTL, less the whole seconds that the write took.
         if ["PUT", "POST"].contains(request.method), a.namesLifetimeOfNode,
-            a.lifetimes.first != b.lifetimes.first
+            let one = a.lifetimes.first, let other = b.lifetimes.first,
+            abs(one - other) > lastExchange.components.seconds
         {
             return "ttl"
         }
-        return Self.problem(a, b)
+        return problem(a, b)
     }
 
     /// Several events, one on each line.
@@ -89,15 +98,21 @@ struct AnswerComparison {
         for (one, other) in zip(a, b) {
             guard let one = CanonicalJSON(Array(one)), let other = CanonicalJSON(Array(other))
             else { return "body" }
-            if let problem = Self.problem(one, other) { return problem }
+            if let problem = problem(one, other) { return problem }
         }
         return nil
     }
 
-    private static func problem(_ a: CanonicalJSON, _ b: CanonicalJSON) -> String? {
+    private func problem(_ a: CanonicalJSON, _ b: CanonicalJSON) -> String? {
         if a.text != b.text { return "body" }
-        if zip(a.lifetimes, b.lifetimes).contains(where: { abs($0 - $1) > 1 }) { return "ttl" }
-        let areNear = zip(a.expirations, b.expirations).allSatisfy(Timestamp.areNear)
+        // A TTL depends on two exchanges: its write and this read.
+        let skew = Int((longestExchange * 2).components.seconds)
+        if zip(a.lifetimes, b.lifetimes).contains(where: { abs($0 - $1) > 1 + skew }) {
+            return "ttl"
+        }
+        let areNear = zip(a.expirations, b.expirations).allSatisfy {
+            Timestamp.areNear($0, $1, within: 2 + skew)
+        }
         return areNear ? nil : "expiration"
     }
 
@@ -138,10 +153,10 @@ private enum PageKind {
 
 /// `"2026-11-23T10:14:27.416034679Z"`, with its quotes, as answers have it.
 private enum Timestamp {
-    static func areNear(_ a: String, _ b: String) -> Bool {
+    static func areNear(_ a: String, _ b: String, within secondsMax: Int) -> Bool {
         if a == b { return true }
         guard let a = seconds(a), let b = seconds(b) else { return false }
-        return abs(a - b) <= 2
+        return abs(a - b) <= secondsMax
     }
 
     /// Seconds since a fixed date; nil if the text is no time in UTC.

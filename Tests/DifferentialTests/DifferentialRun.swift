@@ -24,7 +24,7 @@ struct DifferentialRun {
     let kvd: ServerUnderTest
     /// Requests after each sequence, before the keys are compared.
     private let ending: [TestRequest]
-    private let comparison: AnswerComparison
+    private var comparison: AnswerComparison
     private(set) var requestCount = 0
     /// The count of each known difference.
     private(set) var met: [String: Int] = [:]
@@ -80,7 +80,9 @@ struct DifferentialRun {
         requestCount += 1
         let resolved = request.resolved(indices) { "\($0)" }
         if let watch = request.watch { return try open(watch, resolved) }
+        let start = ContinuousClock.now
         let (first, second) = try answers(resolved)
+        comparison.noteExchange(took: start.duration(to: .now))
         statuses[first.status, default: 0] += 1
         try compare(resolved, first, second)
         indices.note(

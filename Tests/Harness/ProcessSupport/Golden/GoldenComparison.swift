@@ -31,8 +31,6 @@ struct GoldenComparison {
     let generalise: (String) -> String
     /// Returns the recorded and the actual body of an earlier step.
     let earlier: (Int) -> (recorded: GoldenJSON, answered: GoldenJSON)?
-    /// Whether equal JSON with different bytes counts as a difference.
-    let isByteExact: Bool
 
     func problems() -> [String] {
         var problems: [String] = []
@@ -92,7 +90,7 @@ struct GoldenComparison {
         else { return got }
         guard let answered = GoldenJSON(body) else { return "no JSON: \(body)" }
         if let problem = jsonProblem(answered, recorded) { return problem }
-        guard isByteExact, step.unorderedPaths.isEmpty, step.delta == nil else { return nil }
+        guard step.unorderedPaths.isEmpty, step.delta == nil else { return nil }
         let paths = step.volatilePaths.filter { !$0.hasPrefix("header:") }
         guard
             paths.isEmpty || paths.allSatisfy({ $0.hasSuffix("expiration") || $0.hasSuffix("ttl") })

@@ -26,17 +26,23 @@ package struct GoldenDifference: Equatable, Sendable {
         in scenario: GoldenScenario, _ wanted: [GoldenDifference],
         start: ([String]) throws -> GoldenServer
     ) throws -> [String] {
-        // In these recordings a key had not expired yet. On a slow machine it may have, so try
-        // again.
-        for _ in 0..<(scenario.hasKeyThatGoesAtOnce ? 40 : 0) {
-            let found = try GoldenReplay.run([scenario], start: start)
-            if unexpected(found, of: scenario, wanted).isEmpty { return [] }
+        var tries = 0
+        while true {
+            let replay = try GoldenReplay(scenario, start: start)
+            let found = unexpected(replay.differences, of: scenario, wanted)
+            tries += 1
+            if found.isEmpty || tries >= triesMax(scenario, after: replay) { return found }
         }
-        return unexpected(try GoldenReplay.run([scenario], start: start), of: scenario, wanted)
+    }
+
+    /// Recordings show keys with a TTL at a certain age, which a stalled machine can miss.
+    private static func triesMax(_ scenario: GoldenScenario, after replay: GoldenReplay) -> Int {
+        if scenario.hasKeyThatGoesAtOnce { return 40 }
+        return scenario.hasExpiringKey && replay.time > .milliseconds(500) ? 5 : 1
     }
 
     /// Returns the differences that are not listed, and the listed ones that did not occur.
-    package static func unexpected(
+    private static func unexpected(
         _ found: [GoldenReplay.Difference], of scenario: GoldenScenario,
         _ wanted: [GoldenDifference]
     ) -> [String] {

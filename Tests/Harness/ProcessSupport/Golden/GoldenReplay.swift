@@ -14,47 +14,42 @@ package struct GoldenServer {
     var clientURL: String { "http://127.0.0.1:\(port)" }
 }
 
-/// Replays recorded exchanges against servers and reports different answers.
-package enum GoldenReplay {
+/// A replay of recorded exchanges against a server, and the answers that differ.
+struct GoldenReplay {
     /// A step whose answer differs from the recorded one.
-    package struct Difference: CustomStringConvertible, Sendable {
-        package let scenario: String
-        package let step: Int
-        package let request: String
-        package let problems: [String]
+    struct Difference: CustomStringConvertible {
+        let scenario: String
+        let step: Int
+        let request: String
+        let problems: [String]
 
-        package var description: String {
+        var description: String {
             "\(scenario) #\(step) \(request): \(problems.joined(separator: "; "))"
         }
     }
 
-    /// Runs the scenarios in order, each on a new server.
+    let differences: [Difference]
+    /// The time for all steps.
+    let time: Duration
+
+    /// Runs the scenario on a new server.
     ///
-    /// - Parameters:
-    ///   - isByteExact: whether equal JSON with different bytes counts as a difference.
-    ///   - start: starts a server with additional flags. It need not be ready yet.
-    /// - Returns: every difference, in order.
-    package static func run(
-        _ scenarios: [GoldenScenario], isByteExact: Bool = true,
-        start: ([String]) throws -> GoldenServer
-    ) throws -> [Difference] {
-        var differences: [Difference] = []
-        for scenario in scenarios {
-            let server = try start(scenario.serverArguments)
-            defer { server.stop() }
-            try GoldenWarmUp(port: server.port).reach(index: scenario.indexBase)
-            var run = GoldenRun(server: server, isByteExact: isByteExact)
-            for step in scenario.steps {
-                let problems = run.problems(step)
-                guard !problems.isEmpty else { continue }
-                let request = step.method.isEmpty ? step.kind.rawValue : step.method
-                differences.append(
-                    Difference(
-                        scenario: scenario.name, step: step.number,
-                        request: "\(request) \(step.path)\(step.watch)", problems: problems))
-            }
+    /// - Parameter start: starts a server with additional flags. It need not be ready yet.
+    init(_ scenario: GoldenScenario, start: ([String]) throws -> GoldenServer) throws {
+        let server = try start(scenario.serverArguments)
+        defer { server.stop() }
+        try GoldenWarmUp(port: server.port).reach(index: scenario.indexBase)
+        var run = GoldenRun(server: server)
+        let firstStep = ContinuousClock.now
+        differences = scenario.steps.compactMap { step in
+            let problems = run.problems(step)
+            guard !problems.isEmpty else { return nil }
+            let request = step.method.isEmpty ? step.kind.rawValue : step.method
+            return Difference(
+                scenario: scenario.name, step: step.number,
+                request: "\(request) \(step.path)\(step.watch)", problems: problems)
         }
-        return differences
+        time = firstStep.duration(to: .now)
     }
 }
 
@@ -106,14 +101,11 @@ package struct GoldenWarmUp {
 /// The state of a running scenario.
 private struct GoldenRun {
     let server: GoldenServer
-    let isByteExact: Bool
     private var values: [String: String] = [:]
     private var watches: [String: HTTPConnection] = [:]
     private var bodies: [Int: (recorded: GoldenJSON, answered: GoldenJSON)] = [:]
 
-    init(server: GoldenServer, isByteExact: Bool) {
-        (self.server, self.isByteExact) = (server, isByteExact)
-    }
+    init(server: GoldenServer) { self.server = server }
 
     mutating func problems(_ step: GoldenStep) -> [String] {
         if step.delayMilliseconds > 0 { usleep(UInt32(step.delayMilliseconds) * 1000) }
@@ -128,8 +120,7 @@ private struct GoldenRun {
         }
         let bodies = bodies
         return GoldenComparison(
-            step: step, answer: answer, generalise: generalise, earlier: { bodies[$0] },
-            isByteExact: isByteExact
+            step: step, answer: answer, generalise: generalise, earlier: { bodies[$0] }
         ).problems()
     }
 

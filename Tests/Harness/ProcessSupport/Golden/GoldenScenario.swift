@@ -15,6 +15,8 @@ package struct GoldenScenario: CustomStringConvertible, Sendable {
     /// most half a second later, so the answers to later steps depend on timing.
     var hasKeyThatGoesAtOnce: Bool { steps.dropLast().contains { $0.bodyText == "ttl=0" } }
 
+    var hasExpiringKey: Bool { steps.contains { $0.responseBody.contains("\"expiration\":") } }
+
     /// Loads all scenarios of a file, in order.
     package static func load(_ file: URL) throws -> [GoldenScenario] {
         let text = try String(contentsOf: file, encoding: .utf8)
