@@ -105,10 +105,12 @@ import Testing
             }
         }
         for round in 0..<10 { try write(round, on: [0, 1, 2]) }
-        let losses = cluster.members.flatMap { $0?.log.split(separator: "\n") ?? [] }
-            .filter { $0.contains("lost peer") }
-        // A stall of the machine ends streams, too.
-        #expect(losses.isEmpty || losses.contains { $0.contains("nothing came") }, "\(losses)")
+        let logs = cluster.members.compactMap { $0?.log }.joined()
+        // A stall of the machine ends streams, too. So does a member that missed the election.
+        let hasOtherCause = ["nothing came", "reconnecting to leader"].contains {
+            logs.contains($0)
+        }
+        #expect(!logs.contains("lost peer") || hasOtherCause, "\(logs)")
         for n in 0..<3 {
             cluster.members[n]?.stop(SIGTERM)
             try write(20 + n, on: [(n + 1) % 3, (n + 2) % 3])

@@ -80,6 +80,8 @@ extension MemberDriver {
             guard peer != engine.leader, gate.needsNewClaim(of: peer, term: message.term) else {
                 continue
             }
+            // Both members will warn of lost streams.
+            log.info("reconnecting to leader \(peer) to check its history; no action is needed")
             gate.awaitNewClaim(of: peer)
             io.disconnect(peer)
         }
