@@ -62,7 +62,7 @@ struct AnswerComparison {
         guard let a = etcd["Content-Length"].flatMap({ Int($0) }),
             let b = kvd["Content-Length"].flatMap({ Int($0) })
         else { return nil }
-        return abs(a - b) <= max(a, b) / 5 ? nil : "length"
+        return Self.distance(a, b) <= max(a, b) / 5 ? nil : "length"
     }
 
     // MARK: - Bodies
@@ -84,7 +84,7 @@ struct AnswerComparison {
         // A write with a TTL returns that TTL, less the whole seconds that the write took.
         if ["PUT", "POST"].contains(request.method), a.namesLifetimeOfNode,
             let one = a.lifetimes.first, let other = b.lifetimes.first,
-            abs(one - other) > lastExchange.components.seconds
+            Self.distance(one, other) > lastExchange.components.seconds
         {
             return "ttl"
         }
@@ -107,13 +107,18 @@ struct AnswerComparison {
         if a.text != b.text { return "body" }
         // A TTL depends on two exchanges: its write and this read.
         let skew = Int((longestExchange * 2).components.seconds)
-        if zip(a.lifetimes, b.lifetimes).contains(where: { abs($0 - $1) > 1 + skew }) {
+        if zip(a.lifetimes, b.lifetimes).contains(where: { Self.distance($0, $1) > 1 + skew }) {
             return "ttl"
         }
         let areNear = zip(a.expirations, b.expirations).allSatisfy {
             Timestamp.areNear($0, $1, within: 2 + skew)
         }
         return areNear ? nil : "expiration"
+    }
+
+    /// Cannot overflow, whatever numbers the servers send.
+    private static func distance(_ a: Int, _ b: Int) -> UInt {
+        UInt(bitPattern: max(a, b) &- min(a, b))
     }
 
     static func renamed(

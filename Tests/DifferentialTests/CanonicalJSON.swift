@@ -5,7 +5,7 @@ struct CanonicalJSON {
     fileprivate(set) var text: [UInt8]
     /// Values of `expiration`, in the order of the text.
     private(set) var expirations: [String] = []
-    /// Values of `ttl`.
+    /// Values of `ttl`. One that is no integer stays in the text.
     private(set) var lifetimes: [Int] = []
 
     /// Whether the first of `lifetimes` belongs to the node of the answer.
@@ -41,7 +41,10 @@ struct CanonicalJSON {
             expirations.append(String(decoding: value.text, as: UTF8.self))
             text += Array("TIME".utf8)
         case "\"ttl\"":
-            lifetimes.append(Int(String(decoding: value.text, as: UTF8.self)) ?? .min)
+            guard let seconds = Int(String(decoding: value.text, as: UTF8.self)) else {
+                return append(value)
+            }
+            lifetimes.append(seconds)
             text += Array("SECONDS".utf8)
         default: append(value)
         }
