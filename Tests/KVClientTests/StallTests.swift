@@ -117,6 +117,43 @@ import Testing
         #expect(error?.description.contains(/was interrupted|has stalled/) == true)
     }
 
+    /// A put at `revision`, and its deletion at the next one.
+    private static func life(_ revision: Int) -> String {
+        #"{"result":{"events":[{"kv":{"mod_revision":"\#(revision)"}},"#
+            + #"{"type":"DELETE","kv":{"mod_revision":"\#(revision + 1)"}}]}}"# + "\n"
+    }
+
+    /// The first stream stalls before the first change, or before the key's second life.
+    @Test(arguments: [("", life(3) + life(6)), (life(3), life(6))])
+    func aStallDoesNotEndTheHistoryOfADeletedKey(first: String, second: String) async throws {
+        let member = try StallingHistory(v3: first, second)
+        defer { member.stop() }
+        let events = try await member.client().v3.pastEvents(of: "/a", through: 9, exists: false)
+        let revisions = events.flatMap { event -> [Int64] in
+            guard case .changes(let changes) = event else { return [] }
+            return changes.map(\.revision)
+        }
+        #expect(revisions == [3, 4, 6, 7])
+    }
+
+    /// Frequent compactions would otherwise cancel one confirming stream after another.
+    @Test func aCompactionAfterTheReadEndsTheV3History() async throws {
+        let compaction = #"{"result":{"canceled":true,"compact_revision":"10"}}"# + "\n"
+        let member = try StallingHistory(v3: Self.life(3), compaction, Self.life(10))
+        defer { member.stop() }
+        let events = try await member.client().v3.pastEvents(of: "/a", through: 9, exists: false)
+        #expect(events == [.missed(through: 9)])
+    }
+
+    @Test func theSilenceOfALaggingMemberEndsNoV3History() async throws {
+        let member = try StallingHistory(v3: Self.life(3), revision: 5)
+        defer { member.stop() }
+        let error = await #expect(throws: V3ClientError.self) {
+            try await member.client().v3.pastEvents(of: "/a", through: 9, exists: false)
+        }
+        #expect(error?.description.contains("the history was interrupted") == true)
+    }
+
     @Test func aWatchLeavesAFrozenMember() async throws {
         let cluster = try KvdCluster(size: 3).started()
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }

@@ -45,9 +45,11 @@ struct StallingHistory {
         }
     }
 
-    /// Serves a v3 watch, which stalls after its creation and this text.
-    init(v3 text: String) throws {
-        try self.init { _ in "\r\n" + #"{"result":{"created":true}}"# + "\n" + text }
+    /// Serves v3 watches. Each stalls after its creation and the next of the texts.
+    init(v3 texts: String..., revision: Int = 9) throws {
+        let created = #"{"result":{"header":{"revision":"\#(revision)"},"created":true}}"#
+        let unsent = Mutex(texts[...])
+        try self.init { _ in "\r\n\(created)\n" + (unsent.withLock { $0.popFirst() } ?? "") }
     }
 
     /// - Parameter answer: returns the further headers and the body for a request.

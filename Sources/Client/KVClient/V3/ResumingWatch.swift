@@ -33,10 +33,13 @@ package struct ResumingWatch {
         }
     }
 
-    /// Returns the next answer, or nil if none begins within `silence`. Throws if the connection
-    /// is lost, or stalls within an answer.
+    /// Returns the next answer, or nil if none begins within `silence`. The call after that opens
+    /// a new connection. Throws if the connection is lost, or stalls within an answer.
     mutating func next(within silence: Duration) async throws(V3ClientError) -> WatchResponse? {
-        if let lines, try await !lines.begins(within: silence) { return nil }
+        if let lines, try await !lines.begins(within: silence) {
+            self.lines = nil
+            return nil
+        }
         let response = try await receive(isEndless: false)
         advance(past: response)
         return response

@@ -36,7 +36,7 @@ struct KeyHistory {
         for event in events {
             switch event {
             case .missed(let revision):
-                (changes, firstKnown) = ([], UInt64(clamping: revision + 1))
+                firstKnown = UInt64(clamping: revision + 1)
                 let oldest = try await client.get(.init(.key(key), revision: revision + 1))
                 for kv in oldest.keyValues { add(kv.modRevision, kv.value) }
             case .changes(let more):
