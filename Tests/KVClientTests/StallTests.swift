@@ -145,6 +145,16 @@ import Testing
         #expect(events == [.missed(through: 9)])
     }
 
+    /// The member compacts the deletion after it has sent the put.
+    @Test func aCompactedDeletionIsNotAwaited() async throws {
+        let put = #"{"result":{"events":[{"kv":{"mod_revision":"3"}}]}}"# + "\n"
+        let compaction = #"{"result":{"canceled":true,"compact_revision":"6"}}"# + "\n"
+        let member = try StallingHistory(v3: put + compaction)
+        defer { member.stop() }
+        let events = try await member.client().v3.pastEvents(of: "/a", through: 9, exists: false)
+        #expect(events == [.missed(through: 5)])
+    }
+
     @Test func theSilenceOfALaggingMemberEndsNoV3History() async throws {
         let member = try StallingHistory(v3: Self.life(3), revision: 5)
         defer { member.stop() }

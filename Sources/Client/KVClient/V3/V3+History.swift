@@ -38,7 +38,7 @@ extension KVClient.V3 {
                 events.append(event)
                 last = changes.last
             case .missed(let compacted):
-                events = [event]
+                (events, last) = ([event], nil)
                 if compacted + (exists ? 1 : 0) >= revision { return events }
             }
         }
