@@ -5,8 +5,8 @@ import Testing
 /// Replays recordings of etcdctl 2.3.8 against etcd 2.3.8. kvctl, invoked as `etcdctl` against kvd,
 /// must produce the same standard output, standard error and exit codes, byte for byte.
 ///
-/// `KVD_REWRITE=1` records anew. `ETCD_23_BIN` and `ETCDCTL_23_BIN` name the originals. They must
-/// come from Go 1.19, because some of their messages and their flag parsing are Go's.
+/// `KVD_REWRITE=1` replaces the recordings. `ETCD_23_BIN` and `ETCDCTL_23_BIN` name the original
+/// programs. Build them with Go 1.19, because some messages and the flag parsing come from Go.
 @Suite(.serialized) struct EtcdctlRecordingTests {
     private static let folder = ProcessSupport.packageFolder
         .appendingPathComponent("Fixtures/etcdctl/2.3")
