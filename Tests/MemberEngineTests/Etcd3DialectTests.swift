@@ -12,9 +12,10 @@ import Testing
     }
 
     @Test func aReadOfAKvdNamesItsMemberAndComesBack() throws {
-        let read = Message(.readIndex, from: MemberID(5), term: 3, context: id)
+        var read = Message(.readIndex, from: MemberID(5), term: 3, context: id)
+        read.confirmsLeader = true
         let sent = try #require(outgoing(read))
-        #expect(sent.term == 0 && sent.context.isEmpty)
+        #expect(sent.term == 0 && sent.commit == 0 && sent.context.isEmpty)
         #expect(sent.entries.map(\.data) == [Raft.bytes(of: 5) + id])
         #expect(Etcd3Dialect.incoming(sent, term: 3) == nil, "an etcd has forwarded it")
         let response = Message(.readIndexResponse, term: 3, index: 9, entries: sent.entries)
@@ -28,6 +29,12 @@ import Testing
         let response = Message(.readIndexResponse, term: 3, index: 9, context: id)
         let expected = Message(.readIndexResponse, term: 3, index: 9, entries: read.entries)
         #expect(outgoing(response) == expected)
+    }
+
+    @Test func aReadWithABorrowedTermConfirmsNoLeader() {
+        let read = Message(.readIndex, entries: [Entry(data: id)], commit: 1)
+        #expect(read.confirmsLeader)
+        #expect(Etcd3Dialect.incoming(read, term: 3)?.confirmsLeader == false)
     }
 
     @Test func readsThatOnlyAKvdKnowsAreNotSent() {

@@ -86,7 +86,7 @@ extension Interaction {
         configuration.uncommittedBytesMax = Int(
             try command.number("uncommitted", default: 1 << 20))
         configuration.messageBytesMax = Int(try command.number("message", default: 1 << 20))
-        configuration.readRoundsMax = Int(try command.number("rounds", default: 4))
+        configuration.readRoundsMax = Int(try command.number("rounds", default: 64))
     }
 
     private func disk(of id: UInt64, _ command: DataDriven.Command) throws -> TestDisk {

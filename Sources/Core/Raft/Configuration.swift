@@ -33,8 +33,8 @@ extension Raft {
         /// Bytes of committed entries in one `Ready`. One entry always fits.
         public var committedBytesMax = 16 << 20
         /// The limit on concurrent rounds of heartbeats that confirm reads. At the limit, new reads
-        /// wait for the next round.
-        public var readRoundsMax = 4
+        /// wait for up to a round trip, so distant members need many.
+        public var readRoundsMax = 64
         /// Bytes of entries that cannot leave memory yet. See `Raft+Backlog`.
         package var backlogBytesMax = Int.max
         /// Whether the owner can read entries after it has compacted them. See

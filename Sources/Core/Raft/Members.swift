@@ -20,6 +20,11 @@ struct Members: Sendable {
 
     func isVoter(_ id: MemberID) -> Bool { position(of: id).map { all[$0].isVoter } ?? false }
 
+    /// Whether two different members are enough for a majority.
+    func isQuorum(_ one: MemberID, and other: MemberID) -> Bool {
+        quorum <= 2 && isVoter(one) && isVoter(other)
+    }
+
     /// Adds a member, or turns a learner into a voter.
     mutating func add(_ id: MemberID, isVoter: Bool, next: UInt64) {
         if let known = position(of: id) {

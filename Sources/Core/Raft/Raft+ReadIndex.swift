@@ -6,6 +6,13 @@ import RaftModel
 /// arrived. So its commit index at that time covers everything acknowledged before. Heartbeats
 /// carry the number of the newest read round and their answers repeat it. An answer to a round also
 /// answers all earlier ones.
+///
+/// A follower's request has its term, and leaves after the read has arrived. So it proves as much
+/// as that follower's answer to a heartbeat. Of two or three voters, follower and leader are a
+/// quorum, and the read needs no round:
+///
+///     follower ── readIndex, term ──▶ leader of that term
+///              ◀── commit index ─────
 extension Raft {
     public enum ReadAnswer: Equatable, Sendable {
         /// A `ReadState` with the context follows, unless a message gets lost. Ask again after a
@@ -25,9 +32,10 @@ extension Raft {
         if role == .leader {
             reads.add(ReadRounds.Request(context: context, from: id))
         } else {
-            outbox.append(
-                Message(
-                    .readIndex, to: leader, from: id, term: term, context: Self.bytes(of: context)))
+            var request = Message(
+                .readIndex, to: leader, from: id, term: term, context: Self.bytes(of: context))
+            request.confirmsLeader = true
+            outbox.append(request)
         }
         return .asked
     }
@@ -45,8 +53,17 @@ extension Raft {
         guard role == .leader, understandsReads(message.from) else { return }
         if message.readPurpose == .state { return sendState(message) }
         if message.reject { forgetAcknowledgements(message) }
-        reads.add(ReadRounds.Request(context: context, from: message.from))
+        let request = ReadRounds.Request(context: context, from: message.from)
+        if message.confirmsLeader, knowsAllCommitted, members.isQuorum(id, and: message.from) {
+            answer(request, index: commitIndex)
+        } else {
+            reads.add(request)
+        }
     }
+
+    /// Until the leader commits an entry of its own term, its commit index may lack entries that
+    /// earlier leaders committed.
+    private var knowsAllCommitted: Bool { commitIndex >= termStartIndex }
 
     mutating func receiveReadIndexResponse(_ message: Message) {
         guard let context = Self.number(from: message.context) else { return malformed(message) }
@@ -55,25 +72,26 @@ extension Raft {
     }
 
     /// Opens a round for the waiting reads, unless too many rounds are open.
-    mutating func openReadRound(atMost limit: Int, sending: Bool) {
+    mutating func openReadRound() {
         assert(role == .leader)
-        // Until the leader commits an entry of its own term, its commit index may lack entries that
-        // earlier leaders committed.
-        guard !reads.waiting.isEmpty, reads.open.count < limit, commitIndex >= termStartIndex
+        guard !reads.waiting.isEmpty, reads.open.count < configuration.readRoundsMax,
+            knowsAllCommitted
         else { return }
         reads.openRound(index: commitIndex)
         if members.quorum == 1, members.isVoter(id) {
             return answerRounds(reads.takeConfirmed(through: reads.lastOpened))
         }
-        if sending { sendHeartbeats() }
+        sendHeartbeats()
     }
 
-    mutating func confirmReads(_ message: Message, byMemberAt i: Int) {
+    /// Returns false if the response has no round that is new for this member.
+    mutating func confirmNewRound(_ message: Message, byMemberAt i: Int) -> Bool {
         guard let round = Self.number(from: message.context), round <= reads.lastOpened,
             round > members.all[i].readRound
-        else { return }
+        else { return false }
         members.all[i].readRound = round
         answerConfirmedRounds()
+        return true
     }
 
     /// Answers the reads of every round that a quorum has confirmed.
@@ -86,16 +104,18 @@ extension Raft {
 
     private mutating func answerRounds(_ rounds: [ReadRounds.Round]) {
         for round in rounds {
-            for request in round.requests {
-                if request.from == id {
-                    readStates.append(ReadState(context: request.context, index: round.index))
-                } else {
-                    outbox.append(
-                        Message(
-                            .readIndexResponse, to: request.from, from: id, term: term,
-                            index: round.index, context: Self.bytes(of: request.context)))
-                }
-            }
+            for request in round.requests { answer(request, index: round.index) }
+        }
+    }
+
+    private mutating func answer(_ request: ReadRounds.Request, index: UInt64) {
+        if request.from == id {
+            readStates.append(ReadState(context: request.context, index: index))
+        } else {
+            outbox.append(
+                Message(
+                    .readIndexResponse, to: request.from, from: id, term: term, index: index,
+                    context: Self.bytes(of: request.context)))
         }
     }
 

@@ -13,7 +13,7 @@ extension Raft {
         releaseBufferedProposals()
         releaseOrderedProposals()
         if role == .leader {
-            openReadRound(atMost: configuration.readRoundsMax, sending: true)
+            openReadRound()
             sendAppends()
         }
         var ready = Ready()

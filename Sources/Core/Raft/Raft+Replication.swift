@@ -64,7 +64,6 @@ extension Raft {
 
     /// Each heartbeat carries the last read round, which makes up for lost ones.
     mutating func sendHeartbeats() {
-        openReadRound(atMost: ReadRounds.openMax, sending: false)
         let context = reads.lastOpened > 0 ? Self.bytes(of: reads.lastOpened) : []
         for i in members.all.indices where members.all[i].id != id {
             // The commit index is capped at the member's match index. Otherwise the member could
@@ -118,9 +117,11 @@ extension Raft {
         guard role == .leader, let i = members.position(of: message.from) else { return }
         members.all[i].responded()
         members.all[i].isPaused = false
+        // Read rounds are far more frequent than the timer's heartbeats, which repeat a round. So
+        // only those check for lost appends.
+        if confirmNewRound(message, byMemberAt: i) { return }
         // A member whose disk is slow answers heartbeats too, so the answer frees no window.
         if members.all[i].match < log.lastIndex { members.all[i].isAppendDue = true }
-        confirmReads(message, byMemberAt: i)
     }
 
     /// The owner reports that messages to `member` may have been lost.

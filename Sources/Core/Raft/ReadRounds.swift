@@ -19,8 +19,6 @@ struct ReadRounds: Sendable {
 
     /// Reads beyond this limit are dropped. Their members retry.
     static let waitingMax = 65_536
-    /// The most rounds that can be open without an answer.
-    static let openMax = 64
 
     var waiting: [Request] = []
     private(set) var open = Deque<Round>()

@@ -5,7 +5,7 @@
 ///     propose             sender's run   sequence   its commit
 ///     append                                                       fingerprint
 ///     appendResponse                                               fingerprint, unless it rejects
-///     readIndex           applied term   applied                   purpose
+///     readIndex           applied term   applied    1 to confirm   purpose
 ///     readIndexResponse                             leader's time  purpose
 ///     heartbeat           memory level                             the member at that level
 ///     heartbeatResponse   memory level              wall time      the member at that level
@@ -31,6 +31,16 @@ extension Message {
         set {
             assert(kind == .readIndex || kind == .readIndexResponse, "only these have a purpose")
             rejectHint = newValue.rawValue
+        }
+    }
+
+    /// Whether a read index shows that its sender still followed the receiver after the read had
+    /// arrived. An etcd's request does not, because it has no term.
+    package var confirmsLeader: Bool {
+        get { kind == .readIndex && commit == 1 }
+        set {
+            assert(kind == .readIndex, "only a request for a read index confirms")
+            commit = newValue ? 1 : 0
         }
     }
 

@@ -28,6 +28,7 @@ package struct Etcd3Dialect {
             // A longer id is that of a kvd, which asks again.
             guard message.entries[0].data.count == 8 else { return nil }
             (message.term, message.context, message.entries) = (term, message.entries[0].data, [])
+            message.confirmsLeader = false
         case .readIndexResponse where !message.entries.isEmpty:
             (message.context, message.entries) = (Array(message.entries[0].data.suffix(8)), [])
         default: break
@@ -44,7 +45,7 @@ package struct Etcd3Dialect {
         case .readIndex:
             guard message.readPurpose == .read, !message.reject else { return nil }
             message.entries = [Entry(data: Raft.bytes(of: message.from.rawValue) + message.context)]
-            (message.term, message.context) = (0, [])
+            (message.term, message.context, message.confirmsLeader) = (0, [], false)
         case .readIndexResponse:
             (message.entries, message.context) = ([Entry(data: message.context)], [])
         case .appendResponse where message.reject:
