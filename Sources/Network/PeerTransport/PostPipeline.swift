@@ -46,9 +46,20 @@ struct PostPipeline {
             slots[slot] = .connecting(message)
             return .connect(slot: slot)
         }
-        guard queue.count < queueMax else { return nil }
-        queue.append(message)
+        if let earlier = superseded(by: message) {
+            queue[earlier] = message
+        } else {
+            guard queue.count < queueMax else { return nil }
+            queue.append(message)
+        }
         return Action.none
+    }
+
+    /// A heartbeat or its response says all that the earlier ones did. Reads cause many, and they
+    /// would delay and displace the appends.
+    private func superseded(by message: Message) -> CircularBuffer<Message>.Index? {
+        guard message.kind == .heartbeat || message.kind == .heartbeatResponse else { return nil }
+        return queue.firstIndex { $0.kind == message.kind }
     }
 
     mutating func connected(slot: Int) -> Action {

@@ -33,6 +33,16 @@ import Testing
         #expect(pipeline.connected(slot: 0) == .post(message(3), slot: 0))
     }
 
+    @Test(arguments: [Message.Kind.heartbeat, .heartbeatResponse])
+    func keepsOnlyTheLastWaitingHeartbeat(_ kind: Message.Kind) {
+        var pipeline = PostPipeline(connectionsMax: 1, queueMax: 3)
+        let sent = [message(1, kind), message(2, kind), message(3, .append)]
+        for message in sent + (4...9).map({ message($0, kind) }) + [message(10, .append)] {
+            #expect(pipeline.submit(message) != nil)
+        }
+        #expect(pipeline.stop().map(\.index) == [1, 9, 3, 10])
+    }
+
     @Test func dropsTheQueueIfThePeerIsUnreachable() {
         var pipeline = PostPipeline(connectionsMax: 1, queueMax: 5)
         for index in 1...3 as ClosedRange<UInt64> { _ = pipeline.submit(message(index)) }
