@@ -45,8 +45,9 @@ import Testing
         try raft.propose(entries(2...50))
         var appends = raft.settle().messages
         for _ in 0..<10 {
+            raft.tick()
             raft.step(Message(.heartbeatResponse, to: 1, from: 2, term: 1))
-            appends += raft.settle().messages
+            appends += raft.settle().messages.filter { $0.kind == .append }
         }
         #expect(appends.flatMap(\.entries).count == (isProbing ? 2 : 6))
         #expect(appends.count { $0.entries.isEmpty } == 10)
@@ -63,6 +64,8 @@ import Testing
         #expect(raft.entriesRead(entries(4...20), previousTerm: 1, for: next).count == 6)
         #expect(raft.settle().messages.map(\.index) == [3, 5, 7])
         // The term of entry 9 is not in memory, but the empty append needs it.
+        raft.tick()
+        raft.settle()
         raft.step(Message(.heartbeatResponse, to: 1, from: 3, term: 1))
         let empty = try #require(raft.settle().messages.first)
         #expect(empty.index == 9 && empty.logTerm == 1 && empty.entries.isEmpty)

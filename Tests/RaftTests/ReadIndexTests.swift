@@ -71,7 +71,7 @@ import Testing
         #expect(reaction(of: &raft, to: request(from: 2, term: term)).isEmpty)
     }
 
-    @Test func onlyTheTimersHeartbeatsCheckForLostAppends() throws {
+    @Test func lostAppendsAreCheckedOnceInAHeartbeatInterval() throws {
         var raft = Raft.of(2, as: .leader)
         try raft.propose([Entry(data: [1])])
         raft.settle()

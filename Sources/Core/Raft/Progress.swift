@@ -60,6 +60,9 @@ struct Progress: Sendable {
     var commitSent: UInt64 = 0
     /// An append is due even without new entries. Its answer shows whether earlier ones were lost.
     var isAppendDue = false
+    /// The next answer to a heartbeat checks for lost appends. Only the timer sets this, because
+    /// reads cause far more heartbeats.
+    var isLossCheckDue = false
     /// The last read round that the member confirmed.
     var readRound: UInt64 = 0
     /// A member that lost a part of its log does not vote until it has all entries up to this
@@ -78,7 +81,7 @@ struct Progress: Sendable {
         self.next = next
         (isRecentlyActive, wasActive, silentTicks) = (false, false, nil)
         commitSent = 0
-        isAppendDue = false
+        (isAppendDue, isLossCheckDue) = (false, false)
         readRound = 0
         rejoinsAt = 0
         needsState = false
@@ -87,6 +90,10 @@ struct Progress: Sendable {
     }
 
     mutating func responded() { (isRecentlyActive, silentTicks) = (true, 0) }
+
+    /// Limits the leader's commit index to the entries that the member is known to have. Otherwise
+    /// it could commit a conflicting entry.
+    func matchedCommit(_ commit: UInt64) -> UInt64 { min(match, commit) }
 
     mutating func becomeProbe() {
         // A snapshot that arrived counts as an acknowledgement of its index.

@@ -54,11 +54,13 @@ extension Raft {
         if message.readPurpose == .state { return sendState(message) }
         if message.reject { forgetAcknowledgements(message) }
         let request = ReadRounds.Request(context: context, from: message.from)
-        if message.confirmsLeader, knowsAllCommitted, members.isQuorum(id, and: message.from) {
-            answer(request, index: commitIndex)
-        } else {
-            reads.add(request)
-        }
+        guard message.confirmsLeader, knowsAllCommitted, members.isQuorum(id, and: message.from),
+            let i = members.position(of: message.from)
+        else { return reads.add(request) }
+        var response = response(to: request, index: commitIndex)
+        // No heartbeat tells it, and the append that does may be late or lost.
+        response.matchedCommit = members.all[i].matchedCommit(commitIndex)
+        outbox.append(response)
     }
 
     /// Until the leader commits an entry of its own term, its commit index may lack entries that
@@ -68,6 +70,7 @@ extension Raft {
     mutating func receiveReadIndexResponse(_ message: Message) {
         guard let context = Self.number(from: message.context) else { return malformed(message) }
         guard message.from == leader, !learnGoal(message.index, context: context) else { return }
+        learnCommit(message.matchedCommit, from: message.from)
         readStates.append(ReadState(context: context, index: message.index))
     }
 
@@ -84,14 +87,12 @@ extension Raft {
         sendHeartbeats()
     }
 
-    /// Returns false if the response has no round that is new for this member.
-    mutating func confirmNewRound(_ message: Message, byMemberAt i: Int) -> Bool {
+    mutating func confirmReads(_ message: Message, byMemberAt i: Int) {
         guard let round = Self.number(from: message.context), round <= reads.lastOpened,
             round > members.all[i].readRound
-        else { return false }
+        else { return }
         members.all[i].readRound = round
         answerConfirmedRounds()
-        return true
     }
 
     /// Answers the reads of every round that a quorum has confirmed.
@@ -104,19 +105,20 @@ extension Raft {
 
     private mutating func answerRounds(_ rounds: [ReadRounds.Round]) {
         for round in rounds {
-            for request in round.requests { answer(request, index: round.index) }
+            for request in round.requests {
+                if request.from == id {
+                    readStates.append(ReadState(context: request.context, index: round.index))
+                } else {
+                    outbox.append(response(to: request, index: round.index))
+                }
+            }
         }
     }
 
-    private mutating func answer(_ request: ReadRounds.Request, index: UInt64) {
-        if request.from == id {
-            readStates.append(ReadState(context: request.context, index: index))
-        } else {
-            outbox.append(
-                Message(
-                    .readIndexResponse, to: request.from, from: id, term: term, index: index,
-                    context: Self.bytes(of: request.context)))
-        }
+    private func response(to request: ReadRounds.Request, index: UInt64) -> Message {
+        Message(
+            .readIndexResponse, to: request.from, from: id, term: term, index: index,
+            context: Self.bytes(of: request.context))
     }
 
     // MARK: Numbers in a message's context: 8 bytes, big-endian

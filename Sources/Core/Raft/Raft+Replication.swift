@@ -66,9 +66,7 @@ extension Raft {
     mutating func sendHeartbeats() {
         let context = reads.lastOpened > 0 ? Self.bytes(of: reads.lastOpened) : []
         for i in members.all.indices where members.all[i].id != id {
-            // The commit index is capped at the member's match index. Otherwise the member could
-            // commit a conflicting entry.
-            let commit = min(members.all[i].match, commitIndex)
+            let commit = members.all[i].matchedCommit(commitIndex)
             outbox.append(
                 Message(
                     .heartbeat, to: members.all[i].id, from: id, term: term, commit: commit,
@@ -117,11 +115,10 @@ extension Raft {
         guard role == .leader, let i = members.position(of: message.from) else { return }
         members.all[i].responded()
         members.all[i].isPaused = false
-        // Read rounds are far more frequent than the timer's heartbeats, which repeat a round. So
-        // only those check for lost appends.
-        if confirmNewRound(message, byMemberAt: i) { return }
         // A member whose disk is slow answers heartbeats too, so the answer frees no window.
-        if members.all[i].match < log.lastIndex { members.all[i].isAppendDue = true }
+        let isCheckDue = exchange(&members.all[i].isLossCheckDue, with: false)
+        if isCheckDue, members.all[i].match < log.lastIndex { members.all[i].isAppendDue = true }
+        confirmReads(message, byMemberAt: i)
     }
 
     /// The owner reports that messages to `member` may have been lost.

@@ -223,6 +223,7 @@ public struct Raft: Sendable {
         heartbeatElapsedTicks += 1
         if heartbeatElapsedTicks >= configuration.heartbeatTicks {
             heartbeatElapsedTicks = 0
+            for i in members.all.indices { members.all[i].isLossCheckDue = true }
             sendHeartbeats()
         }
     }

@@ -6,7 +6,7 @@
 ///     append                                                       fingerprint
 ///     appendResponse                                               fingerprint, unless it rejects
 ///     readIndex           applied term   applied    1 to confirm   purpose
-///     readIndexResponse                             leader's time  purpose
+///     readIndexResponse   matched commit            leader's time  purpose
 ///     heartbeat           memory level                             the member at that level
 ///     heartbeatResponse   memory level              wall time      the member at that level
 ///     voteResponse                                  wall time
@@ -41,6 +41,15 @@ extension Message {
         set {
             assert(kind == .readIndex, "only a request for a read index confirms")
             commit = newValue ? 1 : 0
+        }
+    }
+
+    /// The commit index that a heartbeat would tell the receiver of a read index, or 0.
+    package var matchedCommit: UInt64 {
+        get { logTerm }
+        set {
+            assert(kind == .readIndexResponse, "others have it in `commit`")
+            logTerm = newValue
         }
     }
 

@@ -446,7 +446,7 @@ extension Engine {
     }
 
     /// Answers `.readable` when the store has everything that any member acknowledged before this
-    /// call. Costs one round of heartbeats for all reads of a turn, and no log entry.
+    /// call. Costs one read index for all reads of a turn, and no log entry.
     package func readLinearizably(ticket: Ticket) {
         // No leader is elected while this member's vote waits for space.
         if isDiskFull, raft.isWaitingForDisk, standing == .alone {

@@ -17,7 +17,7 @@
 ///
 /// A plain read uses `engine.state.readView` while `engine.isReadable`. After a restart this is
 /// false until the store has everything that this member may have shown before. A linearizable read
-/// waits for a round of heartbeats, which all reads of a turn share.
+/// waits for a read index, which all reads of a turn share.
 ///
 /// The engine knows no store: see `StateMachine`. Its parts are values with private state:
 ///

@@ -2,7 +2,7 @@ import DequeModule
 
 /// Linearizable reads that wait, first for a read index, then until that index is applied.
 ///
-/// The reads of a turn form one batch, which one round of heartbeats serves.
+/// The reads of a turn form one batch, which one read index serves.
 ///
 ///     collecting ──ask──▶ asked (context n) ──read index──▶ confirmed (index) ──applied──▶ done
 ///
