@@ -58,7 +58,7 @@ extension Raft {
             let i = members.position(of: message.from)
         else { return reads.add(request) }
         var response = response(to: request, index: commitIndex)
-        // No heartbeat tells it, and the append that does may be late or lost.
+        // The read needs the commit index, and the append that carries it may be late or lost.
         response.matchedCommit = members.all[i].matchedCommit(commitIndex)
         outbox.append(response)
     }

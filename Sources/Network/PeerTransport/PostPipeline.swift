@@ -55,8 +55,8 @@ struct PostPipeline {
         return Action.none
     }
 
-    /// A heartbeat or its response says all that the earlier ones did. Reads cause many, and they
-    /// would delay and displace the appends.
+    /// A heartbeat or its response makes the earlier ones obsolete. Reads cause many, which would
+    /// delay and displace the appends.
     private func superseded(by message: Message) -> CircularBuffer<Message>.Index? {
         guard message.kind == .heartbeat || message.kind == .heartbeatResponse else { return nil }
         return queue.firstIndex { $0.kind == message.kind }
