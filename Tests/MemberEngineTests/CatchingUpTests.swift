@@ -125,6 +125,29 @@ import Testing
         #expect(cluster.value(of: "/k", on: leader) == "v")
     }
 
+    /// The leader has committed nothing in its term, so its commit index is still the outdated one.
+    @Test func aBriefLeadershipDoesNotEndThePromisesOfAnEarlierRun() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let (before, other) = (cluster[leader].appliedIndex, (leader + 1) % 3)
+        write("v", on: leader, of: cluster)
+        for i in 0..<3 where i != leader { cluster.crash(i) }
+        write("the longest log wins", on: leader, of: cluster)
+        cluster.crash(leader)
+        cluster.setCommit(of: leader, to: before)
+        cluster.lostKinds = [.append]
+        for i in [leader, other] { cluster.restart(i) }
+        try #require(cluster.tick(until: { cluster[leader].isLeader }))
+        cluster.crash(other)
+        try #require(cluster.tick(until: { !cluster[leader].isLeader }))
+        cluster.crash(leader)
+        cluster.restart(leader)
+        let read = cluster.nextTicket()
+        cluster[leader].whenReadable(ticket: read)
+        try #require(cluster.tick(until: { cluster.answer(read, on: leader) != nil }))
+        #expect(cluster.value(of: "/k", on: leader) == nil)
+        #expect(cluster.answer(read, on: leader)?.refusal == .mayLackWrites)
+    }
+
     /// A machine that was suspended right after the start could not hear a leader meanwhile.
     @Test func aPauseDoesNotCountAsWaiting() throws {
         let (cluster, leader) = try EngineCluster.started()

@@ -9,7 +9,7 @@ extension MemberDriver {
         guard let last = Resignation.read(from: files.directory), last.member == ownID,
             last.term == engine.term
         else { return }
-        engine.lastRunEnded(at: last.commitIndex)
+        engine.resigned(at: last.commitIndex)
     }
 
     /// Must be called after each turn.

@@ -4,9 +4,10 @@ import StorageIO
 
 /// `member/resigned`: the commit index of a leader that has stepped down for lack of a quorum.
 ///
-/// The rest of its log can be committed only in a later term. So after a restart in the same term
-/// the member knows that it has acknowledged none of those entries, and can answer plain reads. A
-/// missing or torn file only makes the reads wait for a leader.
+/// If the entry at that index is of its own term, the rest of its log can be committed only in a
+/// later one. So after a restart in the same term the member knows that it has acknowledged none of
+/// those entries, and can answer plain reads. A missing or torn file only makes the reads wait for
+/// a leader.
 ///
 /// The file is one line of three decimal numbers: the member, the term and the index.
 struct Resignation: Sendable {

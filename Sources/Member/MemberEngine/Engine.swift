@@ -121,8 +121,11 @@ package final class Engine {
         }
     }
 
-    /// Records that the last run has applied no entry after `index`.
-    package func lastRunEnded(at index: UInt64) { catchingUp.limitPromises(to: index) }
+    /// Records that this member led the present term, and stepped down at this commit index.
+    package func resigned(at index: UInt64) {
+        // Until a leader commits in its term, it may not know all that an earlier run acknowledged.
+        if raft.term(at: index) == term { catchingUp.limitPromises(to: index) }
+    }
 
     /// Whether the cluster has no other member, not even a learner.
     package var isAlone: Bool { membership.members.count + membership.learners.count < 2 }

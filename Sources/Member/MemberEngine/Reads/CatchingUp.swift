@@ -24,7 +24,7 @@ struct CatchingUp {
         (leaderlessSince, self.promisedIndex) = (startedAt, promisedIndex)
     }
 
-    /// The last run has applied no entry after `index`.
+    /// No earlier run has applied an entry after `index`.
     mutating func limitPromises(to index: UInt64) { promisedIndex = min(promisedIndex, index) }
 
     mutating func learnt(_ index: UInt64) { goal = min(goal ?? index, index) }
