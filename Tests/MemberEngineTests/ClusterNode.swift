@@ -106,6 +106,12 @@ final class ClusterNode {
     var stop: StopReason? { engine.stopReason }
     private var lastIndex: UInt64 { entries.last?.index ?? snapshot?.index ?? 0 }
 
+    func loseSnapshotFiles() throws {
+        for name in try files.snapshots.list() {
+            files.directory.storage.loseFile(files.snapshots.path(of: name))
+        }
+    }
+
     func crash() {
         driver = nil
         (written, jobs, timers, kinds) = ([], [], [], [:])

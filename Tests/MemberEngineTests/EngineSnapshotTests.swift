@@ -1,4 +1,5 @@
 import Cluster
+import MemberDriver
 import V2Store
 import RaftModel
 import StateMachine
@@ -53,6 +54,26 @@ import Testing
         #expect(cluster.members[follower].installedCount == 1)
         let ticket = cluster.put("/after", "x", on: follower)
         cluster.settle()
+        #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
+    }
+
+    /// The quorum needs the follower, so no later entry is applied that would cause a new snapshot.
+    @Test func aLostSnapshotOfThePresentStateIsSavedAgainForAFollower() throws {
+        let (cluster, leader) = try EngineCluster.started {
+            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
+        }
+        let follower = (leader + 1) % 3
+        cluster.crash(follower)
+        fill(cluster, on: leader, 0..<200, bytes: 10)
+        cluster.crash((leader + 2) % 3)
+        cluster.members[leader].driver?.replaceSnapshot()
+        try #require(cluster.tick(until: { !cluster[leader].isLeader }))
+        try #require(cluster[leader].snapshotIndex == cluster[leader].appliedIndex)
+        try cluster.members[leader].loseSnapshotFiles()
+        cluster.restart(follower)
+        try #require(cluster.tick(until: { cluster.value(of: "/k199", on: follower) != nil }))
+        let ticket = cluster.put("/after", "x", on: follower)
+        try #require(cluster.tick(until: { cluster.answer(ticket, on: follower) != nil }))
         #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
     }
 

@@ -140,6 +140,9 @@ extension MemberDriver {
             if engine.wantSnapshot() {
                 waitingForSnapshot.append(wanted)
             } else {
+                // The file of the present state is lost. If the quorum needs this follower, no
+                // later state comes.
+                if engine.appliedIndex >= wanted.indexMin { replaceSnapshot() }
                 engine.reportSnapshot(wanted.member, succeeded: false)
             }
             return
