@@ -16,6 +16,10 @@ import Testing
         }
     }
 
+    private func startedWithShortLog() throws -> (EngineCluster, leader: Int) {
+        try EngineCluster.started { ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000) }
+    }
+
     private func fill(_ cluster: EngineCluster, on i: Int, _ range: Range<Int>, bytes: Int = 50) {
         for number in range {
             _ = cluster.put("/k\(number)", String(repeating: "v", count: bytes), on: i)
@@ -38,9 +42,7 @@ import Testing
     }
 
     @Test func aFollowerFarBehindGetsASnapshot() throws {
-        let (cluster, leader) = try EngineCluster.started {
-            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
-        }
+        let (cluster, leader) = try startedWithShortLog()
         let follower = (leader + 1) % 3
         cluster.crash(follower)
         // More than the log keeps in memory. These members have no log on disk.
@@ -59,9 +61,7 @@ import Testing
 
     /// The quorum needs the follower, so no later entry is applied that would cause a new snapshot.
     @Test func aLostSnapshotOfThePresentStateIsSavedAgainForAFollower() throws {
-        let (cluster, leader) = try EngineCluster.started {
-            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
-        }
+        let (cluster, leader) = try startedWithShortLog()
         let follower = (leader + 1) % 3
         cluster.crash(follower)
         fill(cluster, on: leader, 0..<200, bytes: 10)
@@ -79,9 +79,7 @@ import Testing
 
     /// Otherwise the engine's thread would free it, with the next SYNC or deletion.
     @Test func theStateThatASnapshotReplacesIsDiscardedAtOnce() throws {
-        let (cluster, leader) = try EngineCluster.started {
-            ($0.snapshotEntryCount, $0.flow.cachedBytes) = (20, 1000)
-        }
+        let (cluster, leader) = try startedWithShortLog()
         let follower = (leader + 1) % 3
         cluster.cutOff = [follower]
         fill(cluster, on: leader, 0..<200, bytes: 10)
