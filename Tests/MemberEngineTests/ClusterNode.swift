@@ -106,10 +106,10 @@ final class ClusterNode {
     var stop: StopReason? { engine.stopReason }
     private var lastIndex: UInt64 { entries.last?.index ?? snapshot?.index ?? 0 }
 
+    var storage: SimulatedStorage { files.directory.storage }
+
     func loseSnapshotFiles() throws {
-        for name in try files.snapshots.list() {
-            files.directory.storage.loseFile(files.snapshots.path(of: name))
-        }
+        for name in try files.snapshots.list() { storage.loseFile(files.snapshots.path(of: name)) }
     }
 
     func crash() {

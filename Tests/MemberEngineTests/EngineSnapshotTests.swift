@@ -3,6 +3,7 @@ import MemberDriver
 import V2Store
 import RaftModel
 import StateMachine
+import StorageIO
 import Testing
 
 @testable import MemberEngine
@@ -75,6 +76,24 @@ import Testing
         let ticket = cluster.put("/after", "x", on: follower)
         try #require(cluster.tick(until: { cluster.answer(ticket, on: follower) != nil }))
         #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
+    }
+
+    /// The log would otherwise take the freed space, and no snapshot would ever fit again.
+    @Test func aSnapshotThatDidNotFitIsRepeatedOnceOlderOnesAreRemoved() throws {
+        let (cluster, leader) = try started(size: 1, snapshotEvery: 10_000)
+        let node = cluster.members[leader]
+        func writeAndSave(_ keys: Range<Int>) {
+            fill(cluster, on: leader, keys)
+            node.driver?.replaceSnapshot()
+            cluster.settle()
+        }
+        writeAndSave(0..<200)
+        let snapshotBytes = node.storage.usedBytes
+        writeAndSave(0..<1)
+        let saved = node.engine.snapshotIndex
+        node.storage.capacityBytes = node.storage.usedBytes + snapshotBytes / 2
+        writeAndSave(0..<1)
+        #expect(cluster.tick(until: { node.engine.snapshotIndex > saved }, limit: 20))
     }
 
     /// Otherwise the engine's thread would free it, with the next SYNC or deletion.

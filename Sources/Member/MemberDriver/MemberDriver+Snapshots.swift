@@ -16,6 +16,7 @@ extension MemberDriver {
     func save(_ image: StateImage) {
         let (files, createdAt, index) = (files, io.clocks.wall, image.index)
         files.urgency.reset()
+        volume.hasFreedSpace = false
         // Only the job holds the image. Freeing the old versions of many keys takes 50 ms and more.
         io.run(.saveSnapshot) { () -> Result<SavedSnapshot, SnapshotError> in
             do throws(SnapshotError) {

@@ -13,6 +13,8 @@ struct VolumeWatch {
     var idleSweepAt: Int64 = 0
     /// The last snapshot did not fit.
     var hasSnapshotFailed = false
+    /// A sweep has removed files since the last snapshot began.
+    var hasFreedSpace = false
     var hasWarned = false
 }
 
@@ -59,11 +61,18 @@ extension MemberDriver {
             holds.allowRelease(through: index, allowance: bytes)
         }
         releaseLog()
+        if !outcome.removedPaths.isEmpty { volume.hasFreedSpace = true }
         // The room is about to grow if a log is being released.
         guard outcome.removedPaths.isEmpty, snapshotIndex == engine.snapshotIndex else { return }
-        if outcome.roomBytes ?? 0 < 0 { warnOfSmallVolume() }
+        if outcome.roomBytes ?? 0 < 0 { warnOfSmallVolume() } else { repeatFailedSnapshot() }
         guard !files.keepsAllSnapshots else { return }
         engine.spaceMeasured(roomBytes: outcome.roomBytes, snapshotBytes: outcome.snapshotBytes)
+    }
+
+    /// The log would take the freed space during the usual pause after a failure.
+    private func repeatFailedSnapshot() {
+        guard volume.hasSnapshotFailed, volume.hasFreedSpace else { return }
+        replaceSnapshot()
     }
 
     private func warnOfSmallVolume() {
