@@ -81,6 +81,11 @@ final class MemoryCeiling: Workload {
 
     // MARK: The members
 
+    /// A server measures its memory before it serves its ports.
+    func started(_ host: Host) {
+        simulator.checking { () throws(Violation) in try measure(host) }
+    }
+
     private func measureAll() {
         simulator.schedule(after: 100 * Simulation.millisecond) { [self] () throws(Violation) in
             measureAll()

@@ -178,6 +178,7 @@ final class Host {
         readIndexMin = max(readIndexMin, simulator.checker.acknowledgedIndex)
         simulator.schedule(.tick(slot, incarnation), after: tickInterval)
         process.driver.begin()
+        for workload in simulator.workloads { workload.started(self) }
     }
 
     /// The process ends, whatever the cause.

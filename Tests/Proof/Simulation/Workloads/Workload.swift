@@ -20,6 +20,8 @@ protocol Workload: AnyObject {
     /// Ignores tickets of other workloads.
     func receive(_ outcome: Outcome, _ ticket: Ticket, from host: Host) throws(Violation)
     func receive(_ changes: StateChanges, from host: Host) throws(Violation)
+    /// The member's process has begun, and has got no message yet.
+    func started(_ host: Host)
     /// The member refuses new requests, or its process has ended.
     func lost(_ host: Host)
 
@@ -36,6 +38,7 @@ extension Workload {
     func committed(_ entry: Entry) throws(Violation) {}
     func receive(_ outcome: Outcome, _ ticket: Ticket, from host: Host) throws(Violation) {}
     func receive(_ changes: StateChanges, from host: Host) throws(Violation) {}
+    func started(_ host: Host) {}
     func lost(_ host: Host) {}
     var backlog: String? { nil }
     func checkEnd() throws(Violation) {}
