@@ -222,8 +222,11 @@ final class Host {
     /// Deletes the newest snapshot, unless a start would need it. The next follower that needs a
     /// snapshot has to wait for a new one.
     func loseNewestSnapshot() {
-        guard let snapshots = process?.files.snapshots, let names = try? snapshots.list(),
-            names.count > 1, names[1].index >= written.baseIndex
+        // The log is about to continue from a leader's snapshot that has arrived.
+        guard let process, !process.engine.isTakingSnapshot else { return }
+        let snapshots = process.files.snapshots
+        guard let names = try? snapshots.list(), names.count > 1,
+            names[1].index >= written.baseIndex
         else { return }
         storage.loseFile(snapshots.path(of: names[0]))
         simulator.trace.note(simulator.now) { "\(id) loses its snapshot at \(names[0].index)" }
