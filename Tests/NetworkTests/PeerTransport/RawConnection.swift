@@ -1,5 +1,6 @@
 import Addresses
 import Foundation
+import HTTPServer
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -13,8 +14,7 @@ final class RawConnection: Sendable {
         (self.channel, self.state) = (channel, state)
     }
 
-    /// - Parameter isNarrow: whether segments and window are small, as on a real network. The other
-    ///   end's kernel then takes only a few of the bytes that are not read here.
+    /// - Parameter isNarrow: whether segments and window are small, as on a real network.
     static func open(_ url: EndpointURL, isNarrow: Bool = false) async throws -> RawConnection {
         let state = Collected()
         var bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -50,6 +50,11 @@ final class RawConnection: Sendable {
     func resumeReading() async throws { try await channel.setOption(.autoRead, value: true).get() }
 
     func endOutput() async throws { try await channel.close(mode: .output) }
+
+    /// Whether the other end's kernel has acknowledged all written bytes.
+    func isDelivered() async throws -> Bool {
+        try await channel.eventLoop.submit { [channel] in channel.undeliveredBytes == 0 }.get()
+    }
 
     /// Ignores errors, as the other end may have closed the connection.
     func close() async { try? await channel.close() }
