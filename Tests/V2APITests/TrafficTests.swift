@@ -47,6 +47,8 @@ import Testing
         for now in looks where times.hasCaughtUp(now: now, pauseMax: 1000) {
             times.note(storeIndex: 1, revision: now > 9000 ? 5 : 1, now: now)
         }
+        let padded = "api=3&of=3&" + String(repeating: "x", count: 10_000)
+        #expect(times.document(query: padded).status == .badRequest)
         let text = String(decoding: times.document(query: "api=3&of=3").body, as: UTF8.self)
         #expect(text.contains(#""from":1000,"to":11000"#), "\(text)")
     }

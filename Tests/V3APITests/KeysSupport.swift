@@ -82,22 +82,9 @@ struct KeysClient {
     /// The names are in the order of their numbers.
     static func name(_ prefix: String, _ number: Int) -> String { "\(prefix)\(1_000_000 + number)" }
 
-    /// Returns the first member's mean processor time for a call of `work`.
-    ///
-    /// The kernel adds a running thread's time only at its ticks, up to 10 ms apart. So the calls
-    /// go on for several of those.
+    /// See `KvdProcess.cost`, for the first member.
     func cost(of work: () throws -> Void) throws -> Duration {
-        var (clock, start, end) = (clockid_t(), timespec(), timespec())
-        let status = clock_getcpuclockid(try #require(cluster.members[0]).processID, &clock)
-        try #require(status == 0)
-        clock_gettime(clock, &start)
-        var count = 0
-        repeat {
-            try work()
-            count += 1
-            try #require(clock_gettime(clock, &end) == 0)
-        } while Duration(end) - Duration(start) < .milliseconds(25)
-        return (Duration(end) - Duration(start)) / count
+        try #require(cluster.members[0]).cost(of: work)
     }
 
     func watches() throws -> WatchCall {
@@ -163,4 +150,24 @@ extension WatchCreateRequest {
 
 extension KeyValue {
     var name: String { String(decoding: key, as: UTF8.self) }
+}
+
+extension KvdProcess {
+    /// Returns its mean processor time for a call of `work`.
+    ///
+    /// The kernel adds a running thread's time only at its ticks, up to 10 ms apart. So the calls
+    /// go on for several of those.
+    func cost(of work: () throws -> Void) throws -> Duration {
+        var (clock, start, end) = (clockid_t(), timespec(), timespec())
+        let status = clock_getcpuclockid(processID, &clock)
+        try #require(status == 0)
+        clock_gettime(clock, &start)
+        var count = 0
+        repeat {
+            try work()
+            count += 1
+            try #require(clock_gettime(clock, &end) == 0)
+        } while Duration(end) - Duration(start) < .milliseconds(25)
+        return (Duration(end) - Duration(start)) / count
+    }
 }

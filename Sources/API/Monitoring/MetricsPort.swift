@@ -45,13 +45,14 @@ package final class MetricsPort {
     }
 
     fileprivate func response(to head: HTTPRequestHead) -> EventLoopFuture<MetricsResponse> {
-        let path = String(head.uri.prefix { $0 != "?" })
+        let target = String(escapingTarget: head.uri.utf8)
+        let path = String(target.prefix { $0 != "?" })
         if path == "/metrics" {
             return requestCounts().assumeIsolated().flatMap { [self] counts in
                 response(monitor.reply(to: .metrics, requests: counts))
             }.nonisolated()
         }
-        guard let probe = Probe(path: path, query: String(head.uri.dropFirst(path.count + 1)))
+        guard let probe = Probe(path: path, query: String(target.dropFirst(path.count + 1)))
         else { return eventLoop.makeSucceededFuture(.notFound) }
         guard head.method == .GET else { return eventLoop.makeSucceededFuture(.notAllowed) }
         return response(monitor.reply(to: .probe(probe), requests: RequestCounts()))

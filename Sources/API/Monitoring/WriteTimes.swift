@@ -122,6 +122,8 @@ package struct WriteTimes: Sendable {
     /// the last span that had ended by then and the one after it.
     func document(query: String) -> Document {
         var fields: [Substring: Substring] = [:]
+        // This runs on the engine's thread, and a request can have a megabyte.
+        let query = query.utf8.count <= Self.askedMax * 32 ? query : ""
         for pair in query.split(separator: "&").prefix(8).map({ $0.split(separator: "=") }) {
             if pair.count == 2 { fields[pair[0]] = pair[1] }
         }

@@ -12,7 +12,7 @@ extension ClientServer {
         do throws(JSONError) {
             let json = try JSONValue(parsingFirstOf: bytes)
             switch json {
-            case .object, .null: name = try json.string("Level")
+            case .object, .null: name = try json.string("Level").cut(toBytes: 256)
             default: throw JSONError(.wrongType(expected: "an object", field: "body"), at: 0)
             }
         } catch {

@@ -100,13 +100,13 @@ extension TextPage.Status {
 
 extension RoutedRequest {
     fileprivate init(_ request: ClientRequest) {
-        let target = String(buffer: request.head.target)
+        let target = String(escapingTarget: request.head.target.readableBytesView)
         let mark = target.firstIndex(of: "?") ?? target.endIndex
         let form = request.facts.mediaType.isForm ? request.body : nil
         self.init(
             method: request.head.method.rawValue, path: String(target[..<mark]),
             query: String(target[mark...].dropFirst()),
-            form: form.map { String(buffer: $0) } ?? "",
-            host: request.head.headers.first(name: "Host") ?? "")
+            form: form.map { String(escapingTarget: $0.readableBytesView) } ?? "",
+            host: HostNames.host(request.head.headers))
     }
 }

@@ -120,6 +120,14 @@ package struct EndpointURL: Hashable, Comparable, Sendable, CustomStringConverti
         return urls.sorted()
     }
 
+    /// As `list`, for a client's request. Members compare and log these URLs again and again.
+    package static func list(requested texts: [String]) throws(EndpointURLError) -> [EndpointURL] {
+        let long = texts.first { $0.utf8.count > 512 } ?? texts.dropFirst(64).first
+        guard let long else { return try list(texts) }
+        let reason = "a member can have 64 URLs of up to 512 bytes"
+        throw EndpointURLError(code: .malformed(reason: reason), url: long.cut(toBytes: 64))
+    }
+
     package static func == (a: EndpointURL, b: EndpointURL) -> Bool {
         a.description == b.description
     }

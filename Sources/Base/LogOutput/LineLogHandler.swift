@@ -1,4 +1,5 @@
 package import Logging
+internal import TextFormats
 
 /// Writes a logger's events as lines. Each `Logger` has one, created by `LogOutput`.
 ///
@@ -13,6 +14,9 @@ package struct LineLogHandler: LogHandler {
     private let threshold: LogLevels.Threshold
     private let limit: RepetitionLimit?
     private var ownLevel: Logger.Level?
+
+    /// A message can quote a client's text of any size.
+    private static let messageBytesMax = 16 << 10
 
     /// - Parameter limit: nil writes every repetition.
     package init(package: String, levels: LogLevels, sink: LogSink, limit: RepetitionLimit?) {
@@ -37,8 +41,8 @@ package struct LineLogHandler: LogHandler {
         if let provided = metadataProvider?.get() { shown.merge(provided) { _, new in new } }
         if let own = event.metadata { shown.merge(own) { _, new in new } }
         if let error = event.error { shown["error"] = "\(error)" }
-        let line = RepetitionLimit.Line(
-            level: event.level, package: package, message: event.message.description)
+        let message = event.message.description.cut(toBytes: Self.messageBytesMax)
+        let line = RepetitionLimit.Line(level: event.level, package: package, message: message)
         let caller = "\(event.file):\(event.line)"
         guard let limit else { return sink.write(line, metadata: shown, caller: caller) }
         let decision = limit.admit(line)

@@ -18,6 +18,17 @@ package final class RepetitionLimit: Sendable {
         let level: Logger.Level
         let package: String
         let message: String
+
+        // A message can have a client's text, which is slow to normalize: see `cut(toBytes:)`.
+        static func == (a: Line, b: Line) -> Bool {
+            (a.level, a.package) == (b.level, b.package)
+                && a.message.utf8.elementsEqual(b.message.utf8)
+        }
+
+        func hash(into hasher: inout Hasher) {
+            var message = message
+            message.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+        }
     }
 
     /// The number of repetitions left out, and the time that they span.

@@ -32,7 +32,11 @@ package enum JSONValue: Equatable, Sendable {
     package subscript(key: String) -> JSONValue? {
         guard case .object(let fields) = self else { return nil }
         let wanted = key.lowercased()
-        let field = fields.last { $0.key == key || $0.key.lowercased() == wanted }
+        // A long key can be slow to compare: see `cut(toBytes:)`.
+        let field = fields.last {
+            $0.key.utf8.count <= 4 * key.utf8.count
+                && ($0.key == key || $0.key.lowercased() == wanted)
+        }
         guard let field, field.value != .null else { return nil }
         return field.value
     }

@@ -31,6 +31,15 @@ extension String {
         return hasPrefix(prefix) && contains(".") ? String(dropFirst(prefix.count)) : self
     }
 
+    /// The beginning of the text. A character that is split becomes U+FFFD.
+    ///
+    /// A client's text must be cut before it is compared or hashed. Swift normalizes Unicode for
+    /// that, in a time that grows with the square of a run of combining marks. `prefix` does not
+    /// help, because such a run is one character.
+    package func cut(toBytes bytesMax: Int) -> String {
+        utf8.count <= bytesMax ? self : String(decoding: utf8.prefix(bytesMax), as: UTF8.self)
+    }
+
     /// Compares UTF-8 bytes, as Go does. Swift's own comparison normalizes Unicode.
     package func precedesBytewise(_ other: String) -> Bool {
         utf8.lexicographicallyPrecedes(other.utf8)

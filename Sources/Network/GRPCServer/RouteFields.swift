@@ -1,3 +1,4 @@
+internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 
@@ -40,7 +41,7 @@ struct RouteFields {
         {
             switch name {
             case ":method": head.method = HTTPMethod(rawValue: String(buffer: value))
-            case ":path": head.uri = Self.escaped(value)
+            case ":path": head.uri = String(escapingTarget: value.readableBytesView)
             case ":authority", "host": host = host ?? String(buffer: value)
             // These describe a connection of HTTP/1, and mean nothing on a stream.
             case ":scheme", "connection", "transfer-encoding", "upgrade": break
@@ -49,18 +50,5 @@ struct RouteFields {
         }
         head.headers.add(name: "host", value: host ?? "")
         return head.method.rawValue.isEmpty || head.uri.isEmpty ? nil : head
-    }
-
-    /// Escapes the bytes that a request line cannot hold.
-    private static func escaped(_ path: ByteBuffer) -> String {
-        var text: [UInt8] = []
-        for byte in path.readableBytesView {
-            if (0x21...0x7E).contains(byte) {
-                text.append(byte)
-            } else {
-                text += ((byte < 16 ? "%0" : "%") + String(byte, radix: 16)).utf8
-            }
-        }
-        return String(decoding: text, as: UTF8.self)
     }
 }

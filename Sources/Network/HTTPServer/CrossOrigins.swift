@@ -1,3 +1,5 @@
+internal import TextFormats
+
 /// The web pages that may send requests to this port: `--cors`. Source:
 /// `docs/reference/client-api.md` §12.
 ///
@@ -35,7 +37,7 @@ package struct CrossOrigins {
     /// - Parameter origin: the request's header; nil if there is none.
     package func grant(to origin: String?) -> Grant {
         if allowsAll { return Grant(number: 0) }
-        guard let origin, let number = numbers[origin] else { return .none }
+        guard let origin, let number = number(of: origin) else { return .none }
         return Grant(number: number)
     }
 
@@ -52,8 +54,12 @@ package struct CrossOrigins {
     /// response.
     package func fields(for origin: String?) -> [(name: String, value: String)] {
         if allowsAll { return Self.fields(of: "*") }
-        guard let origin, numbers[origin] != nil else { return [] }
+        guard let origin, number(of: origin) != nil else { return [] }
         return Self.fields(of: origin)
+    }
+
+    private func number(of origin: String) -> UInt16? {
+        numbers[origin.cut(toBytes: WebAddress.bytesMax)]
     }
 
     private static func lines(of origin: String) -> String {

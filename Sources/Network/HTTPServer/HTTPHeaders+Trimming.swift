@@ -5,10 +5,23 @@ extension HTTPHeaders {
     ///
     /// They are not part of the value (RFC 9110, 5.5), but NIO's decoder keeps them. So a decoded
     /// head needs this before its values are compared or parsed.
+    ///
+    /// A long value also keeps only its ASCII, because NIO compares the characters of a list.
     package mutating func trimValues() {
-        guard contains(where: { $0.value.utf8.last?.isBlank == true }) else { return }
+        func isSlow(_ value: String) -> Bool {
+            value.utf8.count > 512 && value.utf8.contains { $0 >= 0x80 }
+        }
+        guard contains(where: { $0.value.utf8.last?.isBlank == true || isSlow($0.value) }) else {
+            return
+        }
         self = HTTPHeaders(
-            map { ($0.name, String(decoding: $0.value.utf8.trimmingBlanks(), as: UTF8.self)) })
+            map { name, value in
+                let bytes = value.utf8.trimmingBlanks()
+                return (
+                    name,
+                    isSlow(value) ? String(ascii: bytes) : String(decoding: bytes, as: UTF8.self)
+                )
+            })
     }
 }
 

@@ -1,4 +1,5 @@
 package import NIOHTTP1
+internal import TextFormats
 
 /// `--host-whitelist`: the host names that requests without TLS may use for this server, as in etcd
 /// 3.
@@ -22,7 +23,9 @@ package struct HostNames: Sendable {
 
     package func contains(_ name: String) -> Bool { names.contains(name) }
 
-    package static func host(_ headers: HTTPHeaders) -> String { headers.first(name: "Host") ?? "" }
+    package static func host(_ headers: HTTPHeaders) -> String {
+        headers.first(name: "Host")?.cut(toBytes: WebAddress.bytesMax) ?? ""
+    }
 
     /// Returns the body of the 421 response to a request with another name.
     package static func refusal(_ headers: HTTPHeaders) -> String {
@@ -37,6 +40,9 @@ package struct HostNames: Sendable {
 
 /// The address of a web page or of a request.
 package struct WebAddress: Equatable {
+    /// A header is cut to this size. A host name has at most 253 bytes.
+    package static let bytesMax = 512
+
     package let scheme: String
     /// In lower case. An IPv6 address has no brackets.
     package let host: String

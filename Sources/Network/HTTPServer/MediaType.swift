@@ -29,7 +29,8 @@ package struct MediaType: Equatable {
         {
             self = MediaType(isForm: true)
         } else {
-            self.init(String(decoding: text, as: UTF8.self))
+            // The other bytes and the question mark are alike in being no part of a token.
+            self.init(String(ascii: text))
         }
     }
 

@@ -236,7 +236,7 @@ package final class DecoderLeftover {
             let line = line.last == UInt8(ascii: "\r") ? line.dropLast() : line
             if line.isEmpty { return nil }
             guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
-            let name = String(decoding: line[..<colon], as: UTF8.self)
+            let name = String(decoding: line[..<colon].prefix(16), as: UTF8.self)
             guard name.lowercased() == "origin" else { continue }
             let value = line[line.index(after: colon)...].trimmingBlanks()
             return String(decoding: value, as: UTF8.self)

@@ -95,7 +95,9 @@ package final class RouteService: LoopService {
                 let prefix = mounted.pathPrefixes.first(where: { target.path.starts(with: $0.utf8) }
                 )
             else { return nil }
-            return String(decoding: target.path.dropFirst(prefix.utf8.count), as: UTF8.self)
+            // No route is as long, and a long text can be slow to look up.
+            let rest = target.path.dropFirst(prefix.utf8.count).prefix(256)
+            return String(decoding: rest, as: UTF8.self)
         }
     }
 

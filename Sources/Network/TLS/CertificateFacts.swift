@@ -2,6 +2,7 @@ import CCrypto
 import CertificateRules
 import NIOCore
 import NIOSSL
+import TextFormats
 
 /// The fields of a certificate, for checks and messages.
 struct CertificateFacts: Sendable {
@@ -81,7 +82,7 @@ struct CertificateFacts: Sendable {
 
     /// Truncates text from foreign certificates, to keep log lines readable.
     private static func bounded(_ text: String) -> String {
-        text.utf8.count <= 200 ? text : text.prefix(200) + "…"
+        text.utf8.count <= 200 ? text : text.cut(toBytes: 200) + "…"
     }
 
     /// All names in one line.

@@ -36,6 +36,7 @@ package struct CredentialCache: Sendable {
     /// The time at which the last failure expires, in monotonic nanoseconds.
     private var failures: BoundedMap<[UInt8], Int64>
 
+    private static let unknownNameBytesMax = 256
     private static let failuresMax: Int64 = 10
     private static let nanosecondsPerFailure: Int64 = 1_000_000_000
 
@@ -62,7 +63,7 @@ package struct CredentialCache: Sendable {
         }
         // The look-up key is a MAC, so the look-up's duration reveals nothing about the password.
         if let known = wrong[fingerprint], known == hash { return .wrong }
-        let owed = (failures[credentials.name] ?? 0) - now
+        let owed = (failures[Self.keptName(credentials.name, hash: hash)] ?? 0) - now
         let allowed = (Self.failuresMax - 1) * Self.nanosecondsPerFailure
         guard owed <= allowed else {
             let wait = owed - allowed
@@ -82,7 +83,13 @@ package struct CredentialCache: Sendable {
             return
         }
         wrong[fingerprint] = hash
-        failures[name] = max(failures[name] ?? 0, now) + Self.nanosecondsPerFailure
+        let kept = Self.keptName(name, hash: hash)
+        failures[kept] = max(failures[kept] ?? 0, now) + Self.nanosecondsPerFailure
+    }
+
+    /// A name that no user has can be as long as a request.
+    static func keptName(_ name: [UInt8], hash: [UInt8]?) -> [UInt8] {
+        hash == nil ? Array(name.prefix(unknownNameBytesMax)) : name
     }
 
     private func fingerprint(of credentials: BasicCredentials) -> Fingerprint {

@@ -20,8 +20,6 @@ package final class PasswordChecker: Sendable {
         var waiting: [Check: [@Sendable (Verdict) -> Void]] = [:]
     }
 
-    /// The cache keeps names, so it gets only this much of a name that no user has.
-    private static let unknownNameBytesMax = 256
     private static let callersPerCheckMax = 16384
 
     private let worker: PasswordWorker
@@ -42,7 +40,7 @@ package final class PasswordChecker: Sendable {
         later: @escaping @Sendable (Verdict) -> Void
     ) -> Verdict? {
         let credentials = BasicCredentials(
-            name: hash == nil ? Array(given.name.prefix(Self.unknownNameBytesMax)) : given.name,
+            name: CredentialCache.keptName(given.name, hash: hash),
             password: Self.significant(given.password))
         return state.withLock { state in
             switch state.cache.verdict(of: credentials, hash: hash, now: now) {

@@ -21,6 +21,19 @@ import Testing
         #expect(try pipe.texts() == ["I | raft: yes", "C | raft: yes too"])
     }
 
+    @Test func cutsALongMessage() throws {
+        logger("raft").info("\(String(repeating: "x", count: 20_000))")
+        #expect(try pipe.texts() == ["I | raft: \(String(repeating: "x", count: 16_384))"])
+    }
+
+    /// Swift's own comparison would normalize a client's text while it holds the lock.
+    @Test func comparesLinesByTheirBytes() {
+        let lines = ["\u{e9}", "e\u{301}"].map {
+            RepetitionLimit.Line(level: .info, package: "p", message: $0)
+        }
+        #expect(Set(lines).count == 2)
+    }
+
     @Test func doesNotBuildFilteredMessages() throws {
         let log = logger("raft")
         var built = 0

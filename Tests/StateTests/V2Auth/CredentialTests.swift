@@ -166,6 +166,18 @@ import V2Store
         #expect(find(&cache, another, hash, isRight: false, now: 100 * Self.second))
     }
 
+    /// Names with one beginning share their failures, so the cache has kept only that.
+    @Test func keepsOnlyTheBeginningOfAnUnknownName() {
+        var cache = CredentialCache()
+        let start = String(repeating: "n", count: 256)
+        for n in 0..<10 {
+            #expect(find(&cache, credentials("\(start)\(n)", "p"), nil, isRight: false))
+        }
+        let next = credentials("\(start)x", "p")
+        #expect(cache.verdict(of: next, hash: nil, now: 0) == .mustWait(seconds: 1))
+        #expect(find(&cache, next, hash, isRight: true))
+    }
+
     /// Attempts with many different names neither use up memory nor evict active users.
     @Test func limitsEntries() {
         var cache = CredentialCache(entriesMax: 16)

@@ -39,6 +39,14 @@ private let second: Int64 = 1_000_000_000
         #expect(isValid(new, at: 900))
     }
 
+    /// The verifier would keep each spelling, of any size.
+    @Test mutating func aTokenCannotBePadded() throws {
+        authenticator.caughtUp(appliedIndex: 0)
+        let token = try logIn(at: 8)
+        let padded = token.replacing(".", with: "." + String(repeating: "0", count: 20))
+        #expect(isValid(token, at: 1) && !isValid(padded, at: 1))
+    }
+
     @Test mutating func neitherTheLogNorAnotherIndexMakesAToken() throws {
         authenticator.caughtUp(appliedIndex: 0)
         let (one, other) = (try logIn(at: 8), try logIn(at: 9))

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A request for `/health`, `/livez` or `/readyz`, with the parameters of etcd 3.5.
 ///
 ///     /health?serializable=true&exclude=NOSPACE&exclude=CORRUPT
@@ -45,6 +47,7 @@ package struct Probe: Equatable, Sendable {
 
     /// Returns nil if the path is that of no probe.
     package init?(path: String, query: String) {
+        let (path, query) = (path.cut(toBytes: 256), query.cut(toBytes: 1024))
         let parts = path.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
         guard parts.count > 1, parts[0].isEmpty, let kind = Kind(rawValue: String(parts[1])) else {
             return nil

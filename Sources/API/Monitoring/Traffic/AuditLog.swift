@@ -23,10 +23,20 @@ package struct AuditRecord: Sendable {
     package var number: UInt64?
     /// The number of keys that a deletion of v3 has removed.
     package var deleted: Int64?
+    private var isCut = false
 
     package init(api: Int, user: String?, commonName: String?, address: String, action: String) {
         (self.api, self.user, self.commonName) = (api, user, commonName)
         (self.address, self.action) = (address, action)
+    }
+
+    /// Cuts the text of a caller that may have no rights.
+    fileprivate mutating func cut() {
+        let bytesMax = 1024
+        let sizes = [key?.count, rangeEnd.count, target?.utf8.count]
+        isCut = sizes.contains { $0 ?? 0 > bytesMax }
+        key = key.map { Array($0.prefix(bytesMax)) }
+        (rangeEnd, target) = (Array(rangeEnd.prefix(bytesMax)), target?.cut(toBytes: bytesMax))
     }
 
     fileprivate func line(result: String) -> [UInt8] {
@@ -51,6 +61,7 @@ package struct AuditRecord: Sendable {
         if !peerURLs.isEmpty { line.strings("peerURLs", peerURLs) }
         if let deleted { line.number("deleted", deleted) }
         if let number { line.number(api == 3 ? "revision" : "index", number) }
+        if isCut { line.flag("cut", true) }
         line.string("result", result)
         return line.bytes + [UInt8(ascii: "\n")]
     }
@@ -78,8 +89,10 @@ package final class AuditLog: Sendable {
         WorkerThread(named: "kvd-audit") { [self] in run() }.detach()
     }
 
-    /// - Parameter result: `ok`, or the error that the client has got.
+    /// - Parameter result: `ok`, `refused`, or the error that the client has got.
     package func write(_ record: AuditRecord, result: String) {
+        var record = record
+        if result == "refused" { record.cut() }
         let line = record.line(result: result)
         state.withLockAndWake { state in
             guard state.waiting.count + state.takenBytes < Self.waitingBytesMax else {

@@ -149,7 +149,7 @@ extension ClientServer {
             result in
             guard case .isRight(let isRight) = result else { return }
             if !isRight {
-                let name = String(decoding: name, as: UTF8.self)
+                let name = String(decoding: name.prefix(64), as: UTF8.self)
                 authLog.warning("wrong password, or no such user: \(name)")
             }
             shared.broadcast(

@@ -79,7 +79,7 @@ extension ClientServer {
             throw .json(error)
         }
         let urls: [EndpointURL]
-        do throws(EndpointURLError) { urls = try EndpointURL.list(texts) } catch {
+        do throws(EndpointURLError) { urls = try EndpointURL.list(requested: texts) } catch {
             throw .url(error)
         }
         // An etcd 2.3 or a kvd before 0.3 cannot use such a URL. A cluster that has one has

@@ -33,7 +33,8 @@ final class Callers {
         guard let header = metadata.token, !header.isEmpty else {
             return then(.success(certificateHolder(metadata, users)))
         }
-        let token = header.hasPrefix("Bearer ") ? String(header.dropFirst(7)) : header
+        let isBearer = header.utf8.starts(with: "Bearer ".utf8)
+        let token = isBearer ? String(decoding: header.utf8.dropFirst(7), as: UTF8.self) : header
         if users.isEnabled, let caller = caller(of: token, users) { return then(.success(caller)) }
         // Another member may have given the token out, or even switched auth on, a moment ago.
         if mayWait, let simple = SimpleToken(token),

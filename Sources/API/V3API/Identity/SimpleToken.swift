@@ -8,6 +8,8 @@ import V3Store
 /// that is shared with etcd it has the letters, and the token has the index before the entry's.
 package struct SimpleToken: Equatable, Sendable {
     private static let lettersCount = 16
+    /// Leading zeros would make a valid token of any size.
+    private static let digitsMax = 20
     private static let alphabet = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ".utf8)
 
     private let letters: [UInt8]
@@ -23,7 +25,7 @@ package struct SimpleToken: Equatable, Sendable {
 
     package init?(_ text: String) {
         let rest = text.utf8.dropFirst(Self.lettersCount)
-        guard rest.first == UInt8(ascii: "."),
+        guard rest.first == UInt8(ascii: "."), rest.count <= 1 + Self.digitsMax,
             let index = UInt64(String(decoding: rest.dropFirst(), as: UTF8.self))
         else { return nil }
         letters = Array(text.utf8.prefix(Self.lettersCount))

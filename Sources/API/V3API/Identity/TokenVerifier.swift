@@ -32,6 +32,8 @@ package struct TokenVerifier {
     package mutating func caller(
         of token: String, in users: UserTable, now: Int64, unixSeconds: @autoclosure () -> Int64
     ) -> Caller? {
+        // No valid token has other bytes, and they can be slow to hash: see `cut(toBytes:)`.
+        guard token.utf8.allSatisfy({ $0 < 0x80 }) else { return nil }
         if let result = known[token], result.usersRevision == users.revision, now < result.until {
             return result.caller
         }

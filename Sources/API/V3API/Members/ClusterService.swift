@@ -162,7 +162,7 @@ final class ClusterService: V3Service {
     }
 
     private func urls(_ texts: [String]) throws(V3Error) -> [EndpointURL] {
-        guard let urls = try? EndpointURL.list(texts), !urls.isEmpty else {
+        guard let urls = try? EndpointURL.list(requested: texts), !urls.isEmpty else {
             throw .invalidMemberURLs
         }
         // An etcd 2.3 or a kvd before 0.3 cannot use a socket. A cluster that has one has neither.

@@ -2,6 +2,7 @@ import ClientPort
 import GRPCServer
 import Monitoring
 import NIOCore
+import TextFormats
 import V3Model
 import V3Store
 
@@ -51,7 +52,7 @@ final class AuditedCall: Call {
         case let put as PutRequest: range = KeyRange(key: put.key)
         case let deletion as DeleteRangeRequest: range = deletion.range
         case let txn as TxnRequest: range = txn.compare.first?.range
-        case let login as AuthenticateRequest: record.user = String(login.name.prefix(256))
+        case let login as AuthenticateRequest: record.user = login.name.cut(toBytes: 256)
         case let addition as MemberAddRequest: describe(peerURLs: addition.peerURLs)
         case let update as MemberUpdateRequest:
             describe(member: update.id)
@@ -71,9 +72,7 @@ final class AuditedCall: Call {
 
     /// The caller may have no rights, so its text is cut.
     private func describe(peerURLs: [String]) {
-        record.peerURLs = peerURLs.prefix(8).map {
-            String(decoding: $0.utf8.prefix(256), as: UTF8.self)
-        }
+        record.peerURLs = peerURLs.prefix(8).map { $0.cut(toBytes: 256) }
     }
 
     static func isRefusal(code: UInt8, message: String) -> Bool {

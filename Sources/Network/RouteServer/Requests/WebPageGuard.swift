@@ -2,6 +2,7 @@ internal import HTTPServer
 internal import Logging
 internal import NIOCore
 internal import NIOHTTP1
+internal import TextFormats
 
 /// Refuses requests of web pages that may not use this member.
 ///
@@ -20,7 +21,7 @@ struct WebPageGuard {
         }
         let mayChange = request.isWrite || request.mayBeMounted
         guard request.facts.hasOrigin, mayChange, request.grant == .none else { return nil }
-        let origin = headers.first(name: "Origin") ?? ""
+        let origin = headers.first(name: "Origin")?.cut(toBytes: WebAddress.bytesMax) ?? ""
         guard !isOwn(origin, host: HostNames.host(headers)) else { return nil }
         RouteService.log.warning("refused a write of a web page", metadata: ["origin": "\(origin)"])
         body.append(
