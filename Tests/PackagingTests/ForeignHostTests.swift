@@ -51,6 +51,43 @@ struct ForeignHostTests {
             """)
     }
 
+    /// A file of the data dir would otherwise get the number of standard error.
+    @Test(arguments: [">&- 2>&-", "<&- 2>&-", "<&- >&- 2>&-"])
+    func closedStandardStreamsLeaveTheDataAlone(redirections: String) throws {
+        try ScriptedHost.expect(
+            """
+            up; etcdctl put k v; down
+            kvd \(redirections) & pid=$!
+            until etcdctl --dial-timeout 1s endpoint health; do kill -0 $pid; sleep 0.05; done
+            has k v; down
+            [ ! -s default.etcd/member/LOCK ] || ! grep etcdmain default.etcd/member/LOCK
+            kvd-dump backup default.etcd --to saved \(redirections); kvd-dump verify saved
+            """)
+    }
+
+    @Test func aProxyByItsDataDirNamesTheFlagsOfAMember() throws {
+        try ScriptedHost.expect(
+            """
+            mkdir -p default.etcd/proxy
+            kvd --initial-cluster m=http://localhost:1 --enable-v2=false --audit-log a 2>log &
+            until grep 'proxy: listening' log; do kill -0 $!; sleep 0.05; done
+            grep 'a proxy ignores --enable-v2, --audit-log' log
+            """)
+    }
+
+    /// Process 1 inherits the children of a command that has ended.
+    @Test func archiveCommandsLeaveNoZombiesWithProcessOne() throws {
+        try ScriptedHost.expect(
+            """
+            wrapper='unshare --pid --fork --kill-child --mount-proc'
+            printf '#!/bin/sh\\n(sleep 0.01; echo >>runs) &\\n' >send; chmod +x send; touch runs
+            up --wal-archive archive --wal-archive-command ./send
+            zombies() { grep -s '^State:.Z' /proc/[0-9]*/status | wc -l; }
+            until (($(wc -l <runs) >= 6)); do etcdctl put k v; sleep 0.1; done
+            until (($(zombies) <= 3)); do (($(wc -l <runs) < 20)); etcdctl put k v; sleep 0.1; done
+            """)
+    }
+
     @Test func signalsThatEtcdSurvivesAreIgnored() throws {
         try ScriptedHost.expect(
             """

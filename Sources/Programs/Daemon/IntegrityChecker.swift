@@ -22,6 +22,7 @@ final class IntegrityChecker: Sendable {
     private let memory: @Sendable () -> MemoryCeiling
     private let worker = SerialWorker(named: "kvd-scrub", .background)
     private let isStopping = Atomic(false)
+    private let isRunning = Atomic(false)
     private let log = Logger(label: "scrub")
     private let counted = Mutex(Statistics())
 
@@ -48,9 +49,12 @@ final class IntegrityChecker: Sendable {
         (self.directory, self.snapshots, self.memory) = (directory, snapshots, memory)
     }
 
-    /// Begins a round on the checker's thread. `found` is called there for each damage.
+    /// Begins a round on the checker's thread, unless one is running. `found` is called there for
+    /// each damage.
     func run(_ found: @escaping @Sendable (Finding) -> Void) {
+        guard !isRunning.exchange(true, ordering: .relaxed) else { return }
         worker.submit { [self] in
+            defer { isRunning.store(false, ordering: .relaxed) }
             let started = MachineClock.monotonicNanoseconds
             var bytes = 0
             var damages = 0

@@ -48,6 +48,7 @@ final class ProxyHost: Sendable {
         if let warning = reason.warning(configuration) {
             Logger(label: "etcdmain").critical("\(warning)")
         }
+        warnOfMemberFlags(in: configuration)
         let place = try ProxyPlace.open(configuration, reason)
         var settings = configuration.proxyPort(seeds: place.seeds)
         settings.security = security.callsOfProxy()
@@ -92,6 +93,19 @@ final class ProxyHost: Sendable {
             try loop.submit { running.value.listeners.append(listener) }.wait()
         }
         try loop.submit { [bound] in running.value.server.start(listening: bound) }.wait()
+    }
+
+    /// A process can become a proxy by its data dir or by discovery, with the flags of a member.
+    private static func warnOfMemberFlags(in configuration: ServerConfiguration) {
+        let flags = [
+            ("enable-v2", !configuration.servesV2), ("enable-v3", !configuration.servesV3),
+            ("enable-grpc-gateway", !configuration.servesGateway),
+            ("audit-log", configuration.auditLogPath != nil),
+            ("wal-archive", configuration.archive != nil),
+        ].filter(\.1).map { configuration.spelling($0.0) }
+        guard !flags.isEmpty else { return }
+        Logger(label: "etcdmain").warning(
+            "a proxy ignores \(flags.joined(separator: ", ")): only the members' settings apply")
     }
 
     private func tellReady(_ configuration: ServerConfiguration, _ reason: ProxyReason) {

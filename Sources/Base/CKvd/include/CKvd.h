@@ -2,7 +2,8 @@
 //
 // Apart from the functions for the heap, nothing here allocates, blocks (but for the named system
 // calls) or keeps state, except the tables of the CRC, which a constructor fills before main. A
-// function that wraps a system call returns 0 or the errno, never -1.
+// function that wraps a system call returns 0 or the errno, never -1. Another constructor opens
+// the standard streams that the parent has closed: see streams.c.
 #ifndef KVD_CSYSTEM_H
 #define KVD_CSYSTEM_H
 

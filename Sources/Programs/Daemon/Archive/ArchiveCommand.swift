@@ -14,6 +14,8 @@ final class ArchiveCommand: Sendable {
     private let template: CommandTemplate
     /// The process group of the running command, and whether `stop` was called.
     private let running = Mutex<(group: pid_t?, isStopping: Bool)>((nil, false))
+    /// The groups of ended commands in which this process still has children.
+    private let endedGroups = Mutex<[pid_t]>([])
 
     /// The end of the command's output that an error quotes.
     private static let quotedBytesMax = 300
@@ -42,6 +44,7 @@ final class ArchiveCommand: Sendable {
             isLate = MachineClock.monotonicNanoseconds > deadline
             if isLate { kill(-process, SIGKILL) }
         }
+        reapOrphans(adding: process)
         guard status != 0 else { return }
         _ = Self.read(ends[0], into: &output, milliseconds: 0)
         let signal = status & 0x7f
@@ -81,6 +84,17 @@ final class ArchiveCommand: Sendable {
         }
         status = ended ?? status
         return ended != nil
+    }
+
+    /// In a container kvd is process 1, which inherits the children of an ended command.
+    private func reapOrphans(adding ended: pid_t) {
+        endedGroups.withLock { groups in
+            groups = (groups + [ended]).filter { group in
+                var reaped: pid_t
+                repeat { reaped = waitpid(-group, nil, WNOHANG) } while reaped > 0
+                return reaped == 0
+            }
+        }
     }
 
     /// Returns false at the end of the output.
