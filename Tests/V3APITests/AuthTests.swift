@@ -303,4 +303,27 @@ private func basic(_ credentials: String) -> String {
         try client.write("/app/a")
         #expect(throws: V3Error.permissionDenied) { try client.write("/open") }
     }
+
+    @Test func v2sRootGuardsAdoptionAndTheHashesInASnapshot() throws {
+        let (cluster, clients) = try start(1)
+        func expect(_ wanted: Int, for path: String, as user: String? = nil) throws {
+            #expect(try status(cluster, "POST", "/v3/\(path)", as: user, body: "{}") == wanted)
+        }
+        try enableV2Auth(cluster)
+        try expect(403, for: "kvd/adopt")
+        try expect(200, for: "kvd/adopt", as: "root:v2")
+        try expect(200, for: "maintenance/snapshot")
+        try clients[0].logIn("root", "v2")
+        try clients[0].auth("UserAdd", AuthUserAddRequest(name: "app", password: "secret"))
+        try expect(403, for: "maintenance/snapshot")
+        try expect(200, for: "maintenance/snapshot", as: "root:v2")
+    }
+
+    @Test func withoutTokensTheRoutesOfV2TakeNoPasswordOfV3() throws {
+        let (cluster, clients) = try start(1)
+        try clients[0].enableAuth()
+        cluster.killNine(0)
+        try cluster.startAndWait(0, adding: ["--auth-token="])
+        #expect(try status(cluster, "GET", "/v2/admin/backup", as: "root:root-secret") == 401)
+    }
 }

@@ -79,7 +79,7 @@ extension ClientServer {
             return members(request, target, ticket: ticket)
         case .endpoint(.auth(let page), let target):
             current.kind = .auth
-            return auth(page, request, target, ticket: ticket)
+            return auth(page, request, target, ticket: ticket, isReadable: isReadable)
         case .endpoint(.webPage(let route), let target):
             current.kind = .page
             return webPage(route, request, target, ticket: ticket)

@@ -34,8 +34,8 @@ package struct ClientServerConfiguration: Sendable {
     /// False if common names stand only for users of the v3 API.
     package var hasCommonNamesForV2 = true
 
-    /// Checks the passwords of v3 users.
-    package var v3Passwords = PasswordChecker(waitingMax: 64, cost: PasswordHash.usualCost)
+    /// Checks the passwords of v3 users. nil if `--auth-token` turns them off.
+    package var v3Passwords: PasswordChecker? = .init(waitingMax: 64, cost: PasswordHash.usualCost)
 
     /// Counts the requests, and has the audit log.
     package var traffic: TrafficBoard?

@@ -211,7 +211,8 @@ final class Server: Sendable {
         let (engine, loop) = (node.engine, node.eventLoop)
         var settings = seed.configuration.clientPort()
         settings.traffic = seed.traffic
-        settings.v3Passwords = seed.security.authenticator.passwords
+        let authenticator = seed.security.authenticator
+        settings.v3Passwords = authenticator.takesPasswords ? authenticator.passwords : nil
         let port = ClientPort(
             engine: engine, eventLoop: loop, clientLoops: seed.clientLoops,
             limits: settings.connections, wake: { node.driver.needsTurn() })

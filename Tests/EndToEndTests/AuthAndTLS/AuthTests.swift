@@ -1,5 +1,7 @@
+import Cluster
 import Foundation
 import ProcessSupport
+import RaftModel
 import TestSupport
 import TestTraits
 import Testing
@@ -39,6 +41,36 @@ import Testing
                 try get(key, as: credentials, of: member, cluster) == status
             }
         }
+    }
+
+    @Test func aDeletedRootChangesNothingThroughAMemberThatLags() throws {
+        let (cluster, proxy) = (try KvdCluster(size: 3), try PeerProxy())
+        defer { proxy.stop() }
+        for n in 0..<3 { try cluster.setups[n].advertise(proxy, as: n) }
+        for (n, setup) in cluster.setups.enumerated() {
+            proxy.know("\(MemberID(peerURLs: [setup.peerURL], token: Cluster.defaultToken))", as: n)
+        }
+        // The first member starts no election, and keeps its requests.
+        let patient = ["--election-timeout=20000", "--initial-election-tick-advance=false"]
+        for n in 0..<3 { try cluster.start(n, adding: n == 0 ? patient : []) }
+        try cluster.waitReady()
+        for name in ["root", "ann"] {
+            let user = #"{"user":"\#(name)","password":"p","roles":["root"]}"#
+            try change("PUT", "/v2/auth/users/\(name)", user, on: 1, cluster)
+        }
+        try change("PUT", "/v2/auth/enable", on: 1, cluster)
+        try expect(401, for: "/", as: "ann:wrong", cluster)
+        try expect(200, for: "/", as: "ann:p", cluster)
+
+        let held = LinkRule(.held)
+        proxy.set([Link(from: 1, to: 0): held, Link(from: 2, to: 0): held])
+        try change("DELETE", "/v2/auth/users/ann", as: "root:p", on: 1, cluster)
+        let late = try cluster.client(0)
+        let head = "DELETE /v2/auth/enable HTTP/1.1\r\nHost: h\r\n\(header("ann:p"))\r\n"
+        try late.send(Array(head.utf8))
+        #expect(try get("/", as: "ann:p", of: 0, cluster) == 200)
+        proxy.set([:])
+        #expect(try late.response(to: "DELETE").status == 401)
     }
 
     @Test func aClustersUsers() throws {

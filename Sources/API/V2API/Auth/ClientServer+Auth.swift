@@ -25,7 +25,8 @@ extension ClientServer {
     enum AuthPage { case users, roles, enabled }
 
     func auth(
-        _ page: AuthPage, _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket
+        _ page: AuthPage, _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket,
+        isReadable: Bool
     ) -> Handling {
         // A single member takes writes before it has logged the version, which can only be its own.
         let version = engine.clusterVersion ?? (engine.membership.ids.count == 1 ? .served : nil)
@@ -38,7 +39,9 @@ extension ClientServer {
         let isRead = request.head.method == .GET
         let isOpen = page == .enabled && isRead
         if !isOpen, let instead = checkRoot(request, ticket: ticket) { return instead }
-        guard isRead else { return change(page, request, target, ticket: ticket) }
+        guard isRead else {
+            return change(page, request, target, ticket: ticket, isCurrent: isReadable)
+        }
         guard engine.isReadable() else { return waitForStore(ticket) }
         refreshGate()
         do throws(AuthError) {
@@ -75,13 +78,16 @@ extension ClientServer {
 
     // MARK: - Changes
 
+    /// - Parameter isCurrent: whether the caller was checked after a linearizable read. A member
+    ///   that lags would otherwise let a deleted root make itself root again.
     private func change(
-        _ page: AuthPage, _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket
+        _ page: AuthPage, _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket,
+        isCurrent: Bool
     ) -> Handling {
         do throws(AuthError) {
             let change = PendingAuthChange(try self.change(page, request, Self.name(in: target)))
             engine.readLinearizably(ticket: ticket)
-            return .changesAuth(change)
+            return isCurrent ? .changesAuth(change) : .waitsToRead()
         } catch {
             return .answer(answer(to: error))
         }

@@ -46,7 +46,8 @@ extension ClientServer {
         refreshGate()
         if case .on = gate.mode { return checkRootOfV2(request, ticket: ticket) }
         if check == .busy { return .answer(answer(to: AuthRefusal.mustWait(seconds: 1))) }
-        let text = "\(AuthGate.deniedText): v3 auth is on, so this needs the password of its root"
+        let proof = configuration.v3Passwords == nil ? "certificate" : "password"
+        let text = "\(AuthGate.deniedText): v3 auth is on, so this needs the \(proof) of its root"
         return .answer(message(text: text, Answer(.unauthorized, .json)))
     }
 
@@ -107,10 +108,11 @@ extension ClientServer {
     private func check(_ credentials: BasicCredentials, of root: V3Root, _ ticket: Ticket)
         -> RootCheck
     {
+        guard let passwords = configuration.v3Passwords else { return .isNotRoot }
         let hash = root.passwordHash
         let server = NIOLoopBound(self, eventLoop: eventLoop)
         let name = String(decoding: credentials.name, as: UTF8.self)
-        let verdict = configuration.v3Passwords.check(
+        let verdict = passwords.check(
             credentials, against: hash, now: MachineClock.monotonicNanoseconds
         ) { [eventLoop, authLog] verdict in
             if verdict == .wrong { authLog.warning("v3: wrong password: \(name)") }

@@ -25,16 +25,18 @@ struct V2RootGuard {
             return name != "Authenticate" && name != "AuthStatus"
         }
         if path.hasPrefix("/etcdserverpb.Cluster/") { return name != "MemberList" }
-        return ["MoveLeader", "Downgrade", "Alarm"].contains(name)
+        return ["MoveLeader", "Downgrade", "Alarm", "Adopt", "Snapshot"].contains(name)
     }
 
     /// Returns the methods, with the check in front of those that need it.
     func guarding(_ methods: [String: Method]) -> [String: Method] {
         var methods = KeySpaceGuard(self).guarding(methods)
         for (path, method) in methods where Self.isGuarded(path) {
-            let isAlarm = path.hasSuffix("/Alarm")
+            let (isAlarm, isSnapshot) = (path.hasSuffix("/Alarm"), path.hasSuffix("/Snapshot"))
             methods[path] = method.guarded(
-                passes: { _, request in isAlarm && request.map(listsAlarms) == true },
+                passes: { _, request in
+                    isAlarm && request.map(listsAlarms) == true || isSnapshot && !hasV3Users
+                },
                 hold: { admit($0, else: Self.refusal, then: $1) })
         }
         return methods
@@ -44,6 +46,9 @@ struct V2RootGuard {
         let request: AlarmRequest? = try? v3.decode(bytes)
         return request?.action == .get
     }
+
+    /// A snapshot has their password hashes. Its other contents are open to all callers.
+    private var hasV3Users: Bool { !v3.outline.users.users.isEmpty }
 
     /// Whether v2's root guards the v3 API.
     var isInForce: Bool { !v3.outline.users.isEnabled && isV2AuthOn }
