@@ -16,7 +16,8 @@ struct FileStamp: Equatable, Sendable {
         device = UInt64(status.st_dev)
         inode = UInt64(status.st_ino)
         size = Int64(status.st_size)
-        seconds = Int64(status.st_mtim.tv_sec)
-        nanoseconds = Int64(status.st_mtim.tv_nsec)
+        // This time also advances with a `chmod` or `chown` that makes the file readable.
+        seconds = Int64(status.st_ctim.tv_sec)
+        nanoseconds = Int64(status.st_ctim.tv_nsec)
     }
 }

@@ -234,6 +234,19 @@ import Testing
         }
     }
 
+    /// A reload fails if a new file is not readable yet.
+    @Test func reloadsAfterAChangeOfPermissions() async throws {
+        let used = try authority.issue("a")
+        try await serving(files(used)) { server in
+            // A file's times advance only with the kernel's ticks.
+            try await eventually("the reload", within: .seconds(20)) {
+                chmod(used.key, 0o400)
+                server.security.reloadIfChanged()
+                return server.log.text.contains("reloaded")
+            }
+        }
+    }
+
     @Test func keepsOldFilesIfNewOnesAreFaulty() async throws {
         let used = try authority.issue("a")
         try await serving(files(used)) { server in
