@@ -74,7 +74,9 @@ final class SnapshotSender: ChannelInboundHandler {
             .assumeIsolated().whenComplete { [self] result in
                 switch result {
                 case .success(let channel): connected(channel)
-                case .failure(let error): end(DialError.text(of: error))
+                case .failure(let error):
+                    transport[member: message.to]?.urls.failed(url)
+                    end(DialError.text(of: error))
                 }
             }
     }

@@ -1,4 +1,5 @@
 package import Addresses
+internal import Logging
 package import NIOCore
 internal import NIOPosix
 internal import NameLookup
@@ -64,6 +65,7 @@ package struct Listener: Sendable {
                     channel.eventLoop.makeCompletedFuture {
                         try SocketOptions.prepareListener(
                             channel, at: address, reusesPort: reusesPort)
+                        try channel.pipeline.syncOperations.addHandler(acceptBackoff(of: url))
                     }
                 }
                 // One buffer a turn, so that a connection cannot hold up the others: four buffers
@@ -83,6 +85,16 @@ package struct Listener: Sendable {
     }
 
     private static let backlog: Int32 = 1024
+
+    /// A connection that cannot be accepted stays ready, and would keep the event loop busy.
+    private static func acceptBackoff(of url: EndpointURL) -> AcceptBackoffHandler {
+        AcceptBackoffHandler { error in
+            guard [EMFILE, ENFILE, ENOBUFS, ENOMEM].contains(error.errnoCode) else { return nil }
+            let cause = String(cString: strerror(error.errnoCode))
+            Logger(label: "etcdmain").warning("cannot accept a connection on \(url): \(cause)")
+            return .milliseconds(100)
+        }
+    }
 
     private static func bindFirst(
         of addresses: ArraySlice<SocketAddress>, _ url: EndpointURL, on loop: any EventLoop,

@@ -6,6 +6,9 @@ package enum SocketOptions {
     /// The interval of TCP keep-alives, as in etcd. They keep firewalls from dropping an idle
     /// watch, and detect a client that has lost power.
     static let keepAliveSeconds = 30
+    /// Linux refuses greater values. The user timeout still decides when a connection ends.
+    private static let keepIdleSecondsMax = 32_767
+    private static let keepCountMax = 127
 
     /// Sets the options of a port. Accepted connections inherit the keep-alives.
     static func prepareListener(_ channel: any Channel, at address: SocketAddress, reusesPort: Bool)
@@ -31,10 +34,10 @@ package enum SocketOptions {
         }
         try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
         try options.setOption(.socketOption(.so_keepalive), value: 1)
-        let seconds = max(1, silenceMax.nanoseconds / 1_000_000_000)
-        try options.setOption(.tcpOption(.keepIdle), value: Int(max(1, seconds / 2)))
+        let half = max(1, Int(silenceMax.nanoseconds / 2_000_000_000))
+        try options.setOption(.tcpOption(.keepIdle), value: min(half, keepIdleSecondsMax))
         try options.setOption(.tcpOption(.keepInterval), value: 1)
-        try options.setOption(.tcpOption(.keepCount), value: Int(max(1, seconds / 2)))
+        try options.setOption(.tcpOption(.keepCount), value: min(half, keepCountMax))
         #if os(Linux)
             let milliseconds = Int(silenceMax.nanoseconds / 1_000_000)
             try options.setOption(.tcpOption(.userTimeout), value: milliseconds)

@@ -116,4 +116,14 @@ import Testing
         let needed = try #require(refused.log.firstMatch(of: /of the unit\) to (\d+)/)).1
         try start(after: "ulimit -n \(needed); ulimit -Sn \(limit)", threads: threads).waitReady()
     }
+
+    @Test func aConnectionWaitsForAFreeDescriptor() throws {
+        let member = try start(after: "ulimit -n 1024")
+        try member.waitReady()
+        try setSoftLimit(of: member, to: 3)
+        let caller = try HTTPConnection(port: cluster.peerPorts[0])
+        try member.waitForLog("cannot accept a connection")
+        try setSoftLimit(of: member, to: 1024)
+        #expect(try caller.request("GET", "/version").status == 200)
+    }
 }

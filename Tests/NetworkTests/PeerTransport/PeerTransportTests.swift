@@ -236,6 +236,18 @@ import Testing
         }
     }
 
+    /// Linux refuses more than 127 keep-alive probes, and an idle time above nine hours.
+    @Test(arguments: [256, 86_400] as [Int64])
+    func peersConnectWithALongTimeout(seconds: Int64) async throws {
+        try await withNodes(2, change: { $0.timing.silenceMax = .seconds(seconds) }) { nodes in
+            let caller = try await RawConnection.open(nodes[0].url)
+            try await caller.write("GET /version HTTP/1.1\r\nHost: x\r\n\r\n")
+            try await eventually("an answer") { caller.isClosed || !caller.bytes.isEmpty }
+            try #require(caller.text.hasPrefix("HTTP/1.1 200 OK"))
+            try await connect(nodes)
+        }
+    }
+
     @Test func urlsAreTriedInTurn() async throws {
         try await withNodes(2) { nodes in
             let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)

@@ -42,6 +42,23 @@ import Glibc
         }
     }
 
+    /// The open streams cause no further dial that would find the working URL.
+    @Test func aSnapshotTriesTheNextURL() async throws {
+        try await withNodes(2) { nodes in
+            let dead = EndpointURL(scheme: .http, host: "127.0.0.1", port: 1)
+            let (id, working) = (nodes[1].id, nodes[1].url)
+            try await connect(nodes)
+            try await nodes[0].update([Peer(id: id, urls: [working, dead])])
+            try await nodes[0].run { $0[member: id]?.urls.failed(working) }
+            accept(CheckingSink(), at: nodes[1])
+            for count in 1...2 where !nodes[0].seen.snapshots.contains(true) {
+                try await send(MadeUpSource(1000), from: nodes[0], to: id)
+                try await eventually("report \(count)") { nodes[0].seen.snapshots.count == count }
+            }
+            #expect(nodes[0].seen.snapshots.last == true)
+        }
+    }
+
     /// Transfers work while all threads of NIO's shared pool are blocked.
     @Test func needsNoThreadOfOthers() async throws {
         let gate = Gate()

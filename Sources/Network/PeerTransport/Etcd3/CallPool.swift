@@ -61,7 +61,10 @@ final class CallPool {
         link.dialer.connect(to: url, timeout: link.configuration.timing.dialTimeout)
             .assumeIsolated().whenComplete { [self] result in
                 diallingCount -= 1
-                guard let channel = try? result.get() else { return failWaiting() }
+                guard let channel = try? result.get() else {
+                    link.urls.failed(url)
+                    return failWaiting()
+                }
                 connected(channel, at: url)
             }
     }
