@@ -57,6 +57,36 @@ import Testing
                 == .membership(MembershipError(.idNotFound, MemberID(77))))
     }
 
+    /// The same URL gets the same id for a second.
+    @Test func aRepeatedAdditionGivesALearnerNoVote() throws {
+        let (cluster, leader) = try EngineCluster.withV3(size: 1)
+        var learner = Member(id: MemberID(90), peerURLs: ["http://new:1"])
+        learner.isEtcdLearner = true
+        let first = propose(.adding(learner: learner, learnersMax: 1), on: leader, cluster)
+        try #require(cluster.tick(until: { cluster.effect(first, on: leader) != nil }))
+        let second = propose(addition(90, "http://new:1"), on: leader, cluster)
+        cluster.tick()
+        #expect(
+            cluster.fault(second, on: leader) == .membership(MembershipError(.idExists, learner.id))
+        )
+        #expect(cluster[leader].membership.ids == cluster.ids)
+    }
+
+    /// Each removal alone leaves a quorum.
+    @Test(arguments: [false, true]) func queuedRemovalsKeepAQuorum(onLeader: Bool) throws {
+        let (cluster, leader) = try started(size: 5, isStrict: true)
+        let others = cluster.members.indices.filter { $0 != leader }
+        let (asked, down) = (onLeader ? leader : others[3], others[0])
+        cluster.crash(down)
+        cluster[asked].isReachable = { [id = cluster.ids[down]] in $0 != id }
+        let tickets = [others[1], others[2], onLeader ? others[3] : leader].map {
+            propose(ConfChange(kind: .remove, member: cluster.ids[$0]), on: asked, cluster)
+        }
+        try #require(cluster.tick(until: { cluster.answer(tickets[2], on: asked) != nil }))
+        #expect(tickets.map { cluster.effect($0, on: asked) != nil } == [true, true, false])
+        #expect(cluster[asked].membership.ids.count == 3)
+    }
+
     /// Raft accepts one conf change at a time, but all of them are answered.
     @Test func manyConcurrentChangesAreAllAnswered() throws {
         let (cluster, _) = try started(size: 3)

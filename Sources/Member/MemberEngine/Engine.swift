@@ -421,12 +421,26 @@ extension Engine {
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
-        if configuration.refusesUnsafeReconfiguration, !isForced,
-            let error = quorumError(after: change)
-        {
+        let isGuarded = configuration.refusesUnsafeReconfiguration && !isForced
+        if isGuarded, let error = quorumError(after: change) {
             return answer(ticket, change.kind, .failure(error))
         }
-        confChanges.add(change, id: proposals.nextID(for: owner, now: now))
+        confChanges.add(change, id: proposals.nextID(for: owner, now: now), isGuarded: isGuarded)
+    }
+
+    /// Checks a queued change again, because the changes before it have other members left.
+    private func dropUnsafeChanges() {
+        while leader != .none, let due = confChanges.dueGuarded(applied: appliedIndex, now: now),
+            let error = quorumError(after: due.change)
+        {
+            confChanges.removeAll { $0 == due.change.id }
+            // Its client waits until it is applied, or times out.
+            guard !due.mayBeInLog else { continue }
+            if case .memberChange(let ticket, let kind)? = proposals.removeOwner(of: due.change.id)
+            {
+                answer(ticket, kind, .failure(error))
+            }
+        }
     }
 
     private func quorumError(after change: ConfChange) -> MemberChangeError? {
@@ -492,6 +506,7 @@ extension Engine {
             return
         }
         guard !holdsProposals else { return }
+        dropUnsafeChanges()
         confChanges.propose(to: &raft, applied: appliedIndex, now: now)
         guard queuedCount > 0, leaders.isReachable(leader), !snapshots.holdsWrites else { return }
         let isOrdered = isLeader || leaders.ordersProposals(leader)

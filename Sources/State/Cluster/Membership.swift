@@ -48,7 +48,7 @@ package struct Membership: Equatable, Sendable {
     package mutating func settle(
         _ id: MemberID, _ learner: Learner
     ) throws(MembershipError) -> Effect {
-        guard self[id] == nil else { throw MembershipError(.idExists, id) }
+        guard enrolled(id) == nil else { throw MembershipError(.idExists, id) }
         guard !removed.contains(id) else { throw MembershipError(.idRemoved, id) }
         let old = self.learner(id)
         learners.removeAll { $0.id == id }

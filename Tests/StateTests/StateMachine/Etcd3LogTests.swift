@@ -61,6 +61,18 @@ import Testing
         expectSameAfterASnapshot()
     }
 
+    /// Two clients add the same URL in one second, and one of them asks for a learner.
+    @Test(arguments: [false, true]) func aLearnerIsNoNewcomer(isLearnerFirst: Bool) {
+        add(1)
+        if isLearnerFirst { add(2, isLearner: true) }
+        let context = Array(#"{"id":2,"peerURLs":["http://m2:1"]}"#.utf8)
+        let newcomer = ClusterCommand.setLearner(MemberID(2), context: context, replacing: nil)
+        apply(.normal, newcomer.entryData(id: 1))
+        if !isLearnerFirst { add(2, isLearner: true) }
+        #expect(state.membership.isEtcdLearner(MemberID(2)))
+        expectSameAfterASnapshot()
+    }
+
     @Test func changesThatEtcdRefusedChangeNothing() {
         add(1)
         add(2, isLearner: true)

@@ -52,11 +52,21 @@ struct ConfChanges {
         return .unreachable(missing, of: voters.count + 1)
     }
 
-    mutating func add(_ change: ConfChange, id: UInt64) {
+    /// - Parameter isGuarded: whether `--strict-reconfig-check` applies to it.
+    mutating func add(_ change: ConfChange, id: UInt64, isGuarded: Bool = false) {
         assert(id != 0, "0 is the id of the first configuration's changes")
         var change = change
         change.id = id
-        queue.add(change)
+        queue.add(change, isGuarded: isGuarded)
+    }
+
+    /// Returns the change that `propose` would propose now, if it is guarded.
+    mutating func dueGuarded(applied: UInt64, now: Int64) -> (change: ConfChange, mayBeInLog: Bool)?
+    {
+        guard queue.due(now: now, applied: applied, repeatInterval: repeatInterval) != nil else {
+            return nil
+        }
+        return queue.firstGuarded
     }
 
     /// Proposes the next change, if one is due and there is a leader.

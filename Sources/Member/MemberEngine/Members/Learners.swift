@@ -32,7 +32,10 @@ struct Learners {
         for change: ConfChange, ticket: Ticket, _ membership: Membership, areSupported: Bool
     ) throws(MembershipError) -> ClusterCommand? {
         let id = change.member
-        guard !change.isLearner, !change.isPromotion, !membership.isEtcdLearner(id) else {
+        guard !change.isLearner, !change.isPromotion else { return nil }
+        guard !membership.isEtcdLearner(id) else {
+            // The conf change would make it a voter.
+            if change.kind == .add { throw MembershipError(.idExists, id) }
             return nil
         }
         let known = membership.learner(id)

@@ -19,6 +19,8 @@ struct MemberChangeQueue {
         let id: UInt64
         let entry: Entry
         let isRepeatable: Bool
+        /// nil unless `--strict-reconfig-check` applies to it.
+        let guarded: ConfChange?
         /// Monotonic nanoseconds, or nil if not proposed yet.
         var proposedAt: Int64?
         /// Set if it was refused: it can be proposed again when this index is applied.
@@ -29,11 +31,17 @@ struct MemberChangeQueue {
 
     var isEmpty: Bool { changes.isEmpty }
 
-    mutating func add(_ change: ConfChange) {
+    /// The next change if it is guarded, and whether a leader may have accepted it already.
+    var firstGuarded: (change: ConfChange, mayBeInLog: Bool)? {
+        guard let first = changes.first, let change = first.guarded else { return nil }
+        return (change, first.proposedAt != nil && first.refusedUntil == nil)
+    }
+
+    mutating func add(_ change: ConfChange, isGuarded: Bool = false) {
         changes.append(
             Change(
                 id: change.id, entry: Entry(kind: .confChange, data: change.encoded()),
-                isRepeatable: change.kind != .update))
+                isRepeatable: change.kind != .update, guarded: isGuarded ? change : nil))
     }
 
     /// Returns the change to propose now, or nil. Call `proposed` if Raft accepts it.
