@@ -305,6 +305,53 @@ import Testing
         #expect(try member.verify(target).isWell)
     }
 
+    enum Flaw: CaseIterable { case truncated, rejoining, void }
+
+    private func member(with flaw: Flaw) throws -> MemberFixture {
+        let member = try MemberFixture()
+        try member.fill(3, second: 1)
+        let directory = "\(member.path)/member"
+        guard flaw == .truncated else {
+            let note: DataDirectoryNote = flaw == .void ? .stateIsVoid : .rejoining
+            _ = try member.storage.open("\(directory)/\(note.rawValue)", for: .creating)
+            return member
+        }
+        let mark = CommitMark.file(applied: member.lastIndex + 1, by: member.member.id)
+        try member.storage.open("\(directory)/mark", for: .creating).write(mark, at: 0)
+        return member
+    }
+
+    /// The export has the member's id, and nothing that keeps it from voting or serving.
+    @Test(arguments: Flaw.allCases) func aFlawedMemberIsNotExported(_ flaw: Flaw) throws {
+        let member = try member(with: flaw)
+        var export = EtcdExport()
+        (export.directory, export.target) = (member.path, "\(member.directory.path)/etcd")
+        func run() throws -> Captured {
+            try Captured.run { [export] output, progress throws(DumpError) in
+                try export.run(PosixStorage(), output, progress)
+            }
+        }
+        let error = #expect(throws: DumpError.self) { try run() }
+        #expect(error?.description.contains("before the export") == true)
+    }
+
+    @Test(arguments: Flaw.allCases) func aCopyOfAFlawedMemberHasANote(_ flaw: Flaw) throws {
+        let member = try member(with: flaw)
+        var (backup, restoration) = (Backup(), Restoration())
+        (backup.directory, backup.file) = (member.path, "\(member.directory.path)/backup")
+        (restoration.source, restoration.target) = (member.path, "\(member.directory.path)/new")
+        (restoration.name, restoration.initialCluster) = ("m1", "m1=http://127.0.0.1:7001")
+        let saved = try Captured.run { [backup] output, progress throws(DumpError) in
+            try backup.run(PosixStorage(), output, progress)
+        }
+        let restored = try Captured.run { [restoration] output, progress throws(DumpError) in
+            try restoration.run(PosixStorage(), output, progress)
+        }
+        for captured in [saved, restored] {
+            #expect(captured.lines[0].hasPrefix("\(member.path): "), "\(captured.text)")
+        }
+    }
+
     // MARK: Beside a running server
 
     /// Reads repeatedly while a writer appends, rotates and removes segments. No unfinished write

@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
 /// `kvctl recover`
@@ -119,19 +120,65 @@ import Testing
         }
     }
 
-    @Test func aLogInAnotherDirectoryIsReplacedThere() throws {
-        let cluster = try KvdCluster(size: 2)
-        let wal = "--wal-dir=\(cluster.folder.path("log"))"
+    /// Writes `/a` into a cluster of two, and kills both members. The first has these flags.
+    private func lose(_ cluster: KvdCluster, flags: [String] = []) throws -> KvctlSession {
         try cluster.start(1)
-        try cluster.startAndWait(0, adding: [wal])
+        try cluster.startAndWait(0, adding: flags)
         let kvctl = try KvctlSession(cluster)
         try kvctl.expect("kvctl set /a 1", "")
         for member in 0..<2 { cluster.killNine(member) }
-        let result = try kvctl.run("kvctl recover \(cluster.folder.path("m1.etcd")) \(wal) -y")
+        return kvctl
+    }
+
+    /// Recovers the first member, and reads both its new and its old files.
+    private func recover(_ cluster: KvdCluster, _ kvctl: KvctlSession, flags: [String] = []) throws
+    {
+        let words = ["kvctl recover -y", cluster.folder.path("m1.etcd")] + flags
+        let result = try kvctl.run(words.joined(separator: " "))
         let old = try #require(result.output.firstMatch(of: /The old files are in (.*)\./)).1
-        try cluster.startAndWait(0, adding: [wal])
+        try cluster.startAndWait(0, adding: flags)
         try kvctl.expect(
             "kvctl set /a 2; kvctl undo /a -y --from \(old) >/dev/null; kvctl get /a", "1\n")
+    }
+
+    @Test(arguments: ["log", "m1.etcd/member/wal", "m1.etcd/../m1.etcd/member/wal/"])
+    func aNamedLogIsReplacedInItsPlace(path: String) throws {
+        let cluster = try KvdCluster(size: 2)
+        let flags = ["--wal-dir=\(cluster.folder.path(path))"]
+        try recover(cluster, lose(cluster, flags: flags), flags: flags)
+    }
+
+    @Test func aLinkedLogStaysOnItsDisk() throws {
+        let cluster = try KvdCluster(size: 2)
+        let kvctl = try lose(cluster)
+        let (link, log) = (cluster.folder.path("m1.etcd/member/wal"), cluster.folder.path("log"))
+        try kvctl.expect("mv \(link) \(log); ln -s ../../log \(link)", "")
+        try recover(cluster, kvctl)
+        try kvctl.expect("test \(link) -ef \(log)", "")
+    }
+
+    @Test(.mountsTmpfs) func aLogThatWouldMoveWithTheOldFilesIsRefused() throws {
+        let cluster = try KvdCluster(size: 2)
+        let kvctl = try lose(cluster)
+        let dir = cluster.folder.path("m1.etcd")
+        let (wal, recover) = ("\(dir)/member/wal", "kvctl recover \(dir) -y >said")
+        for line in [
+            "unshare -m sh -c 'mount --bind \(wal) \(wal); \(recover)'",
+            "mv \(wal) \(wal)2; \(recover) --wal-dir \(wal)2",
+        ] {
+            try kvctl.expect(line, "", status: 1, errors: "--force-new-cluster")
+        }
+        try kvctl.expect("ls -A \(dir)", "member\n")
+    }
+
+    @Test func aMemberWithWrongKeysIsTheLastChoice() throws {
+        let cluster = try KvdCluster(size: 2)
+        let kvctl = try lose(cluster)
+        let (own, copy) = (cluster.folder.path("m1.etcd"), cluster.folder.path("copy"))
+        try kvctl.expect("cp -a \(own) \(copy); touch \(own)/member/VOID", "")
+        #expect(try kvctl.run("kvctl recover \(own) --dry-run").output.contains("keys differ"))
+        let both = try kvctl.run("kvctl recover \(own) \(copy) --dry-run").output
+        #expect(both.contains("The longest log is in \(copy)") && !both.contains("keys differ"))
     }
 
     @Test func aMemberThatIsNotUnderstoodIsNotLost() throws {

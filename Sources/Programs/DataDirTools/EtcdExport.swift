@@ -34,6 +34,12 @@ package struct EtcdExport {
         let source = try StateSource.load(
             directory, wal: walDirectory, .init(importsEtcdData: !dropsV3), storage, progress)
         if !dropsV3 { try checkNoV3(in: source) }
+        // An etcd with the member's id would vote and serve as if nothing were wrong.
+        if metadata == nil, let flaw = source.flaws.first {
+            throw DumpError(
+                "\(directory): \(flaw.note). Let kvd catch up with its cluster before the export, "
+                    + "or make a new cluster with kvd-dump restore.")
+        }
         let image = source.state.image()
         guard image.index > 0 else {
             throw DumpError(

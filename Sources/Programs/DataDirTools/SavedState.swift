@@ -11,7 +11,7 @@ import StorageIO
 struct SavedState {
     let state: MemberState
     let cluster: ClusterID
-    /// See `CopiedLog.notes`.
+    /// See `CopiedLog.notes` and `MemberFlaw`.
     let notes: [String]
 
     /// Takes the arguments of `StateSource.load`.
@@ -40,7 +40,8 @@ struct SavedState {
                     + "The remaining entries are available with --at-index \(committed)."
             )
         }
-        return SavedState(state: source.state, cluster: source.metadata.clusterID, notes: [])
+        return SavedState(
+            state: source.state, cluster: source.metadata.clusterID, notes: source.notes)
     }
 
     private static func fromNewestSnapshot(
@@ -55,7 +56,8 @@ struct SavedState {
         guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
         else { return nil }
         try apply(log.entries, to: state, files)
-        return SavedState(state: state, cluster: log.metadata.clusterID, notes: log.notes)
+        let notes = try log.notes + files.flaws(storage).map(\.note)
+        return SavedState(state: state, cluster: log.metadata.clusterID, notes: notes)
     }
 
     private static func apply(

@@ -17,6 +17,8 @@ struct StateSource {
     let tail: [Entry]
     /// Sentences for the operator.
     var notes: [String] = []
+    /// Each also has a note.
+    var flaws: [MemberFlaw] = []
 
     struct Options {
         var target = RestorePoint.end
@@ -69,9 +71,8 @@ struct StateSource {
             guard case .revision(let revision) = options.target,
                 var source = try? replay(files, whole, storage, progress)
             else { throw error }
-            source.notes = [
-                try RevisionRewrite.rewind(source.state, to: revision, of: files.walPath)
-            ]
+            source.notes.append(
+                try RevisionRewrite.rewind(source.state, to: revision, of: files.walPath))
             return source
         }
     }
@@ -176,7 +177,15 @@ struct StateSource {
         if let search = follower.search {
             return try settle(search, follower, files, loaded, options, storage, progress)
         }
-        return try source(of: follower, files, storage)
+        var source = try source(of: follower, files, storage)
+        let lost = mark?.lostIndex(
+            of: source.metadata.memberID, logEndingAt: source.tail.last?.index ?? state.appliedIndex
+        )
+        // An earlier point does not need the lost entries.
+        source.flaws = try files.flaws(isTruncated: lost != nil, storage)
+            .filter { target == .end || $0 != .lacksEntries }
+        source.notes = source.flaws.map(\.note)
+        return source
     }
 
     /// Returns the state of a time, or throws if the log does not tell it.

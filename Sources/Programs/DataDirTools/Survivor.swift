@@ -32,6 +32,7 @@ package struct Survivor {
     package let membership: Membership
     /// Whether the files have all that the member has acknowledged.
     package let isWhole: Bool
+    package let hasWrongKeys: Bool
     /// The writes at the end of the log that are not known to be committed, without values.
     package let doubtfulWrites: [String]
     /// The greatest revision of any history in an archive; 0 for a data dir.
@@ -65,6 +66,7 @@ package struct Survivor {
             }
         }
         doubtfulWrites = source.tail.compactMap(Self.describe)
+        hasWrongKeys = source.flaws.contains(.hasWrongKeys)
         guard !isArchive else {
             isWhole = false
             let whole = try ArchiveSource.whole(path, storage)
@@ -76,10 +78,12 @@ package struct Survivor {
             return
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
-        let lost = try files.mark(storage)?
-            .lostIndex(of: source.metadata.memberID, logEndingAt: source.state.appliedIndex)
-        let notes = try files.notes(storage)
-        isWhole = lost == nil && notes.isEmpty
+        isWhole = try files.notes(storage).isEmpty && source.flaws.isEmpty
+    }
+
+    /// The longer log comes first, because the other lacks acknowledged writes.
+    package func isBetter(than other: Survivor) -> Bool {
+        end > other.end || (end == other.end && other.hasWrongKeys && !hasWrongKeys)
     }
 
     private static func describe(_ entry: Entry) -> String? {
@@ -104,6 +108,7 @@ package struct Survivor {
         revisionBump: Int64, now: Int64, logOptions: WALOptions = WALOptions(),
         storage: some FileStorage = PosixStorage()
     ) throws(DumpError) -> String {
+        let place = try LogPlace(wal, of: dataDirectory, storage)
         let stamp = RestorePoint.seconds(now).filter { $0 != "-" && $0 != ":" }
         let (new, old) = ("\(dataDirectory)/.recovered-\(stamp)", "before-recovery-\(stamp)")
         var restoration = Restoration()
@@ -122,17 +127,20 @@ package struct Survivor {
             try storage.rename(member, to: "\(kept)/member")
             try storage.syncDirectory(kept)
             try storage.syncDirectory(dataDirectory)
-            if let wal {
+            if let wal = place.outside {
                 try Self.replaceLog(in: wal, from: "\(new)/member/wal", ".\(old)", storage)
+                try place.restoreLink(in: "\(new)/member", storage)
             }
             try storage.rename("\(new)/member", to: member)
             try storage.remove(new)
             try storage.syncDirectory(dataDirectory)
             // The server's user must be able to open what root has written.
             guard hasOwner, owner.st_uid != geteuid() else { return }
-            for path in [member, wal].compactMap(\.self) { try Self.give(path, to: owner) }
+            for path in [member, place.outside].compactMap(\.self) {
+                try Self.give(path, to: owner)
+            }
         }
-        return "\(dataDirectory)/\(old)" + (wal.map { " --wal-dir \($0)/.\(old)" } ?? "")
+        return "\(dataDirectory)/\(old)" + (place.outside.map { " --wal-dir \($0)/.\(old)" } ?? "")
     }
 
     /// The log may be on another file system, so the old one stays there under a hidden name.

@@ -68,7 +68,7 @@ extension Kvctl {
                 revisionSeen = max(revisionSeen, other.revisionSeen)
                 try checkHistory(of: other, is: own)
                 rows.append(SurvivorRow(other))
-                if other.end > best.end { best = other }
+                if other.isBetter(than: best) { best = other }
             }
             guard let member = own.membership.enrolled(own.member), !member.name.isEmpty else {
                 throw CommandError(
@@ -81,6 +81,9 @@ extension Kvctl {
             try report.checkQuorumIsLost(own: own.member)
             try report.checkDoubts(lost: lost.flatMap { $0.split(separator: ",").map(String.init) })
             Console.print("\n\(report.loss)")
+            if best.hasWrongKeys {
+                Console.print("Compare it with a backup: \(MemberFlaw.hasWrongKeys.note).")
+            }
             if let silence = report.silence { Console.print(silence) }
             let doubtful = best.doubtfulWrites
             if !doubtful.isEmpty {
