@@ -217,6 +217,18 @@ import Testing
         #expect(summary.releases == (first == 0 ? summary.damage : []))
     }
 
+    @Test func noticesThatTheLastListedSegmentWasReleased() throws {
+        let fixture = try severalSegments()
+        let names = try fixture.storage.list(LogFixture.directory)
+        for name in names[2...] { try fixture.storage.remove("\(LogFixture.directory)/\(name)") }
+        let summary = try LogScan.run(LogFixture.directory, storage: fixture.storage) { _ in
+            for name in names { try? fixture.storage.remove("\(LogFixture.directory)/\(name)") }
+            return true
+        }
+        #expect(summary.releases.map(\.code) == [.missingSegment(sequence: 1)])
+        #expect(summary.damage == summary.releases)
+    }
+
     /// Compares with an independent reader's listing of real etcd logs.
     @Test(arguments: EtcdFixtureTests.dirs)
     func readsEtcdsLogs(_ dir: EtcdFixtureTests.Dir) throws {

@@ -62,25 +62,32 @@ package struct LogScan<IO: FileStorage> {
         let first = index.flatMap { index in all.lastIndex { $0.firstIndex <= index } } ?? 0
         var previous: WALSegmentName?
         for (i, name) in all.enumerated().dropFirst(first) {
-            if let previous, name.sequence != previous.sequence + 1 {
-                rolling = nil
-                let error = WALError(
-                    .missingSegment(sequence: previous.sequence + 1), file: directory)
-                summary.damage.append(error)
-                if isGone(previous) {
-                    summary.releases.append(error)
-                } else if followsOpenSegment {
-                    summary.gaps.append(error)
-                }
+            let (isLast, isNext) = (i == all.count - 1, previous?.sequence == name.sequence &- 1)
+            if let previous, !isNext {
+                recordHole(after: previous)
                 if isOver { break }
             }
             // A running server may have released it since it was listed.
-            guard try read(name, isLast: i == all.count - 1) else { continue }
+            guard try read(name, isLast: isLast) else {
+                if let previous, isNext, isLast { recordHole(after: previous) }
+                continue
+            }
             previous = name
             if isOver { break }
         }
         summary.isCutShort = replay.isDone
         return summary
+    }
+
+    private mutating func recordHole(after previous: WALSegmentName) {
+        rolling = nil
+        let error = WALError(.missingSegment(sequence: previous.sequence + 1), file: directory)
+        summary.damage.append(error)
+        if isGone(previous) {
+            summary.releases.append(error)
+        } else if followsOpenSegment {
+            summary.gaps.append(error)
+        }
     }
 
     /// A server releases its oldest segments first, so a hole after one that is gone is no loss.
