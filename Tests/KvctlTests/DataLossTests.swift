@@ -116,7 +116,18 @@ import Testing
         }
     }
 
-    /// Without a cache, rclone uploads a file as it is written, and shows it after its `close`.
+    /// `/dev/stdout` is such a link.
+    @Test func aBackupDoesNotReplaceALinkToADescriptor() throws {
+        try kvctl.expect("ln -s /proc/self/fd/1 out", "")
+        for command in ["kvctl backup", "ETCDCTL_API=3 etcdctl snapshot save"] {
+            let result = try kvctl.run("\(command) out >saved")
+            #expect(result.errors.contains("not a regular file"), "\(result)")
+        }
+        try kvctl.expect("test -L out", "")
+    }
+
+    /// Without a cache, rclone uploads a file as it is written. It shows the file, or reports a
+    /// failure, at its `close`.
     @Test(
         .mountsTmpfs, .enabled(if: ExternalPrograms.rclone != nil, "no rclone on PATH"),
         .enabled(if: (try? PosixStorage().open("/dev/fuse", for: .updating)) != nil, "no FUSE"))
@@ -131,6 +142,11 @@ import Testing
         try kvctl.expect(
             "kvctl backup b/v2 && ETCDCTL_API=3 etcdctl snapshot save b/v3 && ls a",
             "Snapshot saved at b/v3\nv2\nv3\n")
+
+        // The bucket refuses all uploads from here on.
+        try kvctl.expect("prlimit --pid \(mount.id) --fsize=0", "")
+        try cluster.restart(0, adding: ["--wal-archive", kvctl.folder.path("b/archive")])
+        try cluster.members[0]?.waitForLog("cannot write to the archive")
     }
 
     @Test func foreignJSONIsNeitherAnEmptyStoreNorADoneWrite() throws {

@@ -22,7 +22,7 @@ package struct PendingFile<IO: FileStorage> {
     package func sync() throws(StorageError) {
         try file.sync()
         // The file stays open, so that no other file gets its inode number.
-        try (file as? PosixFile)?.endWrites()
+        try file.endWrites()
         try checkName()
     }
 
@@ -35,7 +35,7 @@ package struct PendingFile<IO: FileStorage> {
 
     /// Removes the file, unless it was published. One that cannot be removed keeps its name.
     package func discard() {
-        try? (file as? PosixFile)?.endWrites()
+        try? file.endWrites()
         if (try? file.isAtPath()) == true { try? storage.remove(file.path) }
     }
 
@@ -46,5 +46,19 @@ package struct PendingFile<IO: FileStorage> {
             "another process has replaced or removed \(file.path). "
             + "Do not run two commands that write \(target) at the same time."
         throw error
+    }
+}
+
+extension PosixStorage {
+    /// Whether a `PendingFile` may take this name. Its rename would also replace a device, a pipe
+    /// or a link like `/dev/stdout`.
+    package func isReplaceable(_ path: String) throws(StorageError) -> Bool {
+        var start = [CChar](repeating: 0, count: 6)
+        let count = max(0, readlink(path, &start, 6))
+        let target = start.prefix(count).map { UInt8(bitPattern: $0) }
+        guard !["/dev/", "/proc/"].contains(where: { target.starts(with: $0.utf8) }) else {
+            return false
+        }
+        return try kind(of: path) ?? .file == .file
     }
 }

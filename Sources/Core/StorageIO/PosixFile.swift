@@ -78,9 +78,7 @@ public final class PosixFile: StorageFile {
         try Posix.call(.sync, path) { Int(fdatasync(descriptor)) }
     }
 
-    /// Lets the file system see a `close`, and keeps the file open. A mounted bucket finishes its
-    /// upload only then, and may have no file to read before.
-    func endWrites() throws(StorageError) {
+    fileprivate func closeCopy() throws(StorageError) {
         let copy = try Posix.call(.sync, path) { Int(fcntl(descriptor, F_DUPFD_CLOEXEC, 0)) }
         // Linux frees the descriptor even after EINTR, so the call must not be repeated.
         guard close(Int32(copy)) == 0 else { throw StorageError(.sync, path, code: errno) }
@@ -130,4 +128,10 @@ public final class PosixFile: StorageFile {
         let bytes = UnsafeMutableRawBufferPointer(start: address, count: sizeBytes)
         return MappedRegion(bytes) { munmap($0.baseAddress, $0.count) }
     }
+}
+
+extension StorageFile {
+    /// Lets the file system see a `close`, and keeps the file open. A mounted bucket finishes its
+    /// upload and reports a failure only then, and may have no file to read before.
+    package func endWrites() throws(StorageError) { try (self as? PosixFile)?.closeCopy() }
 }

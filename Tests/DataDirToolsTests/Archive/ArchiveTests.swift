@@ -208,6 +208,16 @@ import V3Store
         #expect(SegmentSeries(site.path, walPath: member.walPath, storage: site.storage) == nil)
     }
 
+    @Test func segmentsAreNotContinuedAfterALeadersSnapshot() throws {
+        var series = try seriesAfterUpgrade()
+        let first = try #require(try closedSegments.last).sequence + 1
+        try member.installSnapshot()
+        try member.run(61...120, archives: false)
+        #expect(try !series.extend())
+        #expect(try LogArchive(site.path, storage: site.storage).segments().count == first)
+        #expect(try site.verify().isWell)
+    }
+
     @Test func segmentsAreNotContinuedByAnotherMember() throws {
         _ = try seriesAfterUpgrade()
         let other = try ArchivingMember(site, name: 1, token: "b").run(1...60, archives: false)

@@ -147,6 +147,14 @@ final class ArchivingMember {
         try commit(Proposal(.v3(V3Entry(put))).entryData(id: index))
     }
 
+    /// Continues the log after a leader's snapshot of a later index.
+    func installSnapshot() throws {
+        var image = state.image()
+        image.index += 10
+        state.restore(image, monotonic: 0)
+        try wal.append(WALSnapshotRecord(index: image.index, term: image.term))
+    }
+
     func switchV3On() throws { try commit(Proposal(.v3Switch).entryData(id: index)) }
 
     func sync(at second: Double) throws {

@@ -124,7 +124,9 @@ public struct LogArchive<IO: FileStorage>: Sendable {
                 throw ArchiveError(.compression(error.name), file: path)
             }
             if buffer.count >= 1 << 20 || piece.isEmpty { try flush() }
-            if piece.isEmpty { return written }
+            guard piece.isEmpty else { continue }
+            try ArchiveError.catching(path) { () throws(StorageError) in try file.endWrites() }
+            return written
         }
     }
 

@@ -157,6 +157,7 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
             }
             try BackupError.catching { () throws(StorageError) in
                 try output.sync()
+                try output.endWrites()
                 try storage.rename(temporary, to: target)
                 try storage.syncDirectory(path)
             }

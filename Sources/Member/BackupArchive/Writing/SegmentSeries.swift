@@ -1,3 +1,4 @@
+import RaftModel
 import Storage
 package import StorageIO
 
@@ -24,13 +25,31 @@ package struct SegmentSeries<IO: FileStorage> {
         last = newest.sequence
     }
 
-    /// Archives the segments that were closed since. Returns false if the log has released one.
+    /// Archives the segments that were closed since. Returns false if the log has released one, or
+    /// continues from a leader's snapshot, which the series lacks.
     package mutating func extend() throws(BackupError) -> Bool {
         for segment in try Self.closedSegments(in: walPath, storage) where segment.sequence > last {
-            guard segment.sequence == last + 1, try add(segment) else { return false }
+            guard segment.sequence == last + 1, !hasLeadersSnapshot(segment), try add(segment)
+            else { return false }
             last = segment.sequence
         }
         return true
+    }
+
+    /// A member's own snapshot is of an entry that its log has. `add` reports an unreadable file.
+    private func hasLeadersSnapshot(_ segment: WALSegmentName) -> Bool {
+        var (next, term, isFound) = (segment.firstIndex, UInt64.max, false)
+        _ = try? LogScan.run(walPath, storage: storage, from: segment.firstIndex) { record in
+            guard record.segment == segment else { return false }
+            if record.type == .entry, let entry = try? EntryView(record.data) {
+                (next, term) = (entry.index &+ 1, entry.term)
+            } else if record.type == .snapshot, let one = try? WALSnapshotRecord.decode(record.data)
+            {
+                isFound = one.index >= next || one.term > term
+            }
+            return !isFound
+        }
+        return isFound
     }
 
     private func add(_ segment: WALSegmentName) throws(BackupError) -> Bool {

@@ -20,8 +20,7 @@ extension Kvctl {
 
         func run() async throws {
             let storage = PosixStorage()
-            // The rename would replace a device or a pipe.
-            guard try storage.kind(of: file) ?? .file == .file else {
+            guard try storage.isReplaceable(file) else {
                 throw CommandError.usage("\(file) is not a regular file. Specify a file name.")
             }
             let client = try connection.forAdministration.client()

@@ -52,8 +52,7 @@ enum Snapshot3Commands {
                     + "not multiple [\(cluster.endpoints.joined(separator: " "))]",
                 .interrupted)
         }
-        // The rename would replace a device or a pipe.
-        guard try storage.kind(of: path) ?? .file == .file else {
+        guard try storage.isReplaceable(path) else {
             throw Etcdctl3Error("\(path) is not a regular file. Specify a file name.", .interrupted)
         }
         do {
