@@ -39,6 +39,19 @@ import Testing
         #expect(result.status == 2 && result.errors.contains("same cluster"), "\(result.errors)")
     }
 
+    /// The v2 API returns U+FFFD for each byte that is not UTF-8.
+    @Test func aCopyNamesTheKeysThatItChanges() throws {
+        let target = try KvdCluster(size: 1).started()
+        for query in ["latin?value=%E7", "right?value=%EF%BF%BD"] {
+            try #require(try source.client(0).request("PUT", "/v2/keys/\(query)").status == 201)
+        }
+        let mirror = "mirror --from \(Self.url(source)) -e \(Self.url(target)) --once"
+        for command in ["export", mirror] {
+            let notes = try kvctl.run("kvctl --api 2 \(command)").errors
+            #expect(notes.contains("/latin has bytes") && !notes.contains("/right"), "\(notes)")
+        }
+    }
+
     @Test func twoClustersWithOneIDAreMirrored() throws {
         var setup = try MemberSetup("twin", in: source.folder)
         (setup.name, setup.peerURL) = ("m1", source.setups[0].peerURL)

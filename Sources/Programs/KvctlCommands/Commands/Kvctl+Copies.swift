@@ -19,6 +19,7 @@ extension Kvctl {
             try await connection.keySpace().walk(ByteString(directory), needsValues: true) { part in
                 // Writing a key creates the directories above it.
                 let needed = part.filter { !$0.hasChildren || $0.secondsToLive != nil }
+                for entry in needed where entry.isLossy { Console.noteLossyCopy(of: entry.key) }
                 Console.print(
                     try needed.map { try ExportFile.line(of: $0) + "\n" }.joined(), terminator: "")
             }

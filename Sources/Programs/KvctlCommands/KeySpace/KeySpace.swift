@@ -40,6 +40,8 @@ struct Entry: Equatable, Sendable {
     /// In RFC 3339.
     var expiration: String?
     var hasChildren = false
+    /// Whether the v2 API has put U+FFFD in the place of bytes that are not UTF-8.
+    var isLossy = false
 }
 
 enum Presence: Equatable, Sendable {

@@ -99,6 +99,15 @@ extension Entry {
         self.init(
             key: ByteString(node.key), value: node.isDirectory ? nil : ByteString(node.value ?? ""),
             modified: node.modifiedIndex, secondsToLive: node.secondsToLive,
-            expiration: node.expirationText, hasChildren: !node.children.isEmpty)
+            expiration: node.expirationText, hasChildren: !node.children.isEmpty,
+            isLossy: node.isKeyLossy || node.isValueLossy)
+    }
+}
+
+extension Console {
+    static func noteLossyCopy(of key: ByteString) {
+        note(
+            "kvctl: \(key) has bytes that are not UTF-8, and its copy has U+FFFD in their place. "
+                + "Only kvctl backup keeps them")
     }
 }

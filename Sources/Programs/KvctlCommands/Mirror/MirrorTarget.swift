@@ -6,6 +6,8 @@ struct MirroredNode: Equatable, Sendable {
     var value: ByteString?
     /// The remaining TTL in seconds; nil if the node does not expire.
     var ttl: Int64?
+    /// See `Entry.isLossy`.
+    var isLossy = false
 
     init(value: ByteString?, ttl: Int64? = nil) { (self.value, self.ttl) = (value, ttl) }
 
@@ -14,6 +16,7 @@ struct MirroredNode: Equatable, Sendable {
         self.init(
             value: node.isDirectory ? nil : ByteString(node.value ?? ""),
             ttl: node.secondsToLive.map { max(1, $0) })
+        isLossy = node.isKeyLossy || node.isValueLossy
     }
 }
 

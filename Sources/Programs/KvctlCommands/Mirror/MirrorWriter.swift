@@ -49,6 +49,9 @@ struct MirrorWriter: Sendable {
     private func write(
         _ change: (key: ByteString, value: MirrorBatch.Change)
     ) async throws -> Obstructed? {
+        if case .put(let node) = change.value, node.isLossy {
+            Console.noteLossyCopy(of: change.key)
+        }
         var pause = Duration.milliseconds(50)
         while true {
             do throws(MirrorError) {
