@@ -349,7 +349,10 @@ let swiftTargets: [Target] = [
         ]),
     tests(
         "KVClientTests",
-        ["ClientSupport", "KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd"]),
+        [
+            "ClientSupport", "KVClient", "Platform", "ProcessSupport", "TestSupport", "kvd",
+            nioCore,
+        ]),
     tests(
         "KvctlTests",
         [

@@ -1,6 +1,7 @@
 import ClientSupport
 import Foundation
 import KVClient
+import NIOCore
 import ProcessSupport
 import Synchronization
 import TestSupport
@@ -323,5 +324,12 @@ import Testing
                 KVClient.Configuration(
                     endpoints: [url], tls: TLSFiles(trustedAuthorities: "/nosuch")))
         }
+    }
+
+    /// The member has lost power after it got a write, which must not go to another member.
+    @Test func aHostThatBecomesUnreachableMayHaveTheRequest() {
+        let error = IOError(errnoCode: EHOSTUNREACH, reason: "read")
+        #expect(TransportError(error, elapsed: .seconds(3)).isUnsent)
+        #expect(!TransportError(error, elapsed: .seconds(60)).isUnsent)
     }
 }

@@ -76,11 +76,12 @@ package final class HTTPTransport: Sendable {
         by deadline: NIODeadline
     ) async throws(TransportError) -> HTTPStream {
         func send(in pool: ConnectionPool) async throws(TransportError) -> HTTPStream {
+            let start = ContinuousClock.now
             do {
                 return HTTPStream(
                     try await pool.client.execute(request, deadline: deadline), of: pool)
             } catch {
-                throw TransportError(error)
+                throw TransportError(error, elapsed: .now - start)
             }
         }
         let port = url?.port ?? (url?.scheme?.lowercased() == "https" ? 443 : 80)

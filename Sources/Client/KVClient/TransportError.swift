@@ -72,7 +72,8 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         }
     }
 
-    init(_ error: any Error, afterHeaders: Bool = false) {
+    /// - Parameter elapsed: the time since the request began.
+    package init(_ error: any Error, afterHeaders: Bool = false, elapsed: Duration = .zero) {
         switch error {
         case let error as TransportError: self = error
         case let error as HTTPClientError: self = Self.of(error)
@@ -82,7 +83,8 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         case let error as LookupError: self.init(.lookupFailed, "\(error)")
         case ChannelError.connectTimeout: self = Self.of(.connectTimeout)
         case let error as IOError
-        where !afterHeaders && Self.neverConnected.contains(error.errnoCode):
+        where !afterHeaders && elapsed < Self.connectFailureMax
+            && Self.neverConnected.contains(error.errnoCode):
             self.init(.noConnection(errno: error.errnoCode), Self.text(error.errnoCode))
         case let error as IOError: self.init(.lost, Self.text(error.errnoCode))
         case is CancellationError: self.init(.cancelled, "cancelled")
@@ -131,6 +133,9 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         return ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
     }
 
+    /// A connection that has sent the request ends with the same errors, but only when its
+    /// keep-alives have gone unanswered for a minute.
+    private static let connectFailureMax = Duration.seconds(30)
     private static let neverConnected: Set<Int32> = [
         ECONNREFUSED, ENETUNREACH, EHOSTUNREACH, ENOENT, EADDRNOTAVAIL, ENETDOWN, EHOSTDOWN,
     ]
