@@ -39,12 +39,13 @@ import Testing
 
     /// A kvd leader that differs while an etcd is being probed, a finding that a snapshot outdates,
     /// a vote that waits for a slow disk, a joiner that dials an empty member of its parent, a
-    /// leader that applies a promotion late, and one that needs a joiner for its publication.
+    /// leader that applies a promotion late, one that needs a joiner for its publication, and a
+    /// follower of imported data that applies the cluster's version after its last append.
     @Test(
         arguments: [
-            ("mixed", 245), ("mixed", 90), ("repair", 5013),
+            ("mixed", 245), ("mixed", 70), ("repair", 5013),
             ("restores", 3_236_784_622_760_797_021), ("v3", 1_550_764_718_515_848_860),
-            ("import", 428_051_140_228_689_947),
+            ("import", 428_051_140_228_689_947), ("import", 2224),
         ] as [(String, UInt64)])
     func rareInterleavingsBreakNoRule(_ name: String, seed: UInt64) throws {
         let profile = try #require(Profile.named(name))

@@ -13,6 +13,8 @@ struct EtcdTakeover {
     let newName: EtcdDatabaseName
     /// When to ask the members for their versions, on the monotonic clock.
     var nextInquiryAt: Int64 = 0
+    /// A follower can get entries before it has applied the cluster's version.
+    var hasLogGrown = false
 
     /// Returns nil unless the database has etcd's name.
     init?(_ names: [EtcdDatabaseName], isV3On: Bool) {
@@ -30,13 +32,15 @@ extension MemberDriver {
     /// in the life of a data dir, because neither the log nor an answer may come first.
     func continueTakeover(before batches: [Raft.PersistBatch]) {
         for doubt in engine.state.etcdReplay.takeDoubts() { log.warning("\(doubt)") }
-        let isGrowing = batches.contains { !$0.entries.isEmpty || $0.snapshot != nil }
+        if batches.contains(where: { !$0.entries.isEmpty || $0.snapshot != nil }) {
+            takeover?.hasLogGrown = true
+        }
         let isLeftBehind =
             switch engine.state.logMode {
             case .own where !engine.state.usesV3:
                 batches.contains { $0.entries.contains { LogCommand($0.data).isV3Switch } }
             case .own, .shared: true
-            case .awaitingPeers: isGrowing
+            case .awaitingPeers: takeover?.hasLogGrown == true
             case .imported: false
             }
         guard isLeftBehind, let name = takeover.take()?.newName else { return }

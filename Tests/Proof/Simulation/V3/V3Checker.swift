@@ -99,7 +99,7 @@ final class V3Checker {
             }
             guard revisions.count < operations.count,
                 revisions.contains(where: {
-                    $0 > model.revision || ($0 > 0 && $0 < model.compactRevision)
+                    $0 > model.revision || ($0 != 0 && $0 < model.compactRevision)
                 })
             else { return command }
             func drop(_ op: RequestOp) -> RequestOp { if case .range = op { .empty } else { op } }

@@ -40,6 +40,7 @@ final class V3Watchers: Workload {
         let incarnation: UInt32
         let call: SimulatedCall
         let divergenceCount: Int
+        let historyNumber: UInt64?
         /// The moment of the oldest progress request without a response.
         var askedAt: Moment?
         var readingsSinceRepair = 0
@@ -81,7 +82,8 @@ final class V3Watchers: Workload {
             call.isShortOfMemory = simulator.clientRandom.coin()
             stream = Stream(
                 host: host, incarnation: host.incarnation, call: call,
-                divergenceCount: host.divergenceCount)
+                divergenceCount: host.divergenceCount,
+                historyNumber: host.process?.engine.state.historyNumber)
             simulator.coverage.count(.v3WatchResumed)
             port.perform { sendRequests() }
             readSoon(on: host)
@@ -211,8 +213,13 @@ final class V3Watchers: Workload {
             !isSlow && $0.snapshotsCount == process.installedSnapshotsCount
                 && checker.compactionsCount(after: $0.appliedIndex) <= Self.compactionsMax
         }
-        guard wasLive != true, watch.next < revision, revision <= checker.model.compactRevision
-        else {
+        let isCompacted =
+            wasLive != true && watch.next < revision && revision <= checker.model.compactRevision
+        // A member whose etcd had no v3 data yet has fetched its leader's, which ends all watches.
+        let isReplaced =
+            simulator.scenario.profile.has(.etcdImport)
+            && process.engine.state.historyNumber != stream?.historyNumber
+        guard isCompacted || isReplaced else {
             throw Violation(
                 "a compaction cancels no watcher that is up to date",
                 "\(process.engine.memberID) has dropped the events from \(watch.next) on")
