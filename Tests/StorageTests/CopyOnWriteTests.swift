@@ -81,6 +81,28 @@ import Testing
         #expect(reserveBytes() == 2 << 20 && wal.hasRoom)
     }
 
+    /// The log's thread starts jobs while it waits, and a new reserve would take the same name.
+    @Test(arguments: [StorageOperation.write, .rename])
+    func noReserveIsMadeWhileTheOldOneBecomesASegment(_ waiting: StorageOperation) throws {
+        let fixture = try LogFixture()
+        let (wal, storage) = (try fixture.create(), fixture.storage)
+        try makeReserve(wal)
+        storage.inject(StorageFault(.preallocate, on: ".tmp", repeats: true, .fail(ENOSPC)))
+        storage.inject(StorageFault(waiting, on: "reserve.tmp", .fail(ENOSPC)))
+        var waitCount = 0
+        wal.waitForSpace = { [unowned wal] in
+            waitCount += 1
+            try? makeReserve(wal)
+            return true
+        }
+        try wal.cut()
+        try wal.append(hardState: nil, entries: entries)
+        try wal.sync()
+        #expect(waitCount == 1 && wal.nextReserve() != nil)
+        storage.crash()
+        #expect(try fixture.read().entries == entries)
+    }
+
     @Test func aVoteWaitsForSpaceAndLeavesTheOtherSlotAlone() throws {
         let fixture = try LogFixture()
         let (wal, storage) = (try fixture.create(), fixture.storage)

@@ -12,6 +12,8 @@ enum ReserveState {
     case missing
     case beingMade
     case ready
+    /// The file is becoming a segment, and still has the name that a new reserve would take.
+    case taken
 }
 
 extension WAL {
@@ -41,7 +43,7 @@ extension WAL {
     /// Returns the reserve as the next segment, or nil if there is none.
     func takeReserve(_ error: StorageError) throws(WALError) -> PreparedSegment<IO>? {
         guard reserve == .ready else { return nil }
-        (reserve, lentBytes) = (.missing, 0)
+        (reserve, lentBytes) = (.taken, 0)
         noteOutOfSpace?(error)
         return try attempt { () throws(StorageError) in
             let file = try storage.open(reservePath, for: .updating)

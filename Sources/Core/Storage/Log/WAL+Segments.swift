@@ -75,6 +75,7 @@ extension WAL {
         try attempt(waitingForSpace: true) { () throws(StorageError) in
             try storage.rename(prepared.path, to: target)
         }
+        if reserve == .taken { reserve = .missing }
         let renamed = try attempt { () throws(StorageError) in
             try storage.syncDirectory(directory)
             // Opened under its new name, for error messages.
