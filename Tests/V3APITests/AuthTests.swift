@@ -313,8 +313,12 @@ private func basic(_ credentials: String) -> String {
         try expect(403, for: "kvd/adopt")
         try expect(200, for: "kvd/adopt", as: "root:v2")
         try expect(200, for: "maintenance/snapshot")
+        let early = try clients[0].open("/etcdserverpb.Maintenance/Snapshot")
         try clients[0].logIn("root", "v2")
         try clients[0].auth("UserAdd", AuthUserAddRequest(name: "app", password: "secret"))
+        try early.send(EmptyMessage())
+        let refusal = #expect(throws: V3Error.self) { try early.receiveBytes() }
+        #expect(refusal?.code == 7)
         try expect(403, for: "maintenance/snapshot")
         try expect(200, for: "maintenance/snapshot", as: "root:v2")
     }

@@ -25,18 +25,16 @@ struct V2RootGuard {
             return name != "Authenticate" && name != "AuthStatus"
         }
         if path.hasPrefix("/etcdserverpb.Cluster/") { return name != "MemberList" }
-        return ["MoveLeader", "Downgrade", "Alarm", "Adopt", "Snapshot"].contains(name)
+        return ["MoveLeader", "Downgrade", "Alarm", "Adopt"].contains(name)
     }
 
     /// Returns the methods, with the check in front of those that need it.
     func guarding(_ methods: [String: Method]) -> [String: Method] {
         var methods = KeySpaceGuard(self).guarding(methods)
         for (path, method) in methods where Self.isGuarded(path) {
-            let (isAlarm, isSnapshot) = (path.hasSuffix("/Alarm"), path.hasSuffix("/Snapshot"))
+            let isAlarm = path.hasSuffix("/Alarm")
             methods[path] = method.guarded(
-                passes: { _, request in
-                    isAlarm && request.map(listsAlarms) == true || isSnapshot && !hasV3Users
-                },
+                passes: { _, request in isAlarm && request.map(listsAlarms) == true },
                 hold: { admit($0, else: Self.refusal, then: $1) })
         }
         return methods
@@ -47,8 +45,13 @@ struct V2RootGuard {
         return request?.action == .get
     }
 
-    /// A snapshot has their password hashes. Its other contents are open to all callers.
-    private var hasV3Users: Bool { !v3.outline.users.users.isEmpty }
+    /// A snapshot has the password hashes of v3's users. Its other contents are open to all
+    /// callers. `then` must take its view at once, before a user can be added.
+    func admit(snapshot call: any Call, then: @escaping () -> Void) {
+        v3.read(isSerializable: true, for: call) { view in
+            view.users.users.isEmpty ? then() : admit(call, else: Self.refusal, then: then)
+        }
+    }
 
     /// Whether v2's root guards the v3 API.
     var isInForce: Bool { !v3.outline.users.isEnabled && isV2AuthOn }

@@ -99,16 +99,18 @@ private final class SnapshotTransfer: CallHandler {
         guard call.isOpen else { return }
         v3.identify(call) { [self] caller in
             if v3.audit != nil { (call as? AuditedCall)?.describe(EmptyMessage(), by: caller) }
-            v3.read(isSerializable: true, for: call) { [self] view throws(V3Error) in
-                try view.users.authorizeRoot(caller.get())
-                try memory.requireAtMost(
-                    view.keys.keyCount * MemoryCost.ordering
-                        + view.keys.leaseCount * Self.leaseBytes)
-                try admit(self)
-                let header = v3.header(revision: view.keys.revision)
-                produce(
-                    SnapshotMessages(view, index: v3.engine.appliedAt.raftIndex, header: header))
-            }
+            V2RootGuard(v3: v3).admit(snapshot: call) { [self] in takeView(for: caller) }
+        }
+    }
+
+    private func takeView(for caller: Result<Caller, V3Error>) {
+        v3.read(isSerializable: true, for: call) { [self] view throws(V3Error) in
+            try view.users.authorizeRoot(caller.get())
+            try memory.requireAtMost(
+                view.keys.keyCount * MemoryCost.ordering + view.keys.leaseCount * Self.leaseBytes)
+            try admit(self)
+            let header = v3.header(revision: view.keys.revision)
+            produce(SnapshotMessages(view, index: v3.engine.appliedAt.raftIndex, header: header))
         }
     }
 
