@@ -31,6 +31,8 @@ import V3Model
             "token": request("POST /v3/kv/range", "Authorization: t\(text)"),
             "path": request("POST /v3/k\(text)"),
             "probe": request("GET /livez?e\(text)"),
+            "peer path": request("GET /r\(text)"),
+            "sender": request("GET /version", "X-Server-From: 1\r\nX-Etcd-Cluster-ID: c\(text)"),
             "field": request("POST /v2/members", json, body: #"{"p\#(text)":1}"#),
             "v2 URL": request("POST /v2/members", json, body: urls),
             "v3 URL": request("POST /v3/cluster/member/add", json, body: urls),
@@ -38,7 +40,7 @@ import V3Model
         ]
     }
 
-    enum Port: CaseIterable { case client, metrics, proxy, discovery }
+    enum Port: CaseIterable { case client, metrics, peer, proxy, discovery }
 
     /// Returns the process that has the port, beside or in the place of the cluster's member.
     private func start(_ port: Port, at number: Int, _ cluster: KvdCluster) throws -> KvdProcess {
@@ -48,9 +50,10 @@ import V3Model
         let peers = "http://127.0.0.1:\(cluster.peerPorts[0])"
         let arguments: [String]
         switch port {
-        case .client, .metrics:
+        case .client, .metrics, .peer:
             let both = "--listen-client-urls=\(cluster.setups[0].clientURL),\(url)"
-            let flag = port == .client ? both : "--listen-metrics-urls=\(url)"
+            let other = port == .peer ? "peer-urls=\(peers)," : "metrics-urls="
+            let flag = port == .client ? both : "--listen-\(other)\(url)"
             try cluster.startAndWait(0, adding: pages + [flag])
             return try #require(cluster.members[0])
         case .proxy:
@@ -87,23 +90,29 @@ import V3Model
     @Test func refusalsWriteLittle() throws {
         let folder = try TemporaryDirectory()
         let (audit, cluster) = (folder.path("audit.log"), try KvdCluster(size: 1))
-        try cluster.startAndWait(0, adding: ["--audit-log", audit, "--bcrypt-cost", "4"])
+        try cluster.startAndWait(
+            0, adding: ["--audit-log", audit, "--bcrypt-cost=4", "--max-request-bytes=70000"])
         let client = try cluster.client(0)
         for path in ["user/add", "user/grant", "enable"] {
             let root = #"{"name":"root","password":"p","user":"root","role":"root"}"#
             try #require(try client.json("POST", "/v3/auth/\(path)", root).status == 200)
         }
-        let long = String(repeating: "n", count: 40_000)
+        let long = String(repeating: "n", count: 39_999)
         let key = Data(long.utf8).base64EncodedString()
         _ = try client.json("POST", "/v3/kv/range", #"{"key":"\#(key)","range_end":"\#(key)"}"#)
         _ = try client.json("POST", "/v3/auth/authenticate", #"{"name":"a\#(Self.sortedMarks)"}"#)
         _ = try client.request("PUT", "/v2/keys/\(long)")
+        _ = try client.json("POST", "/v3/kv/put", #"{"key":"\#(key + key)"}"#)
+        let deletion = #"{"request_delete_range":{"key":"YQ=="}}"#
+        let deletions = Array(repeating: deletion, count: 100).joined(separator: ",")
+        _ = try client.json("POST", "/v3/kv/txn", #"{"success":[\#(deletions)]}"#)
         _ = try client.request("PUT", "/v2/auth/users/\(long)")
         _ = try client.request("PUT", "/v2/keys/a", headers: "Origin: http://\(long)\r\n")
         let member = try #require(cluster.members[0])
         member.stop(SIGTERM)
         let lines = try String(contentsOfFile: audit, encoding: .utf8)
-        #expect(lines.ranges(of: #""cut":true"#).count == 2)
+        #expect(lines.ranges(of: #""cut":true"#).count == 4)
+        #expect(lines.ranges(of: "DeleteRange").count == 16)
         for text in [lines, member.log] {
             #expect(text.utf8.split(separator: 10).allSatisfy { $0.count < 4000 })
         }

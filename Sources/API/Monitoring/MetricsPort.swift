@@ -45,7 +45,7 @@ package final class MetricsPort {
     }
 
     fileprivate func response(to head: HTTPRequestHead) -> EventLoopFuture<MetricsResponse> {
-        let target = String(escapingTarget: head.uri.utf8)
+        let target = head.uri.escapedTarget
         let path = String(target.prefix { $0 != "?" })
         if path == "/metrics" {
             return requestCounts().assumeIsolated().flatMap { [self] counts in

@@ -229,7 +229,7 @@ final class FrontHandler: ChannelDuplexHandler {
 
     private func begin(_ head: HTTPRequestHead) {
         var head = head
-        head.uri = String(escapingTarget: head.uri.utf8)
+        head.uri = head.uri.escapedTarget
         let facts = HeadFacts(head.headers)
         currentNumber &+= 1
         // The decoder stops at a request for another protocol, so the connection cannot be reused.

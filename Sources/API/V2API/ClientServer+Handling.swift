@@ -106,7 +106,7 @@ extension ClientServer {
         case .invalidAuthPath: .answer(invalidAuthPath())
         case .version: .answer(version(request))
         case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
-        case .times: .report(.times(query: String(decoding: target.query, as: UTF8.self)))
+        case .times: .report(.times(query: String(escapingTarget: target.query)))
         case .monitoring(let endpoint): .report(endpoint)
         }
     }

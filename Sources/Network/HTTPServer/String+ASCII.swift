@@ -5,6 +5,11 @@ extension String {
         self.init(decoding: bytes.map { $0 < 0x80 ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
     }
 
+    /// A request's target in ASCII. The usual one is not copied.
+    package var escapedTarget: String {
+        utf8.contains { $0 >= 0x80 } ? String(escapingTarget: utf8) : self
+    }
+
     /// Escapes the bytes that a request line cannot hold.
     package init(escapingTarget bytes: some Sequence<UInt8>) {
         func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? 0x30 : 0x57) }

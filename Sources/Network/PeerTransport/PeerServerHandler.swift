@@ -64,9 +64,12 @@ final class PeerServerHandler: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         lastReadAt = .now()
-        let part = unwrapInboundIn(data)
+        var part = unwrapInboundIn(data)
         switch part {
-        case .head(let head):
+        case .head(var head):
+            head.uri = head.uri.escapedTarget
+            head.headers.trimValues()
+            part = .head(head)
             requestSince = lastReadAt
             transport.reportCaller(in: head.headers)
             shortPost = ShortPost(head)

@@ -23,7 +23,8 @@ package struct AuditRecord: Sendable {
     package var number: UInt64?
     /// The number of keys that a deletion of v3 has removed.
     package var deleted: Int64?
-    private var isCut = false
+    /// Whether text is missing, or further records of the same call.
+    package var isCut = false
 
     package init(api: Int, user: String?, commonName: String?, address: String, action: String) {
         (self.api, self.user, self.commonName) = (api, user, commonName)
@@ -31,10 +32,10 @@ package struct AuditRecord: Sendable {
     }
 
     /// Cuts the text of a caller that may have no rights.
-    fileprivate mutating func cut() {
+    package mutating func cut() {
         let bytesMax = 1024
         let sizes = [key?.count, rangeEnd.count, target?.utf8.count]
-        isCut = sizes.contains { $0 ?? 0 > bytesMax }
+        if sizes.contains(where: { $0 ?? 0 > bytesMax }) { isCut = true }
         key = key.map { Array($0.prefix(bytesMax)) }
         (rangeEnd, target) = (Array(rangeEnd.prefix(bytesMax)), target?.cut(toBytes: bytesMax))
     }

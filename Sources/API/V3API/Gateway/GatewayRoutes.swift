@@ -73,7 +73,8 @@ final class GatewayRoutes: MountedRoutes {
         var metadata = CallMetadata(
             token: headers.first(name: "Grpc-Metadata-Token")
                 ?? headers.first(name: "Authorization"),
-            requiresLeader: headers.first(name: "Grpc-Metadata-Hasleader") == "true",
+            requiresLeader: headers.first(name: "Grpc-Metadata-Hasleader")?.utf8
+                .elementsEqual("true".utf8) == true,
             commonName: request.secureChannel.flatMap { gateway.commonName?($0) })
         metadata.address = request.address
         return metadata

@@ -11,6 +11,8 @@ struct AuditedWrite {
     private let command: V3Command
     private var base: AuditRecord
 
+    private static let rejectedRecordsMax = 16
+
     /// - Parameter call: nil if the member acts for a client that has left.
     init(_ entry: V3Entry, _ call: AuditedCall?, _ log: AuditLog) {
         (self.log, self.call, command) = (log, call, entry.command)
@@ -25,16 +27,25 @@ struct AuditedWrite {
 
     func finish(_ result: Result<V3Result, V3Error>) {
         call?.isLogged = true
-        var (text, response) = ("ok", V3Result?.none)
+        var (text, response, isRejected) = ("ok", V3Result?.none, false)
         switch result {
         case .success(let answer): response = answer
         case .failure(let error):
             let isRefusal = AuditedCall.isRefusal(code: error.code, message: error.message)
             text = isRefusal ? "refused" : error.message
+            // After these codes the entry may still be applied.
+            isRejected = ![1, 4, 14].contains(error.code)
         }
-        for record in records(response, isRefused: text == "refused") {
-            log.write(record, result: text)
-        }
+        let all = records(response, isRefused: text == "refused")
+        for record in isRejected ? Self.cut(all) : all { log.write(record, result: text) }
+    }
+
+    /// Some errors come before the check of the caller's rights, so anybody can cause them.
+    private static func cut(_ records: [AuditRecord]) -> [AuditRecord] {
+        var kept = Array(records.prefix(rejectedRecordsMax))
+        for position in kept.indices { kept[position].cut() }
+        if kept.count < records.count { kept[kept.count - 1].isCut = true }
+        return kept
     }
 
     /// - Parameter response: nil after an error.
