@@ -6,8 +6,9 @@ struct FileStamp: Equatable, Sendable {
     private var device: UInt64 = 0
     private var inode: UInt64 = 0
     private var size: Int64 = 0
-    private var seconds: Int64 = 0
-    private var nanoseconds: Int64 = 0
+    private var modified = Duration.zero
+    /// This time also advances with a `chmod` or `chown` that makes the file readable.
+    private var changed = Duration.zero
 
     /// All fields are zero if the file cannot be accessed.
     init(_ path: String) {
@@ -16,8 +17,7 @@ struct FileStamp: Equatable, Sendable {
         device = UInt64(status.st_dev)
         inode = UInt64(status.st_ino)
         size = Int64(status.st_size)
-        // This time also advances with a `chmod` or `chown` that makes the file readable.
-        seconds = Int64(status.st_ctim.tv_sec)
-        nanoseconds = Int64(status.st_ctim.tv_nsec)
+        modified = Duration(status.st_mtim)
+        changed = Duration(status.st_ctim)
     }
 }

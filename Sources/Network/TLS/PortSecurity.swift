@@ -17,6 +17,8 @@ package final class PortSecurity: Sendable {
         var stamps: [FileStamp]
         /// When expiry dates were last checked, in Unix seconds.
         var checkedAt: Int64
+        /// When a reload failed last, in Unix seconds; nil after a success.
+        var failedAt: Int64?
     }
 
     private let state: Mutex<State>
@@ -62,7 +64,9 @@ package final class PortSecurity: Sendable {
         let stamps = files.all.map(FileStamp.init)
         state.withLock { $0.stamps = stamps }
         let new = try Credentials(files)
-        state.withLock { ($0.credentials, $0.checkedAt) = (new, Self.unixSeconds()) }
+        state.withLock {
+            ($0.credentials, $0.checkedAt, $0.failedAt) = (new, Self.unixSeconds(), nil)
+        }
     }
 
     /// Reads the files again, even if they look unchanged. Blocks.
@@ -76,6 +80,7 @@ package final class PortSecurity: Sendable {
             logger.notice("reloaded the certificate files\(leaf ?? "")")
             logDates(of: new)
         } catch {
+            state.withLock { $0.failedAt = Self.unixSeconds() }
             for fault in error.list {
                 logger.error("\(fault) The previous files stay in use until then")
             }
@@ -87,11 +92,13 @@ package final class PortSecurity: Sendable {
     ///
     /// - Parameter now: Unix seconds; nil for the present.
     package func reloadIfChanged(now: Int64? = nil) {
+        let now = now ?? Self.unixSeconds()
+        // An I/O error, or a lack of descriptors, passes without a change of the file.
+        if state.withLock({ $0.failedAt.map { now - $0 >= 60 } }) == true { reload() }
         let (credentials, stamps, checkedAt) = state.withLock {
             ($0.credentials, $0.stamps, $0.checkedAt)
         }
         guard credentials.files.all.map(FileStamp.init) == stamps else { return reload() }
-        let now = now ?? Self.unixSeconds()
         if let new = credentials.endingSessions(now: now) {
             // A reload may have come between.
             state.withLock {

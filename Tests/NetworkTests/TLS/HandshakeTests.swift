@@ -247,6 +247,18 @@ import Testing
         }
     }
 
+    @Test func aFailedReloadIsRepeated() async throws {
+        let used = try authority.issue("a")
+        try await serving(files(used)) { server in
+            func failures() -> Int { server.log.text.ranges(of: "stay in use").count }
+            truncate(used.key, 0)
+            server.security.reloadIfChanged()
+            let first = failures()
+            server.security.reloadIfChanged(now: PortSecurity.unixSeconds() + 60)
+            #expect(first > 0 && failures() == 2 * first)
+        }
+    }
+
     @Test func keepsOldFilesIfNewOnesAreFaulty() async throws {
         let used = try authority.issue("a")
         try await serving(files(used)) { server in
