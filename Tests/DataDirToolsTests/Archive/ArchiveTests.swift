@@ -191,7 +191,7 @@ import V3Store
         var series = try seriesAfterUpgrade()
         try member.run(61...120, archives: false)
         #expect(try series.extend())
-        #expect(try closedSegments.count > 2)
+        #expect(try closedSegments.count > 2 && !series.lacksSnapshot)
         #expect(try LogArchive(site.path, storage: site.storage).segments() == closedSegments)
         let index = try #require(try closedSegments.last).firstIndex
         #expect(try site.state(.index(index)).contentHash == member.hashes[index])
@@ -208,14 +208,13 @@ import V3Store
         #expect(SegmentSeries(site.path, walPath: member.walPath, storage: site.storage) == nil)
     }
 
-    @Test func segmentsAreNotContinuedAfterALeadersSnapshot() throws {
+    @Test func aLeadersSnapshotBetweenSegmentsIsNoticed() throws {
         var series = try seriesAfterUpgrade()
-        let first = try #require(try closedSegments.last).sequence + 1
         try member.installSnapshot()
         try member.run(61...120, archives: false)
-        #expect(try !series.extend())
-        #expect(try LogArchive(site.path, storage: site.storage).segments().count == first)
-        #expect(try site.verify().isWell)
+        #expect(try series.extend())
+        #expect(series.lacksSnapshot)
+        #expect(try LogArchive(site.path, storage: site.storage).segments() == closedSegments)
     }
 
     @Test func segmentsAreNotContinuedByAnotherMember() throws {

@@ -12,6 +12,8 @@ package struct SegmentSeries<IO: FileStorage> {
     private let storage: IO
     /// The sequence number of the last archived segment. A job may have moved its file away.
     private var last: UInt64
+    /// Whether the log went on from a leader's snapshot, which the series lacks.
+    package private(set) var lacksSnapshot = false
 
     /// Returns nil unless the newest archived segment is a closed segment of the log.
     package init?(_ directory: String, walPath: String, storage: IO) {
@@ -25,18 +27,17 @@ package struct SegmentSeries<IO: FileStorage> {
         last = newest.sequence
     }
 
-    /// Archives the segments that were closed since. Returns false if the log has released one, or
-    /// continues from a leader's snapshot, which the series lacks.
+    /// Archives the segments that were closed since. Returns false if the log has released one.
     package mutating func extend() throws(BackupError) -> Bool {
         for segment in try Self.closedSegments(in: walPath, storage) where segment.sequence > last {
-            guard segment.sequence == last + 1, !hasLeadersSnapshot(segment), try add(segment)
-            else { return false }
+            guard segment.sequence == last + 1, try add(segment) else { return false }
+            if !lacksSnapshot { lacksSnapshot = hasLeadersSnapshot(segment) }
             last = segment.sequence
         }
         return true
     }
 
-    /// A member's own snapshot is of an entry that its log has. `add` reports an unreadable file.
+    /// A member's own snapshot is of an entry that its log has.
     private func hasLeadersSnapshot(_ segment: WALSegmentName) -> Bool {
         var (next, term, isFound) = (segment.firstIndex, UInt64.max, false)
         _ = try? LogScan.run(walPath, storage: storage, from: segment.firstIndex) { record in

@@ -133,14 +133,27 @@ final class Archiver: Sendable {
             """)
     }
 
+    private func extendSegments() throws(BackupError) {
+        let wasWhole = own.segments?.lacksSnapshot == false
+        defer {
+            if wasWhole, own.segments?.lacksSnapshot == true {
+                log.warning(
+                    """
+                    the .wal.lz4 files of the archive lack the entries that a leader's snapshot \
+                    has replaced. To restore a later point, copy the archive's subdirectories too
+                    """)
+            }
+        }
+        guard try own.segments?.extend() == false else { return }
+        own.segments = nil
+        warnOfSegments()
+    }
+
     private func run(_ round: Round) {
         var job: Rounds.SnapshotJob?
         do throws(BackupError) {
             job = try own.rounds.run(to: round.mark, round.snapshot, report)
-            if try own.segments?.extend() == false {
-                own.segments = nil
-                warnOfSegments()
-            }
+            try extendSegments()
             note(nil, in: \.failure)
         } catch {
             note("\(error)", in: \.failure)
