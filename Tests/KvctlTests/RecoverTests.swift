@@ -165,6 +165,7 @@ import Testing
         for line in [
             "unshare -m sh -c 'mount --bind \(wal) \(wal); \(recover)'",
             "mv \(wal) \(wal)2; \(recover) --wal-dir \(wal)2",
+            "\(recover) --wal-dir \(wal)2 --dry-run",
         ] {
             try kvctl.expect(line, "", status: 1, errors: "--force-new-cluster")
         }

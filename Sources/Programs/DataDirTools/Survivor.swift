@@ -96,6 +96,11 @@ package struct Survivor {
 
     // MARK: The new cluster
 
+    /// Throws if `replace` would refuse the place of the log.
+    package static func checkLogPlace(_ wal: String?, of dataDirectory: String) throws(DumpError) {
+        _ = try LogPlace(wal, of: dataDirectory, PosixStorage())
+    }
+
     /// Makes `dataDirectory` that of a new cluster's only member, with this survivor's state. The
     /// caller holds its locks. Returns the options that name the old files to the tools.
     ///

@@ -59,6 +59,7 @@ extension Kvctl {
             let locks = try lock()
             defer { withExtendedLifetime(locks) {} }
             let own = try Survivor(dataDir, wal: walDir)
+            try Survivor.checkLogPlace(walDir, of: dataDir)
             var best = own
             var rows = [SurvivorRow(own)]
             var revisionSeen: Int64 = 0
