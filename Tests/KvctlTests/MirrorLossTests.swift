@@ -52,6 +52,12 @@ import Testing
         }
     }
 
+    @Test func anEditChangesNoByteThatItCannotShow() throws {
+        try #require(try source.client(0).request("PUT", "/v2/keys/a?value=a%E7").status == 201)
+        let result = try kvctl.run("EDITOR='sed -i s/a/b/' kvctl --api 2 edit /a")
+        #expect(result.status != 0 && result.errors.contains("not UTF-8"), "\(result)")
+    }
+
     @Test func twoClustersWithOneIDAreMirrored() throws {
         var setup = try MemberSetup("twin", in: source.folder)
         (setup.name, setup.peerURL) = ("m1", source.setups[0].peerURL)

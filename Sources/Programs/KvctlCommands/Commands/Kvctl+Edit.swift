@@ -48,6 +48,11 @@ extension Kvctl {
             case .belowKey(let above): throw CommandError("\(above) is a key, not a directory")
             case .present(let entry):
                 guard entry.value != nil else { throw CommandError("\(key) is a directory") }
+                guard !entry.isLossy else {
+                    throw CommandError(
+                        "\(key) has bytes that are not UTF-8, which the v2 API does not return. "
+                            + "Use kvctl set to replace the whole value")
+                }
                 return entry
             }
         }
