@@ -428,7 +428,7 @@ extension Engine {
         confChanges.add(change, id: proposals.nextID(for: owner, now: now), isGuarded: isGuarded)
     }
 
-    /// Checks a queued change again, because the changes before it have other members left.
+    /// Checks a queued change again, because the changes before it altered the membership.
     private func dropUnsafeChanges() {
         while leader != .none, let due = confChanges.dueGuarded(applied: appliedIndex, now: now),
             let error = quorumError(after: due.change)
