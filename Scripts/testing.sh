@@ -7,12 +7,14 @@ log=$(mktemp)
 failures=$(mktemp)
 # The tests that have skipped themselves, with their reasons.
 skipped=$(mktemp)
+# The tests that a quick run has skipped, and that run later.
+postponed=$(mktemp)
 # What Swift Testing has recorded of the last group, as lines of JSON.
 events=$(mktemp)
 # The process group of start_job, which ends with this script, and the folder of its output.
 job= job_folder=
 trap '[ -z "$job" ] || kill -- "-$job" 2>/dev/null || true
-    rm -rf "$log" "$failures" "$skipped" "$events" "$job_folder"' EXIT
+    rm -rf "$log" "$failures" "$skipped" "$postponed" "$events" "$job_folder"' EXIT
 
 # Set by `under`: the words before the command of the tests, and their description.
 conditions=()
@@ -206,7 +208,8 @@ declare -A rest_filter=() rest_count=()
 
 # run_quick_part GROUP: runs its quick tests, and notes the others for run_rest.
 run_quick_part() {
-    skipped=/dev/null run_quick_tests "$1"
+    # The trap on EXIT removes the file that `skipped` names then, so this must be no device.
+    skipped=$postponed run_quick_tests "$1"
     rest_count[$1]=$(grep -acE ' Test ([^ ]+|".*") skipped' "$log") || true
     rest_filter[$1]=$(sed -nE '/"kind":"testSkipped"/s/.*"testID":"([^"]*\)).*/\1/p' "$events" |
         sed 's/\\//g; s/[().]/\\&/g' | paste -sd '|')
