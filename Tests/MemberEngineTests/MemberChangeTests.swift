@@ -87,6 +87,29 @@ import Testing
         #expect(cluster[asked].membership.ids.count == 3)
     }
 
+    /// The leader gets a follower's removal after it has applied another one.
+    @Test(arguments: [false, true]) func aLateRemovalKeepsAQuorum(isOneDown: Bool) throws {
+        let (cluster, leader) = try started(size: 4, isStrict: true)
+        let others = cluster.members.indices.filter { $0 != leader }
+        let (first, second, asked) = (others[0], isOneDown ? leader : others[1], others[2])
+        if isOneDown {
+            cluster.crash(others[1])
+            cluster[asked].isReachable = { [id = cluster.ids[others[1]]] in $0 != id }
+        }
+        cluster.isDelayed = { $0.kind == .propose }
+        let late = propose(
+            ConfChange(kind: .remove, member: cluster.ids[second]), on: asked, cluster)
+        let early = propose(
+            ConfChange(kind: .remove, member: cluster.ids[first]), on: leader, cluster)
+        try #require(cluster.tick(until: { cluster.effect(early, on: leader) != nil }))
+        try #require(!cluster.delayed.isEmpty)
+        cluster.isDelayed = { _ in false }
+        cluster.releaseDelayed()
+        try #require(cluster.tick(until: { cluster.answer(late, on: asked) != nil }))
+        #expect((cluster.effect(late, on: asked) == nil) == isOneDown)
+        #expect(cluster[asked].membership.ids.count == (isOneDown ? 3 : 2))
+    }
+
     /// Raft accepts one conf change at a time, but all of them are answered.
     @Test func manyConcurrentChangesAreAllAnswered() throws {
         let (cluster, _) = try started(size: 3)

@@ -13,7 +13,7 @@ extension Raft {
         guard !entries.isEmpty else { return }
         if role == .leader { return try lead(entries, isLocal: true) }
         guard leader != .none else { throw .noLeader(term: term) }
-        forward(entries)
+        forward(entries, keepsConditions: false)
     }
 
     public mutating func propose(_ data: [UInt8]) throws(ProposalError) {
@@ -22,6 +22,23 @@ extension Raft {
 
     public mutating func propose(_ change: ConfChange) throws(ProposalError) {
         try propose([Entry(kind: .confChange, data: change.encoded())])
+    }
+
+    /// Proposes a conf change that is safe only with the voters that this member knows. A leader
+    /// that has applied another change of voters refuses it.
+    ///
+    /// The forwarded entry has `votersDigest` as its index, which etcd and earlier kvds overwrite.
+    package mutating func proposeForKnownVoters(_ change: Entry) throws(ProposalError) {
+        guard role != .leader, leader != .none else { return try propose([change]) }
+        forward([Entry(kind: change.kind, index: votersDigest, data: change.data)])
+    }
+
+    /// Identifies the set of voters, and is never 0. The constants are those of FNV-1a.
+    private var votersDigest: UInt64 {
+        let digest = confState.members.reduce(0xcbf2_9ce4_8422_2325) {
+            ($0 ^ $1.rawValue) &* 0x100_0000_01b3
+        }
+        return max(digest, 1)
     }
 
     /// Whether appending is suspended by a leadership transfer or a stalled disk.
@@ -54,6 +71,8 @@ extension Raft {
         for i in entries.indices where entries[i].kind == .confChange {
             if appliedIndex < pendingConfIndex {
                 events.append(.confChangeRefused(pendingIndex: pendingConfIndex))
+            } else if !isLocal, ![0, votersDigest].contains(entries[i].index) {
+                events.append(.confChangeRefused(pendingIndex: pendingConfIndex))
             } else if let member = rejoiningMember(needed: entries[i]) {
                 events.append(.removalPutOff(rejoining: member))
             } else {
@@ -80,7 +99,7 @@ extension Raft {
         log.append(entries)
     }
 
-    private mutating func forward(_ entries: [Entry]) {
+    private mutating func forward(_ entries: [Entry], keepsConditions: Bool = true) {
         var batch: [Entry] = []
         var bytes = 0
         for entry in entries {
@@ -90,7 +109,8 @@ extension Raft {
                 batch.removeAll(keepingCapacity: true)
                 bytes = 0
             }
-            batch.append(Entry(kind: entry.kind, data: entry.data))
+            let condition = keepsConditions && entry.kind == .confChange ? entry.index : 0
+            batch.append(Entry(kind: entry.kind, index: condition, data: entry.data))
             bytes += entry.costBytes
         }
         outbox.append(Message(.propose, to: leader, from: id, entries: batch))

@@ -66,7 +66,7 @@ struct RaftEventLog {
         case .proposalsDropped(let count, let from, let reason):
             return (.debug, "dropped \(count) proposals from \(from): \(reason)")
         case .confChangeRefused(let index):
-            return (.warning, "refused a conf change: the one at index \(index) is not applied yet")
+            return (.warning, "refused a conf change that overlaps with the one at index \(index)")
         case .removalPutOff(let rejoining):
             let line =
                 "postponed the removal of a member: too few could vote without it, until member "

@@ -75,8 +75,11 @@ struct ConfChanges {
             let entry = queue.due(now: now, applied: applied, repeatInterval: repeatInterval)
         else { return }
         handOver(before: entry, &raft)
+        let isGuarded = queue.firstGuarded != nil
         // If Raft does not accept it, a later pump tries again.
-        if (try? raft.propose([entry])) != nil { queue.proposed(now: now) }
+        if (try? isGuarded ? raft.proposeForKnownVoters(entry) : raft.propose([entry])) != nil {
+            queue.proposed(now: now)
+        }
     }
 
     /// A leader that is to be removed hands over first, so that writes continue. The next leader

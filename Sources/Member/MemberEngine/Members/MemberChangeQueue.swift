@@ -41,7 +41,8 @@ struct MemberChangeQueue {
         changes.append(
             Change(
                 id: change.id, entry: Entry(kind: .confChange, data: change.encoded()),
-                isRepeatable: change.kind != .update, guarded: isGuarded ? change : nil))
+                isRepeatable: change.kind != .update,
+                guarded: isGuarded && change.kind != .update ? change : nil))
     }
 
     /// Returns the change to propose now, or nil. Call `proposed` if Raft accepts it.
