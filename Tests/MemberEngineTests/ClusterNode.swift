@@ -57,6 +57,7 @@ final class ClusterNode {
     private var timers: [(due: Int64, fire: () -> Void)] = []
     /// Whether each other member is a kvd, as the driver was told.
     private var kinds: [MemberID: Bool] = [:]
+    private var driversStop: StopReason?
     private var hasSent = false
     private var isTurnScheduled = false
 
@@ -97,13 +98,14 @@ final class ClusterNode {
     }
 
     private func begin() {
+        driversStop = nil
         let driver = MemberDriver(engine: engine, files: files, claim: claim, io: self)
         self.driver = driver
         driver.begin()
     }
 
     var isRunning: Bool { driver != nil }
-    var stop: StopReason? { engine.stopReason }
+    var stop: StopReason? { engine.stopReason ?? driversStop }
     private var lastIndex: UInt64 { entries.last?.index ?? snapshot?.index ?? 0 }
 
     var storage: SimulatedStorage { files.directory.storage }
@@ -285,7 +287,10 @@ extension ClusterNode: MemberIO {
 
     func discard(_ content: [Garbage]) { discardedCount += content.count }
     func refuseClients() {}
-    func stop(for reason: StopReason) {}
+    func stop(for reason: StopReason) {
+        driversStop = reason
+
+    }
 
     func note(_ event: MemberEvent) {
         switch event {

@@ -93,4 +93,34 @@ import V3Store
         measure(percent: 10, on: follower, cluster)
         try requireCatchingUp(follower, cluster)
     }
+
+    /// The etcd gets no request for a snapshot. It may send one until the follower takes entries.
+    @Test func aFollowerWithoutKeysEndsUnderAnEtcd() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let (follower, node) = ((leader + 1) % 3, cluster.members[(leader + 1) % 3])
+        let etcd = PeerAbilities(isKvd: false, takesSnapshotFiles: false, ordersProposals: false)
+        node.driver?.learnt(etcd, of: cluster.ids[leader])
+        cluster.lostKinds = [.readIndex]
+        cluster.tick(times: 50)
+        _ = cluster[follower].dropKeys(for: Message(.snapshot))
+        #expect(!cluster.tick(until: { node.stop != nil }, limit: 20))
+        _ = cluster.put("/k", "v", on: leader)
+        try #require(cluster.tick(until: { node.stop != nil }))
+        #expect(node.stop == .keysNotRestoredByEtcd)
+    }
+
+    @Test func entriesMakeUpForASnapshotThatDidNotFit() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let follower = (leader + 1) % 3
+        cluster.cutOff = [follower]
+        _ = cluster.put("/new", "v", on: leader)
+        cluster.tick()
+        cluster[follower].snapshotDidNotFit()
+        measure(percent: 10, on: follower, cluster)
+        #expect(cluster[follower].memory.isTooSmall)
+        cluster.cutOff = []
+        try #require(cluster.tick(until: { cluster.value(of: "/new", on: follower) != nil }))
+        measure(percent: 10, on: follower, cluster)
+        #expect(!cluster[follower].memory.isTooSmall)
+    }
 }

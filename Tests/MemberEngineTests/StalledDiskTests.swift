@@ -79,4 +79,14 @@ import Testing
         cluster.tick()
         #expect(cluster[leader].isReadable)
     }
+
+    @Test func aStallThatEndsInAFullDiskServesReads() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 1)
+        cluster.stalledDisks = [leader]
+        _ = cluster.put("/k", "1", on: leader)
+        cluster.tick(times: 50)
+        try #require(cluster[leader].isDiskStalled)
+        cluster[leader].diskBecame(full: true)
+        #expect(cluster.tick(until: { cluster[leader].isReadable }))
+    }
 }

@@ -117,6 +117,16 @@ extension MemberDriver {
             residentBytes: files.residentBytes)
     }
 
+    /// An etcd sends no snapshot to a member that accepts its entries. Without keys, they would
+    /// pile up in memory for good. A restart loads the keys from the data dir.
+    func checkThatKeysCanReturn() {
+        guard engine.state.lacksKeys, !engine.isDamaged, abilities[engine.leader]?.isKvd == false
+        else { return lastIndexBeforeEtcd = engine.lastLogIndex }
+        if engine.lastLogIndex > lastIndexBeforeEtcd, !engine.isTakingSnapshot {
+            giveUp(for: .keysNotRestoredByEtcd)
+        }
+    }
+
     // MARK: A snapshot that does not fit
 
     /// Each attempt costs the leader a whole transfer, so the pause doubles up to 320 election

@@ -87,6 +87,8 @@ package final class MemberDriver<IO: MemberIO> {
     var nextHandOverAt = Int64.min
     /// Set by `giveUp`.
     var hasGivenUp = false
+    /// The end of the log at the last tick before this member lacked its keys under an etcd.
+    var lastIndexBeforeEtcd: UInt64 = 0
 
     /// Set during a clean stop.
     var retirement: Retirement?
@@ -152,6 +154,7 @@ package final class MemberDriver<IO: MemberIO> {
         engine.tick()
         lookForEtcd3()
         if isBesideEtcd3 { tickBesideEtcds() }
+        checkThatKeysCanReturn()
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
         noteAppliedIndex()
         needsTurn()

@@ -76,6 +76,8 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
     case majorityRunsEtcd3
     /// This member needs its log repaired, which an etcd that leads cannot do.
     case notRepairedByEtcd
+    /// This member has freed its keys for a snapshot, and an etcd that leads sends it none.
+    case keysNotRestoredByEtcd
     /// The state of an etcd has not made this member equal.
     case keepsDiffering(repairCount: Int)
 
@@ -92,6 +94,11 @@ package enum StopReason: Equatable, Sendable, CustomStringConvertible {
             """
             this member's log is damaged, and its leader is an etcd, which cannot repair it. \
             Remove this member, and add it again with an empty data dir
+            """
+        case .keysNotRestoredByEtcd:
+            """
+            this member has freed its keys at its memory limit, and its leader is now an etcd, \
+            which sends it no snapshot. The data dir is intact: raise the limit, and restart
             """
         case .keepsDiffering(let count):
             """

@@ -797,6 +797,7 @@ extension Engine {
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
         state.historyBytesMax = memory.measured(use, reserve: state.reservedBytes, now: now)
+        if leader != .none, appliedIndex >= raft.commitIndex { memory.caughtUp(at: appliedIndex) }
         // A kvd that leads refuses growth in time, for a learner that has caught up.
         let isUnprotected = state.logMode.admitsEtcds || !catchingUp.isDone(applied: appliedIndex)
         raft.declinesEntries =
@@ -813,7 +814,7 @@ extension Engine {
     }
 
     /// A leader's snapshot could not be loaded within the memory limit.
-    package func snapshotDidNotFit() { memory.snapshotLoaded(fits: false) }
+    package func snapshotDidNotFit() { memory.snapshotDidNotFit(applied: appliedIndex) }
 
     private func diskChanged(_ change: DiskHealth.Change?) {
         switch change {
@@ -825,6 +826,8 @@ extension Engine {
             catchingUp = CatchingUp(startedAt: now, promisedIndex: promised)
             catchingUp.leaderChanged(hasLeader: leader != .none, now: now)
             followerClock.forget(now: now)
+            // A stall that ends in a full disk is not followed by an applied entry.
+            if isDiskFull, isEstablishedLeader { catchingUp.learnt(appliedIndex) }
         case nil: break
         }
     }
@@ -931,7 +934,7 @@ extension Engine {
         if let old = state.collectGarbage() { effects.garbage.append(old) }
         (unapplied, hasDroppedSoundKeys) = ([], false)
         hashes.stateReplaced()
-        memory.snapshotLoaded(fits: true)
+        memory.snapshotLoaded()
         proposals.snapshotInstalled()
         updateMembership()
         effects.peersChanged = true

@@ -57,7 +57,7 @@ struct DiskHealth {
         guard syncs.isStalled != raft.isDiskStalled else { return nil }
         raft.isDiskStalled = syncs.isStalled
         guard syncs.isStalled else {
-            log.notice("the disk has recovered: this member catches up and serves")
+            if !isFull { log.notice("the disk has recovered: this member catches up and serves") }
             return .recovered
         }
         log.error(

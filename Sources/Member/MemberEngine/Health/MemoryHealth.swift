@@ -27,6 +27,8 @@ package struct MemoryHealth {
     package private(set) var declinesEntries = false
     /// The leader's snapshots that did not fit, since the last one that did.
     package private(set) var oversizedSnapshotCount = 0
+    /// The applied index when the last of those failed.
+    private var stuckIndex: UInt64 = 0
     private var room: MemoryRoom
     /// Whether this member lacks committed entries for which it has no memory.
     private var isHeldBack = false
@@ -171,8 +173,15 @@ package struct MemoryHealth {
             """)
     }
 
-    mutating func snapshotLoaded(fits: Bool) {
-        oversizedSnapshotCount = fits ? 0 : oversizedSnapshotCount + 1
+    mutating func snapshotLoaded() { oversizedSnapshotCount = 0 }
+
+    mutating func snapshotDidNotFit(applied: UInt64) {
+        (oversizedSnapshotCount, stuckIndex) = (oversizedSnapshotCount + 1, applied)
+    }
+
+    /// Another leader may have the entries in place of a snapshot that did not fit.
+    mutating func caughtUp(at applied: UInt64) {
+        if applied > stuckIndex { oversizedSnapshotCount = 0 }
     }
 
     private func writeChange(to new: MemoryLevel) {
