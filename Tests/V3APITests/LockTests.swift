@@ -32,6 +32,27 @@ import V3Model
         #expect(last.key == Array("n/25".utf8) && last.header.revision == unlocked.header.revision)
     }
 
+    @Test func aCancelledCallLeavesTheQueueAfterAChangeOfUsers() throws {
+        let server = try KeysCluster(["--bcrypt-cost", "4"])
+        let keys = server.keys
+        func auth(_ method: String, _ request: some WireMessage) throws {
+            let _: HeaderResponse = try keys.grpc.call("/etcdserverpb.Auth/" + method, request)
+        }
+        try auth("UserAdd", AuthUserAddRequest(name: "root", password: "p"))
+        try auth("UserGrantRole", AuthUserGrantRoleRequest(user: "root", role: "root"))
+        try auth("AuthEnable", EmptyMessage())
+        let login: AuthenticateResponse = try keys.grpc.call(
+            "/etcdserverpb.Auth/Authenticate", AuthenticateRequest(name: "root", password: "p"))
+        keys.grpc.metadata["token"] = login.token
+        let calls = try [1, 2].map {
+            try keys.contend(
+                "/v3lockpb.Lock/Lock", LockRequest(name: Self.name, lease: keys.grant($0)))
+        }
+        try auth("RoleAdd", AuthRoleAddRequest(name: "other"))
+        calls[1].cancel()
+        try waitUntil("one contender") { try keys.range(RangeRequest(prefix: "n/")).count == 1 }
+    }
+
     /// The first member is paused, so it learns of the cancellation after the retry has the lock.
     @Test func aCancelledCallDoesNotTakeTheLockFromItsRetry() throws {
         let server = try KeysCluster(size: 3)
@@ -51,11 +72,8 @@ import V3Model
         #expect(try first.range(RangeRequest(key: retry.key)).count == 1)
     }
 
-    /// A call that has found its key writes it again when its turn comes. Here that write waits on
-    /// the link to the leader until the retry has the lock.
-    @Test func aCancelledCallWhoseWriteIsLateLeavesTheLockToItsRetry() throws {
-        let proxy = try PeerProxy()
-        defer { proxy.stop() }
+    /// Returns a cluster, a client of each member, and a link from a follower to the leader.
+    private func start(behind proxy: PeerProxy) throws -> (KvdCluster, [KeysClient], Link) {
         let cluster = try KvdCluster(
             size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"])
         for n in 0..<3 { try cluster.setups[n].advertise(proxy, as: n) }
@@ -67,7 +85,42 @@ import V3Model
             proxy.know(String(status.header.memberID, radix: 16), as: n)
             if status.leader == status.header.memberID { leaderNumber = n }
         }
-        let link = Link(from: (leaderNumber + 1) % 3, to: leaderNumber)
+        return (cluster, clients, Link(from: (leaderNumber + 1) % 3, to: leaderNumber))
+    }
+
+    /// Two calls wait with one lease. The deletion of the later one arrives after the unlock.
+    @Test func aCancelledCallDoesNotTakeTheLockFromTheKeysCreator() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let (cluster, clients, link) = try start(behind: proxy)
+        defer { withExtendedLifetime(cluster) {} }
+        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
+        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
+        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
+        let creator = try leader.contend(path, request)
+        let cancelled = try slow.grpc.open(path)
+        try cancelled.send(request)
+        cancelled.closeSending()
+        try slow.put("behind the call")
+
+        proxy.set([link: LinkRule(.held)])
+        cancelled.cancel()
+        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
+        let _: UnlockResponse = try leader.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        let granted: LockResponse = try next(of: creator)
+        proxy.set([:])
+        try slow.put("behind the deletion")
+        #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
+    }
+
+    /// A call that has found its key writes it again when its turn comes. Here that write waits on
+    /// the link to the leader until the retry has the lock.
+    @Test func aCancelledCallWhoseWriteIsLateLeavesTheLockToItsRetry() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let (cluster, clients, link) = try start(behind: proxy)
+        defer { withExtendedLifetime(cluster) {} }
         let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
         let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
         let request = LockRequest(name: Self.name, lease: try leader.grant(7))

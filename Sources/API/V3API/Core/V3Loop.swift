@@ -210,6 +210,13 @@ package final class V3Loop {
         engine.whenReadable(ticket: ticket)
     }
 
+    /// Returns this member's newest keys. Ends the call if they are dropped for a snapshot.
+    func keys(for call: any Call) -> RevisionView? {
+        let view = engine.view
+        if view.lacksKeys { call.finish(V3Error(.loadingSnapshot)) }
+        return view.lacksKeys ? nil : view.v3.keys
+    }
+
     /// As `read`, for a call that needs no key or lease.
     func readOutline(
         isSerializable: Bool, for call: any Call,

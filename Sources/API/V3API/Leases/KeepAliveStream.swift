@@ -1,3 +1,4 @@
+import ClientPort
 import DequeModule
 import GRPCServer
 import MemberEngine
@@ -44,9 +45,13 @@ final class KeepAliveStream: CallHandler {
             }
         }
         // A renewal needs the same rights as a revocation.
+        var lacksKeys = false
         try v3.outline.users.authorize(.leaseRevoke(LeaseRevokeRequest(id: id)), by: caller) {
-            v3.view.keys.firstKey(ofLease: $0, from: $1)
+            let view = v3.engine.view
+            if view.lacksKeys { lacksKeys = true }
+            return view.v3.keys.firstKey(ofLease: $0, from: $1)
         }
+        if lacksKeys { throw V3Error(.loadingSnapshot) }
         v3.ask(.renewLease(id), for: call) { [self] ttl in answer(number, ttl: max(ttl, 0)) }
     }
 

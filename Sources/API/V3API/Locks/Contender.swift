@@ -1,4 +1,5 @@
 import GRPCServer
+import NIOCore
 import StateMachine
 import V3Model
 import V3Store
@@ -47,10 +48,13 @@ extension CampaignRequest: ContenderRequest {
 ///
 /// A call that its client gives up deletes its key. That deletion can reach the log late, when a
 /// retry with the same lease holds the lock. So it requires an unchanged key, and a call that has
-/// found its key writes it again before it responds.
+/// found its key writes it again before it responds. Such a call deletes the key only while it
+/// waits, because the call that created it takes the lock without a write.
 final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     /// The TTL in seconds of the lease for a request without one, as in etcd.
     private static var defaultTTL: Int64 { 60 }
+    /// A refused deletion is repeated once a second.
+    private static var deletionAttemptsMax: Int { 60 }
 
     let backlog = Backlog()
     private let call: any Call
@@ -65,6 +69,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private var modifiedAt: Int64 = 0
     /// Whether an earlier call made that change.
     private var isInherited = false
+    private var isCreator = false
     private var hasWaited = false
     private var isStopped = false
     private var watchers: [Watcher] = []
@@ -100,11 +105,32 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     func ended() {
         stopWatching()
-        guard createdAt.take() != nil, !isStopped else { return }
-        let deletion = TxnRequest(
+        guard let revision = createdAt.take(), !isStopped else { return }
+        var deletion = TxnRequest(
             compare: [Compare(target: .mod, key: key, operand: .modRevision(modifiedAt))],
             success: [.deleteRange(DeleteRangeRequest(key: key))])
-        v3.submit(checking: deletion, by: caller, for: nil) { _ in }
+        if !isCreator {
+            let isOldest = Compare(
+                result: .greater, target: .create, key: queue.range.key,
+                operand: .createRevision(revision - 1), rangeEnd: queue.range.end)
+            deletion.success = [.txn(TxnRequest(compare: [isOldest], failure: deletion.success))]
+        }
+        submit(deletion, attemptsLeft: Self.deletionAttemptsMax)
+    }
+
+    /// A key that stays would get the lock, and its client would not know.
+    private func submit(_ deletion: TxnRequest, attemptsLeft: Int) {
+        v3.submit(checking: deletion, by: laterCaller, for: nil) { [self] result in
+            guard case .failure(let error) = result, error.isPassing, attemptsLeft > 1 else {
+                return
+            }
+            v3.schedule(in: .seconds(1)) { self.submit(deletion, attemptsLeft: attemptsLeft - 1) }
+        }
+    }
+
+    /// The caller after a wait, during which any user or role may have changed.
+    private var laterCaller: Caller {
+        caller.username.isEmpty ? caller : Caller(timeless: caller.username)
     }
 
     // MARK: - Steps
@@ -137,14 +163,15 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
             if isInherited { modifiedAt = kv.modRevision }
         }
         // An earlier call may hold the lock with this key. Only a key that waits may be deleted.
-        if response.succeeded { createdAt = revision }
+        isCreator = response.succeeded
+        if isCreator { createdAt = revision }
         guard call.isOpen else { return ended() }
         look(from: revision)
     }
 
     /// Any version with the key will do: no older key can appear later.
     private func look(from revision: Int64) {
-        let view = v3.view.keys
+        guard let view = v3.keys(for: call) else { return }
         guard view.find(key)?.createRevision == revision else { return finishLost() }
         queue.findLast(before: revision, in: view, for: call, on: v3) { [self] older in
             guard let older else { return respond(createdAt: revision, at: view.revision) }
@@ -177,7 +204,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private func claim(createdAt revision: Int64) {
         let put = PutRequest(key: key, ignoreValue: true, ignoreLease: true)
         let txn = TxnRequest(if: key, createdAt: revision, then: .put(put))
-        v3.submit(checking: txn, by: caller, for: call) { [self] result in
+        v3.submit(checking: txn, by: laterCaller, for: call) { [self] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response) where response.succeeded:
@@ -220,4 +247,9 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         watchers.forEach(hub.remove)
         watchers = []
     }
+}
+
+extension V3Error {
+    /// Whether the member is unavailable or overloaded.
+    fileprivate var isPassing: Bool { code == 14 || code == 8 }
 }

@@ -46,7 +46,7 @@ final class LeaderObserver: ServerStream, WatchReceiver {
 
     private func findLeader() {
         stopWatching()
-        let view = v3.view.keys
+        guard let view = v3.keys(for: call) else { return }
         queue.findFirst(in: view, for: call, on: v3) { [self] first in
             if let first { return follow(first, at: view.revision) }
             hasLeader = false
