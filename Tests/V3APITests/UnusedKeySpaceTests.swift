@@ -59,6 +59,26 @@ import V3Model
         return nil
     }
 
+    /// The stream waits for the member's leader, and then for the check of its password.
+    @Test func aStreamOfV2sRootOutlastsAStart() throws {
+        let three = try KvdCluster(size: 3, extra: ["--bcrypt-cost", "4"]).started()
+        let root = #"{"user":"root","password":"pw"}"#
+        try #require(try three.client(0).json("PUT", "/v2/auth/users/root", root).status == 201)
+        try #require(try three.client(0).request("PUT", "/v2/auth/enable").status == 200)
+        three.members[0]?.kill(SIGTERM)
+        _ = three.members[0]?.wait()
+        for member in three.members[1...] { member?.kill(SIGSTOP) }
+        try three.start(0)
+        try waitUntil("the port") { (try? three.client(0).request("GET", "/version")) != nil }
+        let client = try GRPCClient(port: three.clientPorts[0])
+        client.metadata["token"] = Self.password
+        let stream = try client.open("/etcdserverpb.Watch/Watch")
+        try stream.send(WatchRequest.create(WatchCreateRequest(key: [1])))
+        try client.ping()
+        for member in three.members[1...] { member?.kill(SIGCONT) }
+        #expect((try stream.receive() as WatchResponse?)?.created == true)
+    }
+
     @Test func v2AuthClosesV3UntilItsRootWrites() throws {
         try start()
         try enableV2Auth()

@@ -11,10 +11,12 @@ final class HeldStream: CallHandler {
         call.isReadingPaused = true
     }
 
-    func start(_ handler: any CallHandler) {
-        guard call.isOpen else { return handler.ended() }
-        self.handler = handler
+    func start(_ open: (any Call) -> any CallHandler) {
+        guard call.isOpen else { return }
+        // The requests come in a later turn. The handler may pause them again for its own check.
         call.isReadingPaused = false
+        let handler = open(call)
+        if call.isOpen { self.handler = handler } else { handler.ended() }
     }
 
     func receive(_ message: UnsafeRawBufferPointer) { handler?.receive(message) }

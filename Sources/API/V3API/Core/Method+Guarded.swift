@@ -22,7 +22,7 @@ extension Method {
             .streaming { call in
                 guard !passes(call, nil) else { return open(call) }
                 let stream = HeldStream(call)
-                hold(call) { if call.isOpen { stream.start(open(call)) } }
+                hold(call) { stream.start(open) }
                 return stream
             }
         }
