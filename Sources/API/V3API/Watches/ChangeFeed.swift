@@ -50,6 +50,8 @@ final class ChangeFeed {
     var watchers: [Watcher] { index.elements }
     var isCollecting: Bool { scan != nil }
     var isBetweenRounds: Bool { scan == nil && matched.isEmpty }
+    /// Whether a batch that waits has more events than it keeps.
+    var holdsHistory: Bool { matched.contains { $0.batch?.holdsHistory == true } }
     /// A watcher can join if it needs nothing below this revision.
     var firstUnread: Int64 { scan.map { $0.revision + 1 } ?? position }
 

@@ -32,6 +32,8 @@ struct EventBatch {
     /// Whether the batch is worth a response of its own, and should get no further revision.
     var isFull: Bool { isLarge || (events?.count ?? 0) >= Self.keptMax / 2 }
 
+    var holdsHistory: Bool { history != nil }
+
     /// Whether the response should be written as the client takes it.
     private var isLarge: Bool {
         events == nil || lastBytes >= Self.bytesWanted || !fullFragments.isEmpty
