@@ -6,12 +6,13 @@ import Testing
 @testable import MemberDriver
 
 @Suite struct ComparisonTallyTests {
-    /// Each word is a voter: `e` for an etcd, `t` for a trusted and steady one or `k` for a kvd,
-    /// and then `=` for equal, `k` for other keys, `s` for other settings, or `?`.
+    /// Each word is a member: `e` for an etcd, `t` for a trusted and steady one, `l` for a learner
+    /// or `k` for a kvd, and then `=` for equal, `k` for other keys, `s` for other settings, or `?`.
     private func tally(_ words: String) -> ComparisonTally {
         let peers = words.split(separator: " ").enumerated().map { place, word in
             ComparisonTally.Peer(
-                id: MemberID(UInt64(place + 1)), isEtcd: word.first != "k", isVoter: true,
+                id: MemberID(UInt64(place + 1)), isEtcd: word.first != "k",
+                isVoter: word.first != "l",
                 finding: word.last == "s" ? .otherSettings("") : .unknown,
                 hasSameKeys: word.last == "?" ? nil : word.last != "k",
                 isTrusted: word.first == "t", isSteady: word.first == "t"
@@ -25,6 +26,7 @@ import Testing
         ("tk e?", .differs), ("ek e?", .unclear), ("tk k=", .differs),
         ("ek", .differs), ("e? k=", .pending), ("k= k?", .equal), ("ek k=", .unclear),
         ("ek k?", .unclear), ("ek kk", .differs), ("es k=", .differs), ("ek ek k= k=", .differs),
+        ("ls k=", .unclear), ("lk", .unclear), ("lk ek", .differs),
     ])
     func theEtcdsDecideUnlessOneStandsAgainstAMajority(words: String, verdict: KeyCheck.Verdict) {
         #expect(tally(words).verdict(isOutvoted: false) == verdict)

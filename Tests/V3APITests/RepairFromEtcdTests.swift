@@ -60,6 +60,24 @@ struct RepairFromEtcdTests {
         #expect(cluster.sharing(on: 1)?["lastDifference"] == nil)
     }
 
+    /// The etcds remove one version at a time, and their hashes cover the rest.
+    @Test func theCompactionOfAnEmptiedStoreIsNoDifference() throws {
+        // Their own corruption check would raise an alarm.
+        cluster.flags.removeLast()
+        cluster.flags.append("--experimental-compaction-batch-limit=1")
+        try cluster.found(count: 3)
+        try cluster.restart(2, after: SIGTERM, asKvd: true)
+        try cluster.requireEqualHashes()
+        for _ in 0..<400 { try cluster.put("k", on: 0) }
+        let all = MixedCluster.bytes("\0")
+        let deletion = try cluster.call("kv/deleterange", ["key": all, "range_end": all], on: 0)
+        let revision = try #require((deletion["header"] as? JSON)?["revision"])
+        try cluster.call(
+            "kv/compaction", ["revision": revision, "physical": true], on: 0, or: "compacted")
+        try cluster.requireEqualHashes()
+        #expect(cluster.sharing(on: 2)?["lastDifference"] == nil)
+    }
+
     @Test func aKvdSendsItsStateIfNoEtcdCan() throws {
         cluster.flags.append("--snapshot-count=5")
         try cluster.found(count: 2)

@@ -42,6 +42,8 @@ struct ComparisonTally {
     func verdict(isOutvoted: Bool) -> KeyCheck.Verdict {
         if isOutvoted, witnessCount == 0 { return .differs }
         if opponents.count > witnessCount {
+            // A learner's state does not replace that of the voters.
+            guard opponents.contains(where: \.isVoter) else { return .unclear }
             return opponents.count == 1 && isDoubted(opponents[0]) ? .unclear : .differs
         }
         let judges = peers.contains(where: \.isEtcd) ? peers.filter(\.isEtcd) : peers

@@ -168,8 +168,11 @@ struct EtcdComparison {
         let own = round.hashes[engine.memberID]
         // Equal hashes leave out a last write. A kvd's revision shows whose side it is on.
         let etcdsOwn = engine.appliedIndex == round.index ? otherRevisions : []
+        // Without any key, etcd's hash covers the versions that its compaction has yet to remove.
+        let isUnsteady = engine.state.v3Space.compactRevision > 0 && !engine.state.hasV3Keys
         for (id, record) in records {
             var isSame = own.flatMap { round.hashes[id]?.matches($0) }
+            if isUnsteady, isSame == false, !engine.isKvd(id) { isSame = nil }
             if let newest = round.hashes[id]?.newestRevision, newest != round.revision,
                 engine.isKvd(id), etcdsOwn.contains(newest)
             {

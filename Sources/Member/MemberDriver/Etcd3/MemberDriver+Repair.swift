@@ -116,7 +116,8 @@ extension MemberDriver {
 
     /// After a restart it is unknown which etcds have shown the difference.
     private func nextSource() -> Member? {
-        let (all, named) = (comparison.reachableEtcds, repair.difference?.sources ?? [])
+        let all = comparison.reachableEtcds
+        let named = repair.difference?.sources.filter { engine.membership[$0] != nil } ?? []
         let sources = all.filter { !$0.isEtcdLearner && (named.isEmpty || named.contains($0.id)) }
         return sources.isEmpty ? nil : sources[repair.attemptCount % sources.count]
     }

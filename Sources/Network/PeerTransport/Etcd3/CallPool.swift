@@ -18,18 +18,23 @@ final class CallPool {
     private unowned let link: PeerLink
     private var connections: [CallConnection] = []
     private var diallingCount = 0
-    private var waiting = CircularBuffer<(call: EtcdCall, then: Completion)>()
+    private var waiting = CircularBuffer<(call: EtcdCall, at: NIODeadline, then: Completion)>()
     private var isStopped = false
 
     init(_ link: PeerLink) { self.link = link }
 
     func send(_ call: EtcdCall, then: @escaping Completion) {
         guard !isStopped, waiting.count < Self.waitingMax else { return then(nil) }
-        waiting.append((call, then))
+        waiting.append((call, .now(), then))
         proceed()
     }
 
     func tick(now: NIODeadline) {
+        // Their callers have given up, and they would delay the later ones for good.
+        while let first = waiting.first, now - first.at > Self.answerMax {
+            waiting.removeFirst()
+            first.then(nil)
+        }
         for connection in connections {
             let limit = connection.isIdle ? Self.idleMax : Self.answerMax
             guard now - connection.usedAt > limit else { continue }
@@ -45,13 +50,13 @@ final class CallPool {
         for connection in connections { connection.close() }
     }
 
-    private func failWaiting() { for (_, then) in exchange(&waiting, with: []) { then(nil) } }
+    private func failWaiting() { for (_, _, then) in exchange(&waiting, with: []) { then(nil) } }
 
     private func proceed() {
         guard !isStopped else { return }
         connections.removeAll(where: \.isClosed)
         for connection in connections where connection.isIdle {
-            guard let (call, then) = waiting.popFirst() else { return }
+            guard let (call, _, then) = waiting.popFirst() else { return }
             connection.send(call, cluster: link.configuration.cluster, then: then)
         }
         guard waiting.count > diallingCount, connections.count + diallingCount < Self.connectionsMax

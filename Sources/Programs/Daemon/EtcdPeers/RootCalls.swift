@@ -64,7 +64,11 @@ final class RootCalls {
             }
             login.issueToken { [self] issued in
                 guard let issued else {
-                    return then(.failure(.init("\(error), and this member cannot issue a token")))
+                    let text = """
+                        \(error), and this member cannot issue a token. If the cluster has a \
+                        leader, remove this member, and add it again with an empty data dir
+                        """
+                    return then(.failure(.init(text)))
                 }
                 token = issued
                 run(then, calls: calls)

@@ -32,6 +32,8 @@ extension MemberState {
         return image
     }
 
+    package var hasV3Keys: Bool { v3.view.keys.keyCount > 0 }
+
     package var hashedKeys: HashedKeys { HashedKeys(keys: v3.view.keys) }
 
     /// Returns the keys before the last compaction, once. etcds compare their hashes of that time.
