@@ -277,6 +277,20 @@ import Testing
 
     // MARK: Export
 
+    @Test func anExportNamesTheKeysThatItChanges() throws {
+        let member = try MemberFixture()
+        try member.commit([member.put("right", "\u{FFFD}")])
+        var latin = member.put("d/latin", "~")
+        latin.data.replace([UInt8(ascii: "~")], with: [0xE9])
+        try member.commit([latin])
+        var export = EtcdExport()
+        (export.directory, export.target) = (member.path, "\(member.directory.path)/etcd")
+        let report = try Captured.run { [export] output, progress throws(DumpError) in
+            try export.run(PosixStorage(), output, progress)
+        }
+        #expect(report.lines[1...] == [#""/d/latin" has bytes that are not UTF-8, and is changed"#])
+    }
+
     @Test func exportsADataDirForEtcd() throws {
         let member = try MemberFixture()
         try member.fill(19, second: 1)

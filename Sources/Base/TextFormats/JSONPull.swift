@@ -19,6 +19,9 @@ package struct JSONPull {
 
     package var offset: Int { scanner.offset }
 
+    /// Continues at an earlier value of `offset`, of any reader of this document.
+    package mutating func move(to offset: Int) { scanner.offset = offset }
+
     package var isFine: Bool { fault == nil }
 
     package mutating func fail(_ expected: StaticString) {

@@ -1,5 +1,6 @@
 import Cluster
 import EtcdFiles
+import TextFormats
 import V2Store
 import V3Model
 import RaftModel
@@ -59,7 +60,29 @@ package struct EtcdExport {
                 + "\(source.metadata.clusterID), snapshot of index \(image.index) (term "
                 + "\(image.term)), \(source.tail.count) entries after it, \(image.nodeCount) nodes"
         )
+        reportChangedKeys(of: image, output)
         return true
+    }
+
+    /// etcd's snapshots are JSON, which has U+FFFD for bytes that are not UTF-8.
+    private func reportChangedKeys(of image: StateImage, _ output: Output) {
+        func isText(_ bytes: UnsafeRawBufferPointer) -> Bool {
+            String(validating: bytes, as: UTF8.self) != nil
+        }
+        var walk = image.store.walk()
+        var path: [String] = []
+        while let step = walk.next() {
+            switch step {
+            case .close: path.removeLast()
+            case .file(let node), .open(let node):
+                path.append(node.withName { String(decoding: $0, as: UTF8.self) })
+                if !node.withName(isText) || !node.withValue(isText) {
+                    let key = "/" + path.dropFirst().joined(separator: "/")
+                    output.line("\(key.quotedAsGo) has bytes that are not UTF-8, and is changed")
+                }
+                if !node.isDirectory { path.removeLast() }
+            }
+        }
     }
 
     /// etcd's snapshot has no history, and the member's peers would refuse it without one.

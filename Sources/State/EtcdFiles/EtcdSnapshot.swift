@@ -87,8 +87,15 @@ package enum EtcdSnapshot {
         guard max(metadata.term, metadata.index) <= UInt64(Int64.max) else {
             throw EtcdSnapshotError(.notASnapshot)
         }
-        var reader = EtcdStoreReader(json, within: memory)
-        let store = try reader.read(progress)
+        var store: StoreImage
+        do {
+            var reader = EtcdStoreReader(json, within: memory)
+            store = try reader.read(progress)
+        } catch {
+            guard case .store(let fault) = error.code, fault.code == .notSorted else { throw error }
+            var reader = EtcdStoreReader(json, within: memory, replaced: ReplacedNames(in: json))
+            store = try reader.read { _ in progress(0) }
+        }
         return StateImage(
             store: store, term: metadata.term, index: metadata.index,
             confState: metadata.confState, clusterTime: 0)

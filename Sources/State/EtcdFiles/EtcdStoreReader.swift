@@ -14,10 +14,14 @@ struct EtcdStoreReader: ~Copyable {
     private var text: [UInt8] = []
     private var reportedOffset = 0
     private let memory: MemoryCeiling
+    private let replaced: ReplacedNames
 
-    init(_ bytes: UnsafeRawBufferPointer, within memory: MemoryCeiling) {
+    init(
+        _ bytes: UnsafeRawBufferPointer, within memory: MemoryCeiling,
+        replaced: ReplacedNames = ReplacedNames()
+    ) {
         json = JSONPull(bytes)
-        self.memory = memory
+        (self.memory, self.replaced) = (memory, replaced)
     }
 
     /// An event of the history, kept until the tree and the store's index are known.
@@ -69,7 +73,7 @@ struct EtcdStoreReader: ~Copyable {
     }
 
     private mutating func report(to progress: LoadProgress) throws(EtcdSnapshotError) {
-        let bytes = json.offset - reportedOffset
+        let bytes = max(0, json.offset - reportedOffset)
         reportedOffset += bytes
         progress(bytes)
         do { try memory.advance(bytes) } catch { throw EtcdSnapshotError(.memoryShortage) }
@@ -94,17 +98,19 @@ struct EtcdStoreReader: ~Copyable {
 
     /// Avoids recursion, because the tree may have any depth.
     private mutating func readTree(_ progress: LoadProgress) throws(EtcdSnapshotError) {
-        var depth = 0
+        // It has an element for each open directory, which is nil if its names are in order.
+        var open: [ReplacedNames.Order?] = []
         var child: [UInt8] = []
-        if try readNode(child, isRoot: true) { depth = 1 }
-        while depth > 0 {
+        if try readNode(child, isRoot: true) { open.append(replaced.orders[json.offset]) }
+        while let depth = open.indices.last {
             try check()
             try report(to: progress)
+            if let next = open[depth]?.offsets.popLast() ?? open[depth]?.end { json.move(to: next) }
             if json.nextField(&child) {
-                if try readNode(child, isRoot: false) { depth += 1 }
+                if try readNode(child, isRoot: false) { open.append(replaced.orders[json.offset]) }
             } else {
                 try check()
-                depth -= 1
+                open.removeLast()
                 // Skips the fields after the children.
                 while json.nextField(&name) { json.skip() }
                 if depth > 0 {

@@ -24,6 +24,28 @@ import V2Store
         }
     }
 
+    /// etcd sorts the names before it replaces their bytes that are not UTF-8.
+    @Test func readsNamesThatEtcdHasChanged() throws {
+        func decode(_ names: [String]) throws -> [String] {
+            func directory(_ children: String) -> String { #"{"Children":{\#(children)}}"# }
+            let keys = names.enumerated().map { #""\#($1)":{"Value":"\#($0)","Children":null}"# }
+            let tree = #""1":\#(directory(keys.joined(separator: ",")))"#
+            let json = #"{"Root":\#(directory(#""0":\#(directory("")),\#(tree)"#))}"#
+            let image = try Array(json.utf8).withUnsafeBytes {
+                try EtcdSnapshot.decodeStore($0, SnapshotMetadata())
+            }
+            var (walk, values) = (image.store.walk(), [String]())
+            while let step = walk.next() {
+                guard case .file(let node) = step else { continue }
+                values.append(node.withValue { String(decoding: $0, as: UTF8.self) })
+            }
+            return values
+        }
+        let names = ["a", #"a\ufffd"#, #"a\ufffd"#, #"\ufffd"#, "\u{E9}", "\u{1F600}", #"\ufffdb"#]
+        #expect(try decode(names) == ["0", "2", "4", "3", "6", "5"])
+        #expect(throws: EtcdSnapshotError.self) { try decode(["b", "a"]) }
+    }
+
     @Test func readsAndWritesRealSnapshots() throws {
         var (count, exact) = (0, 0)
         try snapshots { file, bytes in
