@@ -205,4 +205,21 @@ import Testing
         #expect(file.peerTLS.keyFile == value && file.peerTLS.isAutomatic)
         #expect(file.walDirectory == nil && warnings(file).isEmpty)
     }
+
+    @Test func eachMergeCountsAndTheLaterOneFirst() throws {
+        let file = try read(
+            """
+            peer-transport-security:
+              <<: {allowed-cn: [x], trusted-ca-file: ca.pem, key-file: old.pem}
+              <<: {cert-file: c.pem, key-file: k.pem}
+            """)
+        #expect(file.peerTLS.allowedCommonNames == ["x"] && file.peerTLS.keyFile == "k.pem")
+    }
+
+    @Test func aListedNameIsNotSplitAtItsComma() {
+        let refusal = #expect(throws: Refused.self) {
+            try read("peer-transport-security: {allowed-cn: ['Acme, Inc']}")
+        }
+        #expect(refusal?.lines.joined().contains("a name with a comma") == true)
+    }
 }

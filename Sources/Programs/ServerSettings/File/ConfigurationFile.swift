@@ -151,6 +151,12 @@ extension FlagDefinition {
         case .list(let items) where isList || isWithoutEffect:
             var texts: [String] = []
             for item in items { if let text = try text(of: item) { texts.append(text) } }
+            // Its parts would admit other certificates.
+            if name.hasSuffix("-allowed-cn"), texts.contains(where: { $0.utf8.contains(0x2c) }) {
+                throw ValueError(
+                    "has a name with a comma",
+                    advice: "List each name by itself. A name cannot contain a comma.")
+            }
             return texts.isEmpty ? nil : texts.joined(separator: ",")
         case .list, .section:
             throw ValueError(

@@ -119,7 +119,7 @@ private struct Composer {
             let key = try key(from: event)
             let value = try value(from: events.next(), depth: depth)
             if key == "<<" {
-                merged = try Self.entries(mergedFrom: value, line: event.line)
+                merged = try Self.entries(mergedFrom: value, line: event.line) + merged
             } else {
                 own.append(Entry(key: key, line: event.line, value: value))
             }
