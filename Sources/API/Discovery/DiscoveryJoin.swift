@@ -91,6 +91,8 @@ package struct DiscoveryJoin: Sendable {
     private var failuresCount = 0
     /// A registration was sent without an answer, so it may exist.
     private var isRegistrationInDoubt = false
+    /// The index of an answered registration. A listing before it comes from a replica that lags.
+    private var registeredIndex: UInt64 = 0
 
     /// - Parameter registrant: nil for a proxy, which waits for the cluster without registering.
     package init(_ url: ServiceURL, registrant: Registrant?) {
@@ -190,6 +192,7 @@ package struct DiscoveryJoin: Sendable {
         guard let registrant else { return wait(for: size, founders, index) }
         let own = members.first { $0.name == "\(registrant.id)" }
         guard let own else {
+            if index < registeredIndex { return pauseForReplica() }
             if members.count >= size { return finishFull(founders) }
             return phase == .first ? register(registrant) : finish(.registrationLost)
         }
@@ -216,6 +219,12 @@ package struct DiscoveryJoin: Sendable {
         return step
     }
 
+    private mutating func pauseForReplica() -> Step {
+        state = .pausing(.second)
+        let text = "the discovery service does not list this member's registration yet"
+        return Step(notes: [DiscoveryNote(.info, text)], action: .pause(seconds: 1))
+    }
+
     private mutating func register(_ registrant: Registrant) -> Step {
         state = .registering
         return Step(action: .send(.register(registrant.id, value: registrant.value)))
@@ -225,7 +234,7 @@ package struct DiscoveryJoin: Sendable {
         guard let registrant else { preconditionFailure("a proxy does not register") }
         switch answer {
         case .node(_, let node, _, _):
-            state = .confirming
+            (state, registeredIndex) = (.confirming, node.createdIndex)
             return Step(action: .send(.confirm(registrant.id, index: node.createdIndex)))
         case .refusal(105, _, _, _):
             // The id was free a moment ago. If an earlier attempt got no answer, the key may be

@@ -92,6 +92,7 @@ enum FirstMembers {
             let hosts = wait.lookUp(records.hosts + (name == nil ? [] : own.hosts))
             do throws(SRVError) {
                 let found = try records.cluster(name: name, advertised: own) { hosts.addresses[$0] }
+                if wait.pauses(for: records.unanswered) { continue }
                 write(found.notes)
                 return found.cluster
             } catch {

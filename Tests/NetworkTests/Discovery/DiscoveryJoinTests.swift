@@ -67,6 +67,17 @@ import Testing
         #expect(answer(event) == next)
     }
 
+    @Test func waitsForAReplicaThatLacksItsRegistration() throws {
+        var script = try JoinScript()
+        script.register(size: 3)
+        script.answer(members: [], index: 4)
+        try #require(script.action == .pause(seconds: 1))
+        script.resume()
+        script.answer(size: "3")
+        script.answer(members: [], index: 6)
+        #expect(script.fault == .registrationLost)
+    }
+
     @Test func doesNotRegisterWithFullToken() throws {
         var script = try JoinScript()
         script.answer(size: "2")

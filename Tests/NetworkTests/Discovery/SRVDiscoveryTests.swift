@@ -35,6 +35,15 @@ import Testing
         .cluster(name: name, advertised: [EndpointURL(advertised)]) { hosts[$0] }
     }
 
+    @Test func aSilentServerDoesNotShowThatAServiceIsEmpty() throws {
+        let missing = try Self.noSuchHost("_etcd-server._tcp")
+        let silent = DNSError(name: missing.name, server: missing.server, code: .silent)
+        let counts = [missing, silent].map { error in
+            SRVDiscovery { _ in [.success(Self.records), .failure(error)] }.unanswered.count
+        }
+        #expect(counts == [0, 1])
+    }
+
     @Test func ownRecordGetsOwnName() throws {
         let fault = try Self.noSuchHost("_etcd-server-ssl._tcp")
         let found = try Self.find("b", "http://10.0.0.2:2380") { service throws(DNSError) in

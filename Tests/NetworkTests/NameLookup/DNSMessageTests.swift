@@ -48,6 +48,15 @@ import Testing
         #expect(try #require(DNSMessage(parsing: circle.bytes)).records == [])
     }
 
+    @Test func followsAClasslessDelegation() throws {
+        let (name, alias) = ("5.2.0.192.in-addr.arpa", "5.0/25.2.0.192.in-addr.arpa")
+        var message = DNSBytes(id: 7, question: DNSQuestion(.ptr, try #require(DNSName(name))))
+        message.addAlias(of: name, to: alias)
+        message.addPointer(of: alias, to: "host.example.com")
+        let host = try #require(DNSName("host.example.com"))
+        #expect(DNSMessage(parsing: message.bytes)?.records == [.pointer(host)])
+    }
+
     @Test func refusesAnswersToOtherQuestions() throws {
         let exchange = DNSExchange(DNSQuestion(.srv, Self.name), id: 7)
         let good = DNSBytes(id: 7, question: exchange.question).bytes

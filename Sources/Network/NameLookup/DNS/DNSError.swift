@@ -17,7 +17,7 @@ package struct DNSError: Error, Equatable, CustomStringConvertible {
 
     package var description: String { text(reason) }
 
-    var lookupCode: LookupError.Code { code == .noSuchHost ? .noSuchHost : .failed(reason) }
+    package var lookupCode: LookupError.Code { code == .noSuchHost ? .noSuchHost : .failed(reason) }
 
     private var reason: String {
         switch code {

@@ -76,7 +76,8 @@ package struct DNSMessage: Equatable, Sendable {
     private static let internet: UInt16 = 1
 
     private static func record(_ reader: inout DNSReader) -> Record? {
-        guard let name = reader.name(), let type = reader.u16(), let group = reader.u16(),
+        guard let name = reader.name(admitsSlash: true), let type = reader.u16(),
+            let group = reader.u16(),
             reader.skip(4), let length = reader.u16(), let end = reader.end(after: Int(length))
         else { return nil }
         defer { reader.position = end }
@@ -91,7 +92,8 @@ package struct DNSMessage: Equatable, Sendable {
             }
             content = .address(bytes)
         case .cname, .ptr:
-            guard let target = reader.name(), reader.position == end else { return nil }
+            guard let target = reader.name(admitsSlash: kind == .cname), reader.position == end
+            else { return nil }
             content = kind == .cname ? .alias(target) : .pointer(target)
         case .srv:
             guard let priority = reader.u16(), let weight = reader.u16(), let port = reader.u16(),

@@ -18,11 +18,13 @@ package struct DNSName: Sendable, CustomStringConvertible {
         self.init(labels: parts.map(String.init))
     }
 
-    package init?(labels: [String]) {
+    /// - Parameter admitsSlash: for the alias of a reverse name (RFC 2317), which is never printed.
+    package init?(labels: [String], admitsSlash: Bool = false) {
         let lengths = labels.map(\.utf8.count)
         let isFine = labels.allSatisfy { label in
             label.utf8.allSatisfy {
                 $0.isASCIIAlphanumeric || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_")
+                    || (admitsSlash && $0 == UInt8(ascii: "/"))
             }
         }
         guard isFine, lengths.allSatisfy({ 1...Self.labelBytesMax ~= $0 }),

@@ -31,7 +31,7 @@ struct DNSReader {
 
     /// Reads a name that may be compressed. Each pointer must lead to a position before the current
     /// piece, which excludes loops.
-    mutating func name() -> DNSName? {
+    mutating func name(admitsSlash: Bool = false) -> DNSName? {
         var labels: [String] = []
         var length = 1
         var pieceStart = position
@@ -40,7 +40,7 @@ struct DNSReader {
             switch first {
             case 0:
                 position = end ?? position
-                return DNSName(labels: labels)
+                return DNSName(labels: labels, admitsSlash: admitsSlash)
             case 1...63:
                 guard let label = read(Int(first)) else { return nil }
                 length += label.count + 1
