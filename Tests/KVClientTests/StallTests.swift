@@ -164,6 +164,44 @@ import Testing
         #expect(error?.description.contains("the history was interrupted") == true)
     }
 
+    @Test func aWatchLosesNoChangeIfAStalledStreamCloses() async throws {
+        let member = try StallingHistory(changes: [5, 6, 10], storeIndex: 9) {
+            $0[0] + StallingHistory.end + StallingHistory.end
+        }
+        defer { member.stop() }
+        var indices: [UInt64] = []
+        for try await case .change(let change) in try member.client().watch("/a", after: 4) {
+            indices.append(change.storeIndex)
+            if change.storeIndex == 10 { break }
+        }
+        #expect(indices == [5, 6, 10])
+    }
+
+    @Test func aV3WatchResumesAfterHalfALine() async throws {
+        let member = try StallingHistory(v3: Self.put.prefix(9) + StallingHistory.end, Self.put)
+        defer { member.stop() }
+        var events = try member.client().v3.watch(.key("/a"), after: 4).makeAsyncIterator()
+        #expect(try await events.next() != nil)
+    }
+
+    /// Each member has a third of the TTL, so asking all four would outlast the lease.
+    @Test func aKeepaliveEndsWithItsLease() async throws {
+        let cluster = try KvdCluster(size: 1).started()
+        let frozen = try (0..<3).map { _ in try Socket.listen() }
+        defer { for socket in frozen { close(socket) } }
+        let ports = cluster.clientPorts + frozen.map(Socket.port)
+        var configuration = KVClient.Configuration(
+            endpoints: ports.map { "http://127.0.0.1:\($0)" })
+        configuration.learnsMembers = false
+        let store = try KVClient.patient(configuration).v3
+        let lease = try await store.grantLease(ttl: .seconds(3) * Patience.factor)
+        defer { cluster.members[0]?.kill(SIGCONT) }
+        let error = await #expect(throws: V3ClientError.self) {
+            try await store.keepAlive(lease.id) { _ in cluster.members[0]?.kill(SIGSTOP) }
+        }
+        #expect(error?.description.contains("no member has renewed it in time") == true)
+    }
+
     @Test func aWatchLeavesAFrozenMember() async throws {
         let cluster = try KvdCluster(size: 3).started()
         let urls = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }

@@ -76,6 +76,9 @@ struct StallingHistory {
             + #""modifiedIndex":\#(index),"createdIndex":\#(index)}}"# + "\n"
     }
 
+    /// Ends a text after which the server closes the connection; if doubled, after a silence.
+    static let end = "\u{4}"
+
     /// Answers one request, and waits until the client closes. Returns false without a socket.
     private static func serve(_ socket: Int32, _ answer: (String) -> String) -> Bool {
         guard socket >= 0 else { return false }
@@ -83,7 +86,10 @@ struct StallingHistory {
         var buffer = [UInt8](repeating: 0, count: 4096)
         let count = Foundation.read(socket, &buffer, buffer.count)
         let rest = answer(String(decoding: buffer.prefix(max(count, 0)), as: UTF8.self))
-        _ = Socket.send(Array("HTTP/1.1 200 OK\r\nConnection: close\r\n\(rest)".utf8), to: socket)
+        let text = "HTTP/1.1 200 OK\r\nConnection: close\r\n\(rest.replacing(end, with: ""))"
+        _ = Socket.send(Array(text.utf8), to: socket)
+        if rest.hasSuffix(end + end) { sleep(6) }
+        if rest.hasSuffix(end) { Socket.endOutput(socket) }
         while Foundation.read(socket, &buffer, buffer.count) > 0 {}
         return true
     }

@@ -5,8 +5,8 @@ struct EventStream {
     let beginning: UInt64
     /// Whether the stream omits requested events up to `beginning`, as it does with etcd.
     let skipsHistory: Bool
-    /// Whether the last wait was long enough for all in-flight events to arrive.
-    private(set) var wasQuiet = false
+    /// Whether a kvd has said that there is no requested event up to `beginning`.
+    var hasNoPast: Bool { stream?.headers["X-Kvd-Has-Past"] == "false" }
 
     /// Nil if a proxy buffers whole responses. The watch then uses only long polls.
     private let stream: HTTPStream?
@@ -15,7 +15,6 @@ struct EventStream {
     private var lines = LineSplitter()
     private var eventCount = 0
 
-    private static let quietTime = Duration.seconds(5)
     /// The limit is short, because a server sends the headers of a stream immediately.
     private static let beginningTimeMax = Duration.seconds(2)
 
@@ -61,6 +60,7 @@ struct EventStream {
         let start = if let after { after } else { try await Self.index(watch, endpoint) }
         var request = Self.request(watch, after: isWhole ? after : nil)
         request.query.add("stream", "true")
+        if isKvd, after != nil { request.query.add("hasPast", "true") }
         let stream: HTTPStream
         do throws(TransportError) {
             stream = try await client.transport.open(
@@ -115,17 +115,12 @@ struct EventStream {
                 eventCount += 1
                 return change
             }
-            let waitsSince = ContinuousClock.now
-            var hasStalled = false
-            defer { wasQuiet = !hasStalled && ContinuousClock.now - waitsSince >= Self.quietTime }
             do throws(TransportError) {
                 guard let chunk = try await nextChunk() else { return nil }
                 // A watch may outlive all the members that existed when it started.
                 client.learnMembersIfDue()
                 lines.append(chunk)
             } catch {
-                // A frozen member may have held events back.
-                hasStalled = error.kind == .timedOut
                 throw Self.interruption(error, endpoint)
             }
         }

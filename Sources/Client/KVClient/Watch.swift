@@ -75,7 +75,7 @@ extension KVClient {
                     do throws(WatchInterruption) {
                         return .change(try await nextChange())
                     } catch {
-                        disconnect()
+                        stream = nil
                         switch error {
                         case .cancelled: return nil
                         case .refused(let reason): throw reason
@@ -109,6 +109,8 @@ extension KVClient {
                 gapEnd = opened.skipsHistory ? opened.beginning : nil
                 if opened.isHeldBack { gapEnd = .max }
                 reported = reported ?? opened.beginning
+                // The watch of a quiet key would otherwise fall out of the history.
+                if opened.hasNoPast { reported = Swift.max(reported ?? 0, opened.beginning) }
                 stream = opened
             }
 
@@ -130,14 +132,6 @@ extension KVClient {
                 reported = change.node.modifiedIndex
                 pause = .zero
                 return change
-            }
-
-            private mutating func disconnect() {
-                // After a long silence, no events from before the stream's start are outstanding.
-                if let stream, stream.wasQuiet {
-                    reported = Swift.max(reported ?? 0, stream.beginning)
-                }
-                stream = nil
             }
         }
     }

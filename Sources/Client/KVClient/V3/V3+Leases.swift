@@ -94,7 +94,10 @@ extension KVClient.V3 {
             let sentAt = ContinuousClock.now
             do {
                 // A member that stalls must leave time to ask another.
-                let response = try await renew(id, timeout: interval)
+                let response =
+                    if let interval {
+                        try await renew(id, timeout: interval, before: endsAt)
+                    } else { try await renew(id) }
                 renewed(response)
                 let ttl = Duration.seconds(min(response.ttl, 86_400))
                 (interval, endsAt) = (ttl / 3, sentAt + ttl)
@@ -105,5 +108,31 @@ extension KVClient.V3 {
                 try? await Task.sleep(for: .milliseconds(100))
             }
         }
+    }
+
+    /// Gives up at `end`, even while members are still asked, because the lease can be lost then.
+    private func renew(_ id: LeaseID, timeout: Duration, before end: ContinuousClock.Instant)
+        async throws(V3ClientError) -> LeaseKeepAliveResponse
+    {
+        typealias Outcome = Result<LeaseKeepAliveResponse, V3ClientError>
+        let outcome = await withTaskGroup(of: Outcome.self) { group in
+            group.addTask {
+                do throws(V3ClientError) {
+                    return .success(try await renew(id, timeout: timeout))
+                } catch { return .failure(error) }
+            }
+            group.addTask {
+                // A paused process asks once more, because the lease may have outlasted the pause.
+                let end = max(end, .now + timeout / 10)
+                guard (try? await Task.sleep(until: end)) != nil else {
+                    return .failure(.cancelled)
+                }
+                let failure = EndpointFailure("lease \(id)", "no member has renewed it in time")
+                return .failure(.unreachable([failure]))
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? .failure(.cancelled)
+        }
+        return try outcome.get()
     }
 }

@@ -92,6 +92,7 @@ final class V3Lines<Message: WireMessage> {
     let response: V3Response
     private var lines = LineSplitter()
     private var hasEnded = false
+    private var hasAnswered = false
 
     init(_ response: V3Response) { self.response = response }
 
@@ -132,7 +133,11 @@ final class V3Lines<Message: WireMessage> {
 
     private func message(in text: [UInt8]) throws(V3ClientError) -> Message {
         let line: StreamLine<Message>
-        do { line = try StreamLine(json: text) } catch { throw response.origin.notEtcd("\(error)") }
+        do { line = try StreamLine(json: text) } catch {
+            guard hasEnded, hasAnswered else { throw response.origin.notEtcd("\(error)") }
+            throw response.origin.unavailable("the stream has ended within an answer")
+        }
+        hasAnswered = true
         if let error = line.error { throw response.origin.error(error) }
         return line.result
     }
